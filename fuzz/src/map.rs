@@ -1,24 +1,57 @@
-//! Maps that were drawn in Tiled, and the tilesets that they name.
+//! Maps that were drawn in Tiled, and the tilesets that they name. The seeds are tiny, so that most mutations hit
+//! their structure and not a row of tiles.
 
 use std::path::Path;
 
 use marchland_maps::TiledMap;
 
-const MAPS: [&[u8]; 2] =
-    [include_bytes!("../../games/meadow/content/map.tmx"), include_bytes!("../../games/frontier/content/aurora.tmx")];
-const TILES: &[u8] = include_bytes!("../../games/frontier/content/frontier.tsx");
+const TILES: &str = r#"<tileset tilecount="2"><tile id="1" type="rock"><properties><property name="solid" type="bool" value="true"/>
+</properties></tile></tileset>"#;
+const NAMED_TILES: &str = r#"<tileset firstgid="1" source="t.tsx"/>"#;
+const OWN_TILES: &str = r#"<tileset firstgid="1" tilecount="2"/>"#;
+/// Two tiles, in every way in which Tiled stores them.
+const DATA: [&str; 6] = [
+    r#"<data encoding="csv">1,2</data>"#,
+    r#"<data><tile gid="1"/><tile gid="2147483650"/></data>"#,
+    r#"<data encoding="base64">AQAAAAIAAAA=</data>"#,
+    r#"<data encoding="base64" compression="zlib">eJxjZGBgYAJiAAAYAAQ=</data>"#,
+    r#"<data encoding="base64" compression="gzip">H4sIAAAAAAACA2NkYGBgAmIAfBeBAwgAAAA=</data>"#,
+    r#"<data encoding="base64" compression="zstd">KLUv/SAIQQAAAQAAAAIAAAA=</data>"#,
+];
+const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
+const OBJECTS: &str = r#"<properties><property name="tile_m" type="float" value="2"/></properties>
+<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
+
+fn map(infinite: u8, before: &str, data: &str) -> String {
+    format!(
+        r#"<map orientation="orthogonal" width="2" height="1" tilewidth="8" tileheight="8" infinite="{infinite}">{before}
+<layer width="2" height="1" offsetx="0">{data}</layer></map>"#
+    )
+}
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    MAPS.into_iter().chain([TILES]).map(<[u8]>::to_vec).collect()
+    let others = [map(1, OWN_TILES, CHUNKS), map(0, &[NAMED_TILES, OBJECTS].concat(), DATA[0]), TILES.into()];
+    let texts = DATA.map(|data| map(0, OWN_TILES, data)).into_iter().chain(others);
+    let utf16 = format!("\u{feff}{}", map(0, OWN_TILES, DATA[0])).encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let seeds: Vec<_> = texts.map(String::into_bytes).chain([utf16]).collect();
+    seeds.iter().for_each(|seed| load(seed).expect("a good map"));
+    seeds
 }
 
 pub(crate) fn run(data: &[u8]) {
-    // As the map, with good tiles, and as the tiles of a good map.
-    for (map, tiles) in [(data, TILES), (MAPS[1], data)] {
-        let mut read = |path: &Path| std::io::Result::Ok(if path == Path::new("map.tmx") { map } else { tiles }.to_vec());
-        // An error is told to whoever started the server: it must have words.
-        if let Err(error) = TiledMap::load_with("map.tmx", &[], &mut read) {
-            assert!(!error.to_string().is_empty());
-        }
-    }
+    // An error is told to whoever started the server: it must have words.
+    assert_ne!(load(data), Err(String::new()));
+}
+
+/// Loads the bytes as the tiles of a good map, or as a map with good tiles.
+fn load(data: &[u8]) -> Result<(), String> {
+    let is_tileset = data.starts_with(b"<tileset");
+    let mut read = |path: &Path| {
+        std::io::Result::Ok(match (path == Path::new("map.tmx"), is_tileset) {
+            (true, true) => map(0, NAMED_TILES, DATA[0]).into_bytes(),
+            (false, false) => TILES.into(),
+            _ => data.to_vec(),
+        })
+    };
+    TiledMap::load_with("map.tmx", &[], &mut read).map(drop).map_err(|error| error.to_string())
 }

@@ -7,6 +7,8 @@ use marchland_types::WorldId;
 use marchland_types::limits::NAME_MAX_BYTES;
 
 const WORLD: WorldId = WorldId(1);
+/// Begins the inputs that are signed: a signature costs as much as a hundred other inputs.
+const ACCOUNT: &str = "account ";
 
 static KEYS: LazyLock<(TokenSigner, TokenVerifier)> = LazyLock::new(|| {
     let signer = TokenSigner::from_seed(&[7; 32]);
@@ -16,7 +18,12 @@ static KEYS: LazyLock<(TokenSigner, TokenVerifier)> = LazyLock::new(|| {
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let token = SignInToken { world: WORLD, account: "ada".into(), expires_ms: 2 };
-    vec![KEYS.0.mint(&token).expect("a token").into_bytes(), "Jose\u{301} of Vík".into(), "\u{202e}νικος".into()]
+    vec![
+        KEYS.0.mint(&token).expect("a token").into_bytes(),
+        format!("{ACCOUNT}ada").into(),
+        "Jose\u{301} of Vík".into(),
+        "\u{202e}νικος".into(),
+    ]
 }
 
 pub(crate) fn run(data: &[u8]) {
@@ -26,9 +33,11 @@ pub(crate) fn run(data: &[u8]) {
         assert_eq!(signer.mint(&token).as_deref(), Ok(&*text), "a token has one spelling");
     }
     // Any account that can have a token gets in with it.
-    let token = SignInToken { world: WORLD, account: text.clone().into_owned(), expires_ms: 2 };
-    if let Ok(text) = signer.mint(&token) {
-        assert_eq!(verifier.verify(&text, 1), Ok(token));
+    if let Some(account) = text.strip_prefix(ACCOUNT) {
+        let token = SignInToken { world: WORLD, account: account.into(), expires_ms: 2 };
+        if let Ok(text) = signer.mint(&token) {
+            assert_eq!(verifier.verify(&text, 1), Ok(token));
+        }
     }
     if let Ok(name) = Name::parse(&text) {
         assert!(name.shown().len() <= NAME_MAX_BYTES && !name.shown().chars().any(char::is_control));
