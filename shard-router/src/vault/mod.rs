@@ -1,5 +1,8 @@
 //! A vault's replica on a node, put together.
 
+pub(crate) mod server;
+pub(crate) mod service;
+
 use std::sync::Arc;
 
 use marchland_raft::{Group, RaftNode};
@@ -7,13 +10,13 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, ReplicaId, WorldId};
 
-use crate::delivery::Deliver;
+use crate::channels::delivery::Deliver;
+use crate::channels::outbox::KeyedOutbox;
+use crate::channels::pump::ChannelPump;
 use crate::directory::OpenDirectoryError;
-use crate::machine::KeyedMachine;
+use crate::keyed::machine::KeyedMachine;
 use crate::options::{DirectoryOptions, PumpOptions};
-use crate::outbox::KeyedOutbox;
-use crate::pump::ChannelPump;
-use crate::vault_service::VaultService;
+use crate::vault::service::VaultService;
 
 /// One replica of a vault: machine, group and service.
 pub struct Vault<K, C> {

@@ -28,7 +28,7 @@ use prost::Message;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::delivery::Deliver;
+use crate::channels::delivery::Deliver;
 use crate::options::PumpOptions;
 
 /// Why an outbox could not be read or trimmed. The pump tries again.

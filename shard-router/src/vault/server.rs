@@ -9,8 +9,8 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId};
 
-use crate::group::KeyedGroup;
-use crate::vault_service::VaultService;
+use crate::keyed::group::KeyedGroup;
+use crate::vault::service::VaultService;
 
 type Groups<G, K, C> = RwLock<BTreeMap<GroupId, Arc<VaultService<G, K, C>>>>;
 

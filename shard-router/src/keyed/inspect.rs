@@ -15,8 +15,8 @@ use marchland_router_core::{Key, VaultAtCut, taken_at};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::{CharacterId, CutNumber, GroupId};
 
-use crate::orders::OrderError;
-use crate::records::{ReadError, Records};
+use crate::keyed::orders::OrderError;
+use crate::keyed::records::{ReadError, Records};
 
 /// How often the state of now is read before that is given up.
 const TRIES: usize = 8;

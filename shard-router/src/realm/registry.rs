@@ -16,7 +16,7 @@ use marchland_types::{Incarnation, NodeId, ReplicaId};
 use prost::Message;
 use tokio::sync::watch;
 
-use crate::records::{ReadError, Records};
+use crate::keyed::records::{ReadError, Records};
 
 /// The newest incarnations, and the data folders that have them. Cheap to clone; clones share.
 #[derive(Clone, Default)]

@@ -14,8 +14,8 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::{GroupId, NodeId, ReplicaId};
 use tokio::time::timeout;
 
+use crate::keyed::view::DirectoryView;
 use crate::peers::Peers;
-use crate::view::DirectoryView;
 
 /// Why a delivery has no answer of the receiver's owner. It may have arrived: deliver again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

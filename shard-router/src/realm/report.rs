@@ -16,9 +16,9 @@ use marchland_types::seam::Clock;
 use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, Term};
 use tokio::time::sleep;
 
-use crate::realm_client::{RealmClient, RealmError};
-use crate::registry::Registry;
-use crate::service::DirectoryService;
+use crate::directory::service::DirectoryService;
+use crate::realm::client::{RealmClient, RealmError};
+use crate::realm::registry::Registry;
 
 /// How long one order is tried before it is begun again.
 const TELL_WITHIN: Duration = Duration::from_secs(5);

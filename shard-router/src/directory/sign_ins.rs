@@ -23,8 +23,8 @@ use marchland_types::seam::Clock;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::group::KeyedGroup;
-use crate::orders::{OrderError, Orders};
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::orders::{OrderError, Orders};
 
 /// Somebody in the queue.
 struct Waiting {

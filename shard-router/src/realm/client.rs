@@ -11,9 +11,9 @@ use marchland_raft::BoxFuture;
 use marchland_types::{GroupId, Incarnation, NodeId};
 
 use crate::asking::{Asking, NoAnswer};
-use crate::issuer::Issuer;
 use crate::options::ClientOptions;
 use crate::peers::Peers;
+use crate::realm::issuer::Issuer;
 
 /// How long a folder that asks for its incarnation makes its directory wait: less than it waits for the directory itself, so that it is
 /// told why there is none.

@@ -13,7 +13,7 @@ use marchland_raft::{Group, ProposeError, RaftNode, Replacement, next_replacemen
 use marchland_types::GroupId;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::registry::Registry;
+use crate::realm::registry::Registry;
 
 /// Between two looks at the groups.
 const LOOK_EVERY: Duration = Duration::from_millis(200);

@@ -15,8 +15,8 @@ use marchland_types::seam::Clock;
 use marchland_types::{GroupId, GroupKind, WorldId};
 use tonic::{Request, Response, Status};
 
-use crate::group::KeyedGroup;
-use crate::service::DirectoryService;
+use crate::directory::service::DirectoryService;
+use crate::keyed::group::KeyedGroup;
 
 type Worlds<G, K, C> = RwLock<BTreeMap<WorldId, Arc<DirectoryService<G, K, C>>>>;
 

@@ -9,7 +9,7 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, MapEpoch, NodeId, ReplicaId, WorldId};
 
-use crate::records::{ReadError, Records};
+use crate::keyed::records::{ReadError, Records};
 
 /// The records of a directory.
 #[derive(Clone)]

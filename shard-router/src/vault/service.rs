@@ -16,12 +16,12 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId};
 
-use crate::group::KeyedGroup;
-use crate::inspect::{self, Audited, cut_reply, not_seeded};
+use crate::channels::outbox::KeyedService;
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::inspect::{self, Audited, cut_reply, not_seeded};
+use crate::keyed::orders::{OrderError, Orders, Taken};
+use crate::keyed::records::Records;
 use crate::options::DirectoryOptions;
-use crate::orders::{OrderError, Orders, Taken};
-use crate::outbox::KeyedService;
-use crate::records::Records;
 
 /// One vault on one node.
 pub struct VaultService<G, K, C> {

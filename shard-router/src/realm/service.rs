@@ -22,11 +22,11 @@ use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, WorldId};
 use tonic::{Request, Response, Status};
 
-use crate::group::KeyedGroup;
-use crate::inspect::{self, Audited, cut_reply};
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::inspect::{self, Audited, cut_reply};
+use crate::keyed::orders::{OrderError, Orders};
+use crate::keyed::view::RealmView;
 use crate::options::DirectoryOptions;
-use crate::orders::{OrderError, Orders};
-use crate::view::RealmView;
 
 /// The realm on one node.
 pub struct RealmService<G, K, C> {

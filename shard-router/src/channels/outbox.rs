@@ -8,9 +8,9 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::GroupId;
 use tokio::sync::watch;
 
-use crate::orders::OrderError;
-use crate::pump::{Outbox, OutboxError};
-use crate::records::{ReadError, Records};
+use crate::channels::pump::{Outbox, OutboxError};
+use crate::keyed::orders::OrderError;
+use crate::keyed::records::{ReadError, Records};
 
 /// What an outbox needs of a group's service.
 pub trait KeyedService: Send + Sync + 'static {

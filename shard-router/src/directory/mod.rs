@@ -1,5 +1,12 @@
 //! A directory's replica on a node, put together.
 
+pub(crate) mod accounts;
+pub(crate) mod client;
+pub(crate) mod server;
+pub(crate) mod service;
+pub(crate) mod sign_ins;
+pub(crate) mod stored_names;
+
 use std::sync::Arc;
 
 use marchland_raft::{Group, MachineFault, OpenError, RaftNode};
@@ -7,16 +14,16 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, ReplicaId, WorldId};
 
-use crate::accounts::Accounts;
-use crate::delivery::Deliver;
-use crate::issuer::Issuer;
-use crate::machine::KeyedMachine;
+use crate::channels::delivery::Deliver;
+use crate::channels::outbox::KeyedOutbox;
+use crate::channels::pump::ChannelPump;
+use crate::directory::accounts::Accounts;
+use crate::directory::service::DirectoryService;
+use crate::keyed::machine::KeyedMachine;
+use crate::keyed::view::DirectoryView;
 use crate::options::{BadOptions, DirectoryOptions, PumpOptions};
-use crate::outbox::KeyedOutbox;
-use crate::pump::ChannelPump;
-use crate::registry::Registry;
-use crate::service::DirectoryService;
-use crate::view::DirectoryView;
+use crate::realm::issuer::Issuer;
+use crate::realm::registry::Registry;
 
 /// Why a replica of a directory, a vault or the realm could not be opened.
 #[derive(Debug, thiserror::Error)]

@@ -22,18 +22,18 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, ReplicaId, WorldId};
 
-use crate::accounts::Accounts;
-use crate::group::KeyedGroup;
-use crate::inspect::{self, Audited, cut_reply, not_seeded};
-use crate::issuer::Issuer;
+use crate::channels::outbox::KeyedService;
+use crate::directory::accounts::Accounts;
+use crate::directory::sign_ins::{SignInQueue, TooMany};
+use crate::directory::stored_names::StoredNames;
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::inspect::{self, Audited, cut_reply, not_seeded};
+use crate::keyed::orders::{OrderError, Orders, Taken};
+use crate::keyed::records::{ReadError, Records};
+use crate::keyed::view::DirectoryView;
 use crate::options::DirectoryOptions;
-use crate::orders::{OrderError, Orders, Taken};
-use crate::outbox::KeyedService;
-use crate::realm_client::RealmError;
-use crate::records::{ReadError, Records};
-use crate::sign_ins::{SignInQueue, TooMany};
-use crate::stored_names::StoredNames;
-use crate::view::DirectoryView;
+use crate::realm::client::RealmError;
+use crate::realm::issuer::Issuer;
 
 /// One world's directory on one node.
 pub struct DirectoryService<G, K, C> {

@@ -23,9 +23,9 @@ use marchland_types::{GroupId, LogIndex, Position, Term, point};
 use prost::Message;
 use tokio::sync::watch;
 
-use crate::records::Records;
-use crate::registry::Registry;
-use crate::snapshot::{Incoming, Outgoing};
+use crate::keyed::records::Records;
+use crate::keyed::snapshot::{Incoming, Outgoing};
+use crate::realm::registry::Registry;
 
 /// Records that are kept from one batch to the next, and their bytes.
 const RECENT_MAX: usize = 256;

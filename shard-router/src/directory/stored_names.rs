@@ -17,9 +17,9 @@ use marchland_router_core::{BadName, Key, Name, fold};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::Term;
 
-use crate::group::KeyedGroup;
-use crate::orders::OrderError;
-use crate::records::{ReadError, Records};
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::orders::OrderError;
+use crate::keyed::records::{ReadError, Records};
 
 /// What a sign-in calls a character, and the key of its name.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -17,7 +17,7 @@ use prost::Message;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use crate::group::KeyedGroup;
+use crate::keyed::group::KeyedGroup;
 use crate::options::DirectoryOptions;
 
 /// Why an order has no answer.

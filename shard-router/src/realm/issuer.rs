@@ -4,7 +4,7 @@ use marchland_proto::storage::RealmNode;
 use marchland_raft::BoxFuture;
 use marchland_types::Incarnation;
 
-use crate::realm_client::RealmError;
+use crate::realm::client::RealmError;
 
 /// The realm, as a directory's service asks it.
 pub trait Issuer: Send + Sync + 'static {

@@ -1,5 +1,12 @@
 //! The realm's replica on a node, put together.
 
+pub(crate) mod client;
+pub(crate) mod issuer;
+pub(crate) mod members;
+pub(crate) mod registry;
+pub(crate) mod report;
+pub(crate) mod service;
+
 use std::sync::Arc;
 
 use marchland_raft::{Group, RaftNode};
@@ -8,11 +15,11 @@ use marchland_types::seam::Clock;
 use marchland_types::{GroupId, ReplicaId};
 
 use crate::directory::OpenDirectoryError;
-use crate::machine::KeyedMachine;
+use crate::keyed::machine::KeyedMachine;
+use crate::keyed::view::RealmView;
 use crate::options::DirectoryOptions;
-use crate::realm_service::RealmService;
-use crate::registry::Registry;
-use crate::view::RealmView;
+use crate::realm::registry::Registry;
+use crate::realm::service::RealmService;
 
 /// One replica of the realm: machine, group and service.
 pub struct Realm<K, C> {

@@ -1,0 +1,5 @@
+//! Channels: ordered messages from one group to another, each taken once.
+
+pub(crate) mod delivery;
+pub(crate) mod outbox;
+pub(crate) mod pump;
