@@ -11,9 +11,13 @@
 //! region and is not applied yet is kept, at most [`marchland_types::limits::UNACKED_COMMANDS_MAX`] of it, and goes again to whoever owns the region next,
 //! or to the region that the character moved to, once that has shown that it has the session.
 
+mod close;
 mod commands;
+mod effect;
 mod join;
+mod key;
 mod pace;
+mod region;
 mod transit;
 
 use std::time::Duration;
@@ -34,8 +38,10 @@ use prost::Message;
 use crate::rate::TokenBucket;
 use crate::replies::{Offered, Replies};
 use commands::Unacked;
+pub use effect::{Effect, Refusal};
 use join::Joining;
 pub use join::{Located, SignInRefused, Whereabouts};
+pub use key::SessionKey;
 use pace::Pace;
 use transit::Transit;
 
@@ -79,145 +85,6 @@ impl SessionConfig {
             join_deadline: Duration::from_millis(JOIN_DEADLINE_MS),
             idle_timeout: Duration::from_millis(IDLE_TIMEOUT_MS),
             actions_per_s: ACTIONS_PER_S,
-        }
-    }
-}
-
-/// What the shell must do, in order. Nothing needs to be durable before any of it: an edge holds no data.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Effect {
-    /// Ask the directory to admit a character; answer with [`Session::handle_signed_in`].
-    SignIn {
-        /// Proves the account.
-        token: String,
-        /// Of this account's character.
-        character_name: String,
-        /// SHA-256 of the secret that the client will be given.
-        secret_hash: [u8; 32],
-        /// The same for every attempt.
-        request_id: u64,
-    },
-    /// Find out which group holds a character; answer with [`Session::handle_located`].
-    Locate {
-        /// Its character.
-        character: CharacterId,
-    },
-    /// To the region: this client is here. Its replies and own state are wanted from now on.
-    Attach {
-        /// Where.
-        group: GroupId,
-        /// As the region is to log it.
-        order: AttachOrder,
-    },
-    /// The character is on its way to another region: what that says of the session is wanted from now on, and what the one before
-    /// says no more. Nothing is asked of either.
-    Watch {
-        /// Where to.
-        group: GroupId,
-        /// Proves to that region that the client is here.
-        order: AttachOrder,
-    },
-    /// The region that is watched has the session: frames follow its ticks from now on.
-    Arrived {
-        /// Where.
-        group: GroupId,
-    },
-    /// To the region: inputs that it has not been given, or that go again.
-    Inputs {
-        /// Where.
-        group: GroupId,
-        /// In the order of their numbers.
-        inputs: SessionInputs,
-    },
-    /// To the region: this client is gone.
-    Detach {
-        /// Where.
-        group: GroupId,
-        /// As the region is to log it.
-        order: DetachOrder,
-    },
-    /// To the client, first of all: it plays now, and frames may follow.
-    Welcome(Box<Welcome>),
-    /// To the client: how long it takes until its turn.
-    Waiting(Waiting),
-    /// To the client: the answer to a ping, with the edge's clock.
-    Pong {
-        /// What the client sent.
-        client_ms: u64,
-    },
-    /// To the client: `Refused`, then the end of the connection. Nothing comes after it.
-    Close(Refusal),
-    /// The socket is gone already: forget the connection. Nothing comes after it.
-    Forget,
-}
-
-/// Why a connection ends.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// Stable code.
-    pub code: Code,
-    /// English, for logs.
-    pub reason: String,
-    /// When to try again, in milliseconds; 0 says nothing about it.
-    pub retry_after_ms: u32,
-    /// Where to go instead; empty says nothing about it.
-    pub other_edge: String,
-}
-
-impl Refusal {
-    /// With the waiting time that suits the code.
-    #[must_use]
-    pub fn new(code: Code, reason: impl Into<String>) -> Self {
-        let waits = matches!(code, Code::TooMany | Code::Full | Code::Unavailable | Code::NotAdmitted | Code::Internal);
-        let retry_after_ms = if waits { RETRY_AFTER_MS } else { 0 };
-        Self { code, reason: reason.into(), retry_after_ms, other_edge: String::new() }
-    }
-}
-
-/// Which session, in which attach: what edge and region call it.
-///
-/// The numbers alone can be guessed. With the secret's tag, a connection that does not know the secret has a name of
-/// its own, and nothing that is said of it befalls the player's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SessionKey {
-    /// Its character.
-    pub character: CharacterId,
-    /// Raised at every sign-in.
-    pub epoch: SessionEpoch,
-    /// Raised at every attach.
-    pub attach: AttachNumber,
-    /// Of the secret that the client presented or was given.
-    pub secret: SecretTag,
-}
-
-impl SessionKey {
-    /// Whether a region's word about an attach is about this one. One of an earlier version does not say whose secret
-    /// it means.
-    #[must_use]
-    pub fn is_named(&self, epoch: u64, attach: u32, secret_tag: u64) -> bool {
-        let secret = SecretTag(secret_tag);
-        (self.epoch.0, self.attach.0) == (epoch, attach) && (secret == self.secret || secret == SecretTag::UNSAID)
-    }
-}
-
-impl From<&AttachOrder> for SessionKey {
-    fn from(order: &AttachOrder) -> Self {
-        Self {
-            character: CharacterId(order.character),
-            epoch: SessionEpoch(order.epoch),
-            attach: AttachNumber(order.attach),
-            secret: SecretTag::of_hash(&order.secret_hash),
-        }
-    }
-}
-
-impl From<&DetachOrder> for SessionKey {
-    fn from(order: &DetachOrder) -> Self {
-        Self {
-            character: CharacterId(order.character),
-            epoch: SessionEpoch(order.epoch),
-            attach: AttachNumber(order.attach),
-            secret: SecretTag(order.secret_tag),
         }
     }
 }
@@ -286,8 +153,6 @@ impl Session {
             actions: TokenBucket::new(now, config.actions_per_s, config.actions_per_s.saturating_mul(ACTIONS_BURST_S)),
         }
     }
-
-    // ---- getters
 
     /// The session, from the moment that its character is known.
     #[must_use]
@@ -362,8 +227,6 @@ impl Session {
         }
     }
 
-    // ---- what the client does
-
     /// A binary WebSocket message.
     pub fn handle_message(&mut self, now: Duration, config: &SessionConfig, bytes: Bytes, out: &mut Vec<Effect>) {
         if !self.open_for_message(now, out) {
@@ -417,156 +280,6 @@ impl Session {
         }
     }
 
-    /// A text message, or bytes that are not WebSocket.
-    pub fn handle_malformed(&mut self, reason: &str, out: &mut Vec<Effect>) {
-        self.refuse(Refusal::new(Code::Malformed, reason), out);
-    }
-
-    /// A message larger than the WebSocket layer takes.
-    pub fn handle_too_large(&mut self, out: &mut Vec<Effect>) {
-        self.refuse(Refusal::new(Code::TooLarge, format!("message above {CLIENT_MESSAGE_MAX_BYTES} bytes")), out);
-    }
-
-    /// The socket ended, or cannot be written to any more.
-    pub fn handle_socket_lost(&mut self, out: &mut Vec<Effect>) {
-        if !self.is_closed() {
-            self.detach(false, out);
-            self.state = State::Closed;
-            out.push(Effect::Forget);
-        }
-    }
-
-    // ---- what the region says
-
-    /// Its answer to an attach.
-    pub fn handle_attached(&mut self, now: Duration, config: &SessionConfig, answer: &AttachAnswer, out: &mut Vec<Effect>) {
-        match &mut self.state {
-            State::Joining { .. } => self.joined(now, config, answer, out),
-            State::Playing(playing) | State::Leaving { playing, .. } => {
-                if answer.code == Code::Ok as u32 {
-                    playing.asked_again = false;
-                    playing.unacked.applied(answer.next_seq.saturating_sub(1));
-                    playing.replies.offer_kept(&answer.replies);
-                } else if answer.code == Code::Moved as u32 {
-                    if let Some(moved) = answer.moved {
-                        self.went(now, &moved, out);
-                    }
-                } else if answer.code == Code::NotAdmitted as u32 {
-                    playing.not_admitted(now, out);
-                } else {
-                    self.refuse(refusal_of(answer.code, "attach refused by the region"), out);
-                }
-            }
-            State::Fresh { .. } | State::Closed => {}
-        }
-    }
-
-    /// A region says that the character went on, with its session.
-    pub fn handle_moved(&mut self, now: Duration, moved: &SessionMoved, out: &mut Vec<Effect>) {
-        if self.key().is_none_or(|key| (key.character.0, key.epoch.0) != (moved.character, moved.epoch)) {
-            return;
-        }
-        match &mut self.state {
-            State::Joining { joining, .. } => joining.moved(now, moved, out),
-            State::Playing(_) | State::Leaving { .. } => self.went(now, moved, out),
-            State::Fresh { .. } | State::Closed => {}
-        }
-    }
-
-    /// The character of a session that plays is said to have gone.
-    fn went(&mut self, now: Duration, moved: &SessionMoved, out: &mut Vec<Effect>) {
-        match &mut self.state {
-            State::Playing(playing) | State::Leaving { playing, .. } if is_region(moved) => playing.moved(now, moved, out),
-            // To a vault: the session is over. One who says goodbye is told so by the region.
-            State::Playing(playing) if moved.move_number > playing.move_number => {
-                self.refuse(Refusal::new(Code::BadResume, "the character left the world"), out);
-            }
-            State::Playing(_) | State::Leaving { .. } | State::Fresh { .. } | State::Joining { .. } | State::Closed => {}
-        }
-    }
-
-    /// Inputs were dropped on their way to the region: those that it has not applied go again.
-    pub fn handle_inputs_lost(&mut self, now: Duration, group: GroupId, out: &mut Vec<Effect>) {
-        if let State::Playing(playing) | State::Leaving { playing, .. } = &mut self.state
-            && playing.is_at(group)
-        {
-            playing.give_again(now, out);
-        }
-    }
-
-    /// What a tick of a region has for this session: replies, and what it must be shown.
-    pub fn handle_batch(&mut self, now: Duration, group: GroupId, batch: &SessionBatch, out: &mut Vec<Effect>) {
-        let (State::Playing(playing) | State::Leaving { playing, .. }) = &mut self.state else { return };
-        if batch.epoch != playing.key.epoch.0 || !playing.shown(group, batch.move_number) {
-            return;
-        }
-        let arrived = playing.transit.take().is_some();
-        if arrived {
-            playing.home = group;
-            // What was asked of another region is not answered here.
-            playing.asked_again = false;
-            out.push(Effect::Arrived { group });
-        }
-        let gap = batch.replies.iter().any(|reply| playing.replies.offer(reply) == Offered::Gap);
-        if gap && !playing.asked_again {
-            playing.asked_again = true;
-            out.push(playing.attach_effect());
-        }
-        if arrived {
-            playing.give_all(now, out);
-            self.say_goodbye(out);
-        }
-    }
-
-    /// The character's own state after a tick of a region.
-    pub fn handle_own_state(&mut self, now: Duration, group: GroupId, own: &OwnState, out: &mut Vec<Effect>) {
-        let (State::Playing(playing) | State::Leaving { playing, .. }) = &mut self.state else { return };
-        if !playing.is_at(group) {
-            return;
-        }
-        playing.pace.ticked(own);
-        if playing.unacked.applied(own.applied_seq) {
-            playing.given_at = now;
-        }
-        self.say_goodbye(out);
-    }
-
-    /// The region ended this attach.
-    pub fn handle_ended(&mut self, end: &SessionEnd, out: &mut Vec<Effect>) {
-        let Some(key) = self.key() else { return };
-        if key.is_named(end.epoch, end.attach, end.secret_tag) {
-            if let State::Playing(playing) | State::Leaving { playing, .. } = &self.state {
-                // The region has let go by itself.
-                let group = playing.group;
-                self.state = State::Closed;
-                out.push(Effect::Detach { group, order: detach_order(key, false) });
-                out.push(Effect::Close(refusal_of(end.code, "session ended by the region")));
-            } else {
-                self.refuse(refusal_of(end.code, "session ended by the region"), out);
-            }
-        }
-    }
-
-    /// Another process owns a region now, or the way to it was made anew: it is told everything that the old one may not
-    /// have committed.
-    pub fn handle_owner_changed(&mut self, now: Duration, group: GroupId, out: &mut Vec<Effect>) {
-        if self.group() != Some(group) {
-            return;
-        }
-        match &mut self.state {
-            State::Joining { joining, .. } => joining.attach_again(now, out),
-            State::Playing(playing) => playing.begin_again(now, out),
-            State::Leaving { playing, told, .. } => {
-                playing.begin_again(now, out);
-                *told = false;
-                self.say_goodbye(out);
-            }
-            State::Fresh { .. } | State::Closed => {}
-        }
-    }
-
-    // ---- what time and the operator do
-
     /// Time passed. Call a few times a second.
     pub fn handle_time(&mut self, now: Duration, config: &SessionConfig, out: &mut Vec<Effect>) {
         if let State::Playing(playing) | State::Leaving { playing, .. } = &mut self.state {
@@ -611,33 +324,6 @@ impl Session {
         }
     }
 
-    /// This edge stops; `other_edge` is where the client may go, or empty.
-    pub fn handle_shutdown(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
-        let refusal = Refusal { other_edge: other_edge.to_owned(), ..Refusal::new(Code::GoingAway, "this edge is stopping") };
-        self.refuse(refusal, out);
-    }
-
-    /// This edge reaches nobody who could serve the client; `other_edge` may.
-    pub fn handle_cut_off(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
-        let refusal = Refusal::new(Code::Unavailable, "this edge does not reach the world");
-        self.refuse(Refusal { other_edge: other_edge.to_owned(), ..refusal }, out);
-    }
-
-    /// Another connection of this edge presented the same session and attach number: it goes on there.
-    pub fn handle_superseded(&mut self, out: &mut Vec<Effect>) {
-        if !self.is_closed() {
-            self.state = State::Closed;
-            out.push(Effect::Close(Refusal::new(Code::Superseded, "the session goes on over another connection")));
-        }
-    }
-
-    /// No room for another client: refused at once.
-    pub fn handle_full(&mut self, out: &mut Vec<Effect>) {
-        self.refuse(Refusal::new(Code::Full, "no room for another connection"), out);
-    }
-
-    // ---- within
-
     /// Counts a message. `false` if nothing more is read, or it is one too many.
     fn open_for_message(&mut self, now: Duration, out: &mut Vec<Effect>) -> bool {
         if matches!(self.state, State::Leaving { .. } | State::Closed) {
@@ -648,40 +334,6 @@ impl Session {
             return false;
         }
         true
-    }
-
-    fn refuse(&mut self, refusal: Refusal, out: &mut Vec<Effect>) {
-        if !self.is_closed() {
-            self.detach(false, out);
-            self.state = State::Closed;
-            out.push(Effect::Close(refusal));
-        }
-    }
-
-    /// Tells the region, if it may know of this client.
-    fn detach(&self, goodbye: bool, out: &mut Vec<Effect>) {
-        if let (Some(key), Some(group)) = (self.key(), self.group()) {
-            out.push(Effect::Detach { group, order: detach_order(key, goodbye) });
-        }
-    }
-
-    fn leave(&mut self, now: Duration, out: &mut Vec<Effect>) {
-        if let State::Playing(playing) = std::mem::replace(&mut self.state, State::Closed) {
-            self.state = State::Leaving { playing, told: false, until: now + LEAVE_DEADLINE };
-            self.say_goodbye(out);
-        }
-    }
-
-    /// Once everything before it is applied: in one tick, a region takes farewells before inputs.
-    fn say_goodbye(&mut self, out: &mut Vec<Effect>) {
-        if let State::Leaving { playing, told, .. } = &mut self.state
-            && !*told
-            && playing.transit.is_none()
-            && playing.unacked.len() == 0
-        {
-            *told = true;
-            out.push(Effect::Detach { group: playing.group, order: detach_order(playing.key, true) });
-        }
     }
 
     fn state_name(&self) -> &'static str {

@@ -1,0 +1,260 @@
+//! The streams to the owners of regions: finds each owner, subscribes there, and sends it what waits.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use marchland_edge_core::session::{SessionKey, Whereabouts};
+use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
+use marchland_proto::client::{Pong, server_message::Body};
+use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
+use marchland_proto::net::{AcceptTrouble, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_types::seam::{Clock, Entropy};
+use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
+use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::task::{JoinSet, spawn_local};
+use tonic::transport::Channel;
+
+use super::{State, Worker};
+use crate::OtherEdge;
+use crate::Shared;
+use crate::beat::{Beat, GATHER};
+use crate::connection::{ConnRef, welcome};
+use crate::line::{Line, Outlook};
+use crate::links::{self, Link};
+use crate::reach::{Look, Reach};
+use crate::routes::{Asked, Owners, Route};
+
+/// Percent of real time at which a region ticks that has the time for it.
+const FULL_RATE: u32 = 100;
+/// How long a region is kept that nobody wants, of several.
+const IDLE: Duration = Duration::from_secs(5);
+/// How long if its owner has still to be told something: longer than anything there waits for a client.
+const IDLE_MAX: Duration = Duration::from_secs(60);
+
+impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
+    pub(super) async fn send_uplinks(self: Rc<Self>) {
+        loop {
+            let leave_by = self.state.borrow().regions.values().filter_map(|region| region.leave_by).min();
+            let wait = leave_by.map(|at| at.saturating_sub(self.clock.monotonic()));
+            tokio::select! {
+                () = self.uplink_soon.notified() => tokio::time::sleep(GATHER).await,
+                () = self.inputs_soon.notified() => continue,
+                () = tokio::time::sleep(wait.unwrap_or_default()), if wait.is_some() => {}
+            }
+            self.flush_uplinks();
+        }
+    }
+
+    pub(super) fn look_after_routes(self: &Rc<Self>) {
+        let now = self.clock.monotonic();
+        let (mut asked, mut silent, mut idle) = (Vec::new(), Vec::new(), Vec::new());
+        let mut unserved_since: Option<Duration> = None;
+        // A world's only region is wanted again sooner or later.
+        let drops = self.map.borrow().only().is_none();
+        let mut is_slow = false;
+        {
+            let State { regions, views, .. } = &mut *self.state.borrow_mut();
+            for (&group, region) in regions {
+                let view = &views[region.view];
+                // Nobody here wants it: it may sleep, and its owner change, without our asking.
+                if !region.is_played() && !view.is_followed() {
+                    region.idle_since.get_or_insert(now);
+                    if drops {
+                        idle.push(group);
+                    }
+                    continue;
+                }
+                if region.idle_since.take().is_some() {
+                    region.route.wanted_again(now);
+                }
+                if region.is_played() && region.route.is_unserved(now, view.time_rate()) {
+                    silent.push(group);
+                    let since = region.route.served_at();
+                    unserved_since = Some(unserved_since.map_or(since, |longest| longest.min(since)));
+                }
+                is_slow |= !region.players.is_empty() && view.time_rate() < FULL_RATE;
+                if let Some(change) = region.route.handle_time(now, view.time_rate(), &self.nodes) {
+                    region.subscribed = false;
+                    asked.push((group, change));
+                }
+            }
+        }
+        self.line.looked(is_slow);
+        self.shared.served.looked(self.number, unserved_since);
+        self.drop_idle(now, &idle);
+        for (group, Asked { node, left }) in asked {
+            let up = {
+                let state = &mut *self.state.borrow_mut();
+                if let Some(up) = left.and_then(|left| state.links.get(&left)).and_then(|link| link.up.as_ref()) {
+                    // If its queue is full it hears of it by silence.
+                    let _ = up.try_send(forget(group));
+                }
+                state.links.get(&node).is_some_and(|link| link.up.is_some())
+            };
+            if up {
+                self.subscribe(group);
+            }
+        }
+        self.look_after_reach(now, &silent);
+    }
+
+    /// Forgets regions that nobody has wanted for a while, and tells their owners.
+    fn drop_idle(&self, now: Duration, idle: &[GroupId]) {
+        let state = &mut *self.state.borrow_mut();
+        for &group in idle {
+            let Some(region) = state.regions.get(&group) else { continue };
+            let since = region.idle_since.map_or(Duration::ZERO, |since| now.saturating_sub(since));
+            // What is still to be said is kept for as long as it may be of use.
+            if since < IDLE || (!region.uplink.is_empty() && since < IDLE_MAX) || !state.views.close(group) {
+                continue;
+            }
+            let target = region.route.target();
+            if let Some(up) = target.and_then(|node| state.links.get(&node)).and_then(|link| link.up.as_ref()) {
+                // If its queue is full, it goes on for nothing until this edge wants it again or ends.
+                let _ = up.try_send(forget(group));
+            }
+            state.regions.remove(&group);
+        }
+    }
+
+    /// Regions that hear no owner: is there anybody at all?
+    fn look_after_reach(self: &Rc<Self>, now: Duration, silent: &[GroupId]) {
+        let look = self.state.borrow_mut().reach.look(now, !silent.is_empty(), &self.nodes);
+        match look {
+            Look::Wait => {}
+            Look::Ask => {
+                let question = |group: &GroupId| EdgeToRegion { group: group.0, ..EdgeToRegion::default() };
+                let message = EdgeToNode { regions: silent.iter().map(question).collect() };
+                let state = self.state.borrow();
+                for up in state.links.values().filter_map(|link| link.up.as_ref()) {
+                    // A queue that is full holds questions enough.
+                    let _ = up.try_send(message.clone());
+                }
+            }
+            Look::CutOff => {
+                tracing::warn!(regions = silent.len(), "no other node answers: clients are sent to other edges");
+                self.shared.counters.cut_off();
+                self.send_away(|session, other, out| session.handle_cut_off(other, out));
+            }
+        }
+    }
+
+    /// A stream to a node is up: every region that is looked for there is asked for.
+    pub(crate) fn link_up(self: &Rc<Self>, node: NodeId, up: mpsc::Sender<EdgeToNode>) {
+        let mut groups = Vec::new();
+        {
+            let state = &mut *self.state.borrow_mut();
+            if let Some(link) = state.links.get_mut(&node) {
+                link.up = Some(up);
+            }
+            groups.extend(state.regions.iter().filter(|(_, region)| region.route.target() == Some(node)).map(|(g, _)| *g));
+        }
+        for group in groups {
+            self.subscribe(group);
+        }
+    }
+
+    /// It broke, or could not be made.
+    pub(crate) fn link_down(self: &Rc<Self>, node: NodeId) {
+        let now = self.clock.monotonic();
+        let state = &mut *self.state.borrow_mut();
+        if let Some(link) = state.links.get_mut(&node) {
+            link.up = None;
+        }
+        for region in state.regions.values_mut().filter(|region| region.route.target() == Some(node)) {
+            region.subscribed = false;
+            region.route.lost(now, None, &self.nodes);
+        }
+        self.sweep_soon.notify_one();
+    }
+
+    /// Tells a region's target all that this edge wants of it, and all that its sessions still wait for.
+    pub(super) fn subscribe(self: &Rc<Self>, group: GroupId) {
+        let conns: Vec<_> = {
+            let State { regions, views, .. } = &mut *self.state.borrow_mut();
+            let Some(region) = regions.get_mut(&group) else { return };
+            region.subscribed = true;
+            let cells = views[region.view].restart();
+            region.uplink.restart(cells);
+            region.leave_by = None;
+            region.beat.forget();
+            region.sessions.values().cloned().collect()
+        };
+        for conn in conns {
+            self.drive(&conn, |session, now, _, out| session.handle_owner_changed(now, group, out));
+        }
+        self.uplink_soon.notify_one();
+    }
+
+    /// Sends what was gathered, one message for each node that is to hear something now.
+    fn flush_uplinks(self: &Rc<Self>) {
+        let now = self.clock.monotonic();
+        let mut overflowed = Vec::new();
+        {
+            let State { regions, views, links, .. } = &mut *self.state.borrow_mut();
+            let mut by_node: BTreeMap<NodeId, bool> = BTreeMap::new();
+            for region in regions.values_mut() {
+                match region.route.target().filter(|_| region.subscribed) {
+                    // A little early counts: timers have whole milliseconds.
+                    Some(node) => {
+                        let is_due = region.leave_by.is_some_and(|at| at <= now + TIMER)
+                            || region.uplink.is_urgent()
+                            || views[region.view].has_changes();
+                        *by_node.entry(node).or_default() |= is_due;
+                    }
+                    // Its sessions give them again to the next owner.
+                    None => region.leave_by = None,
+                }
+            }
+            by_node.retain(|_, is_due| *is_due);
+            for &node in by_node.keys() {
+                let Some(up) = links.get(&node).and_then(|link| link.up.as_ref()) else { continue };
+                let mut message = EdgeToNode::default();
+                let permit = up.try_reserve();
+                if permit.is_err() {
+                    // Its connection is slower than we: later, with what comes until then.
+                    self.uplink_soon.notify_one();
+                }
+                for (&group, region) in regions.iter_mut() {
+                    if !region.subscribed || region.route.target() != Some(node) {
+                        continue;
+                    }
+                    if permit.is_err() {
+                        region.leave_by = region.leave_by.map(|_| now + GATHER);
+                        continue;
+                    }
+                    region.leave_by = None;
+                    let view = &mut views[region.view];
+                    if view.has_changes() {
+                        region.uplink.cells(view.take_changes());
+                    }
+                    if !region.uplink.is_empty() {
+                        message.regions.push(region.uplink.take());
+                    }
+                    if region.uplink.overflowed() {
+                        overflowed.extend(region.sessions.values().map(|conn| (group, conn.clone())));
+                    }
+                }
+                if let Ok(permit) = permit
+                    && !message.regions.is_empty()
+                {
+                    point!("edge.before_uplink");
+                    permit.send(message);
+                    point!("edge.uplink_sent");
+                }
+            }
+        }
+        for (group, conn) in overflowed {
+            self.drive(&conn, |session, now, _, out| session.handle_inputs_lost(now, group, out));
+        }
+    }
+}
+
+/// To an owner: this edge wants nothing more of a region.
+fn forget(group: GroupId) -> EdgeToNode {
+    EdgeToNode { regions: vec![EdgeToRegion { group: group.0, reset: true, ..EdgeToRegion::default() }] }
+}

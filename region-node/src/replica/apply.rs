@@ -1,0 +1,206 @@
+//! Applies committed entries, and acts on their effects.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_proto::cluster::{EdgeToRegion, InspectReply, NodeToEdge};
+use marchland_proto::storage::{
+    AdminOrder, ChannelAck, ChannelMessage, DetachOrder, Genesis, RegionEntry, Sleep, TickEntry, region_entry,
+};
+use marchland_raft::{Applied, Entry, Halt, MachineFault, Payload, Role};
+use marchland_region_core::{
+    Applied as CoreApplied, ApplyFault, Doing, ENTRY_FORMAT, Effects, Game, Region, RegionView, RulesId, TakenCut,
+};
+use marchland_types::{
+    CellId, CharacterId, CutNumber, GroupId, LogIndex, NodeId, Position, RegionId, ReplicaId, SecretTag, Term, Tick, planted,
+    point,
+};
+use prost::Message;
+use tokio::sync::{mpsc, oneshot};
+
+use super::publish::Source;
+use super::{Replica, Stop};
+use crate::arrivals::{Arrival, Arrivals};
+use crate::backlog::Backlog;
+use crate::doubt::{Doubt, Suspicion};
+use crate::ghosts::GhostPosts;
+use crate::hub::{Hub, Stamp};
+use crate::orphans::Orphans;
+use crate::outlets::{Outlets, Ownership};
+use crate::pace::{IDLE, Next, TICK, WATCHED};
+use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RulesFacts, SkippedFact};
+use crate::rate::TickRate;
+use crate::region_time::RegionTime;
+use crate::slot::Fence;
+
+/// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
+const CUTS_KEPT: usize = 4;
+
+impl<G: Game> Replica<G> {
+    pub(crate) fn apply(&mut self, entries: Vec<Entry>) -> Result<Vec<Bytes>, Stop> {
+        let answers = vec![Bytes::new(); entries.len()];
+        for entry in entries {
+            let position = entry.position;
+            match entry.payload {
+                Payload::Blank => self.applied.position = Some(position),
+                Payload::Membership(membership) => {
+                    self.applied.position = Some(position);
+                    self.applied.membership = membership;
+                }
+                Payload::Command(bytes) => self.apply_command(position, &bytes)?,
+            }
+            self.settle_ownership();
+        }
+        self.publish_facts();
+        Ok(answers)
+    }
+
+    /// Stands in for an entry that is to be skipped.
+    pub(crate) fn skip(&mut self, entry: Entry) -> Result<Bytes, MachineFault> {
+        let position = entry.position;
+        match entry.payload {
+            Payload::Blank => self.applied.position = Some(position),
+            Payload::Membership(membership) => {
+                self.applied.position = Some(position);
+                self.applied.membership = membership;
+            }
+            Payload::Command(bytes) => {
+                let group = self.group;
+                let fault = |fault: ApplyFault| MachineFault { group, reason: format!("entry {position}: {fault}") };
+                self.region.skip_into(position.index, &bytes, &mut self.effects).map_err(fault)?;
+                tracing::warn!(%group, entry = %position, tick = %self.region.tick(), "audit: an entry was skipped");
+                self.perform(position);
+            }
+        }
+        self.settle_ownership();
+        self.publish_facts();
+        Ok(Bytes::new())
+    }
+
+    fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), Stop> {
+        let began = (self.now)().0;
+        let (region, effects) = (&mut self.region, &mut self.effects);
+        // The state is of no use after a panic; it is restored before anything else is done with it.
+        let applied = catch_unwind(AssertUnwindSafe(|| region.apply_into(position.index, bytes, effects)));
+        let fence = self.fence.clone();
+        let Some(_passing) = fence.pass() else {
+            return Err(MachineFault { group: self.group, reason: "the replica was given up meanwhile".into() }.into());
+        };
+        match applied {
+            Ok(Ok(())) => {}
+            // Two leaders, or one that was not sure, each proposed to make the region. The first made it.
+            Ok(Err(ApplyFault::SecondGenesis { .. })) => self.effects.clear(),
+            Ok(Err(fault @ (ApplyFault::Panicked { .. } | ApplyFault::Malformed { .. } | ApplyFault::UnknownBody { .. }))) => {
+                let said = self.region.take_last_panic().map_or_else(String::new, |(_, text)| format!(": {text}"));
+                return Err(self.halts(position, &format!("{fault}{said}")));
+            }
+            Ok(Err(ApplyFault::Rules { wanted_rules: rules_version, wanted_content: content_hash, .. })) => {
+                let rules = RulesId { rules_version, content_hash };
+                return Err(Stop::Rules { rules, ran: self.region.genesis_entry().is_some() });
+            }
+            Ok(Err(fault)) => {
+                return Err(MachineFault { group: self.group, reason: format!("entry {position}: {fault}") }.into());
+            }
+            Err(panic) => {
+                let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+                return Err(self.halts(position, &format!("panicked: {}", text.unwrap_or("no text"))));
+            }
+        }
+        if let Some((handler, text)) = self.region.take_last_panic() {
+            tracing::error!(
+                group = %self.group, entry = %position, tick = %self.region.tick(), %handler, panic = text,
+                "rules panicked; what it was about had no effect"
+            );
+        }
+        self.time_step(position, (self.now)().0.saturating_sub(began));
+        self.perform(position);
+        Ok(())
+    }
+
+    fn halts(&mut self, position: Position, reason: &str) -> Stop {
+        let index = position.index;
+        let tick = self.region.doing().entry().map_or_else(|| self.region.tick(), |(_, tick)| tick.next());
+        self.halt(index);
+        Stop::Halt(Halt { index, reason: format!("tick {tick}: {reason}") })
+    }
+
+    fn time_step(&self, position: Position, took: Duration) {
+        if took <= self.step {
+            return;
+        }
+        self.outlets.facts.send_modify(|facts| facts.overruns += 1);
+        metrics::counter!("marchland_region_step_overruns_total", "group" => self.group.to_string()).increment(1);
+        tracing::debug!(group = %self.group, entry = %position, ?took, "an entry took longer than it should");
+    }
+
+    /// What follows from an entry that was applied, or skipped.
+    fn perform(&mut self, position: Position) {
+        self.applied.position = Some(position);
+        if self.effects.tick.is_some() {
+            self.ticked_at = Some((self.now)().0);
+        }
+        point!("region.applied");
+        if let Some(divergence) = self.effects.divergence {
+            if !std::mem::replace(&mut self.diverged, true) {
+                tracing::error!(
+                    group = %self.group, tick = %divergence.tick, own = divergence.own, proposer = divergence.proposer,
+                    "this replica's state differs from the owner's"
+                );
+            }
+            self.doubt.raise(Suspicion { tick: divergence.tick, own: divergence.own });
+        }
+        if !self.effects.attached.is_empty() {
+            point!("region.attached");
+        }
+        if !self.effects.replies.is_empty() {
+            point!("region.reply_kept");
+        }
+        if !self.effects.handed.is_empty() {
+            point!("region.handed_off");
+        }
+        if !self.effects.arrived.is_empty() {
+            point!("region.took_over");
+        }
+        if !self.effects.cuts.is_empty() {
+            point!("region.cut");
+        }
+        self.cuts.extend(self.effects.cuts.drain(..));
+        while self.cuts.len() > CUTS_KEPT {
+            self.cuts.pop_front();
+        }
+        self.tell_deliveries();
+        if let CoreApplied::Asleep = self.effects.applied {
+            point!("region.fell_asleep");
+        }
+        if let CoreApplied::Asleep | CoreApplied::StaysAwake(_) = self.effects.applied {
+            self.falls_asleep = false;
+            // One that could not fall asleep has a reason, which may last.
+            self.wanted_at = Some((self.now)().0);
+        }
+        match self.effects.applied {
+            // No time has passed.
+            CoreApplied::Barred => self.time = RegionTime::default(),
+            // Whoever drives the region may be at rest with it.
+            CoreApplied::Barrier => self.outlets.demand.notify_one(),
+            // What came with ticks under the barrier had no effect, and is sent again.
+            CoreApplied::Activated => self.stumble(),
+            _ => {}
+        }
+        if self.effects.outbox_changed {
+            self.outlets.posted.send_modify(|changes| *changes += 1);
+        }
+        // The term's own entry makes the owner; a command before it cannot be one of ours.
+        self.settle_ownership();
+        if self.is_owner() {
+            // Whoever subscribed since the last tick is shown this one.
+            self.look_at_arrivals();
+            if self.effects.tick.is_some() {
+                self.rate.tick((self.now)().0);
+            }
+            self.publish();
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Decides what the owner proposes next: a tick, sleep, or nothing.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_proto::cluster::{EdgeToRegion, InspectReply, NodeToEdge};
+use marchland_proto::storage::{
+    AdminOrder, ChannelAck, ChannelMessage, DetachOrder, Genesis, RegionEntry, Sleep, TickEntry, region_entry,
+};
+use marchland_raft::{Applied, Entry, Halt, MachineFault, Payload, Role};
+use marchland_region_core::{
+    Applied as CoreApplied, ApplyFault, Doing, ENTRY_FORMAT, Effects, Game, Region, RegionView, RulesId, TakenCut,
+};
+use marchland_types::{
+    CellId, CharacterId, CutNumber, GroupId, LogIndex, NodeId, Position, RegionId, ReplicaId, SecretTag, Term, Tick, planted,
+    point,
+};
+use prost::Message;
+use tokio::sync::{mpsc, oneshot};
+
+use super::Replica;
+use super::publish::Source;
+use crate::arrivals::{Arrival, Arrivals};
+use crate::backlog::Backlog;
+use crate::doubt::{Doubt, Suspicion};
+use crate::ghosts::GhostPosts;
+use crate::hub::{Hub, Stamp};
+use crate::orphans::Orphans;
+use crate::outlets::{Outlets, Ownership};
+use crate::pace::{IDLE, Next, TICK, WATCHED};
+use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RulesFacts, SkippedFact};
+use crate::rate::TickRate;
+use crate::region_time::RegionTime;
+use crate::slot::Fence;
+
+/// How soon a region of a new owner falls asleep if nobody wants anything of it: edges that served players there have come by then.
+const SOON: Duration = Duration::from_millis(500);
+/// Longest rest of a sleeping region's ticker: clocks may be set meanwhile.
+const REST_MAX_MS: u64 = 10_000;
+/// Rest of one that does not know the clock of the world yet.
+const REST_UNKNOWN: Duration = Duration::from_secs(1);
+
+impl<G: Game> Replica<G> {
+    /// What the ticker does next.
+    pub(crate) fn next(&mut self) -> Next {
+        self.look_at_arrivals();
+        if !self.is_owner() {
+            return Next::NotOwner;
+        }
+        if self.region.genesis_entry().is_none() {
+            return self.propose(region_entry::Body::Genesis(self.genesis.clone()), TICK);
+        }
+        if self.region.awaited_rules().is_some() {
+            // It has no effect, and its members tell with their answers how they are. What came in waits.
+            return self.propose(region_entry::Body::Tick(TickEntry::default()), TICK);
+        }
+        let ((now, clock_ms), region_ms) = ((self.now)(), self.region.now_ms());
+        if region_ms == 0 && clock_ms.is_none() {
+            // Its time begins with the clock of the world, which will be known soon.
+            return Next::Wait;
+        }
+        let (mut wanted, late) = (self.is_wanted(), self.percent() < 100);
+        let asleep_until_ms = self.region.asleep_until_ms();
+        if let Some(until_ms) = asleep_until_ms.filter(|_| !wanted) {
+            match clock_ms {
+                None => return Next::Sleep(REST_UNKNOWN),
+                Some(now_ms) if now_ms < until_ms => {
+                    return Next::Sleep(Duration::from_millis((until_ms - now_ms).min(REST_MAX_MS)));
+                }
+                // A timer runs down.
+                Some(_) => wanted = true,
+            }
+        }
+        if wanted {
+            self.wanted_at = Some(now);
+        } else if self.falls_asleep {
+            // Its entry is on its way.
+            return Next::Wait;
+        } else if asleep_until_ms.is_none() && region_ms > 0 && self.time.leaps(region_ms, clock_ms, late) {
+            // A tick first: deadlines do not count the leap, and would count the sleep.
+        } else if self.wanted_at.is_none() && now < self.owner_since + SOON {
+            // It need not tick for nobody: edges that served players here come soon.
+            return Next::Wait;
+        } else if self.wanted_at.is_none_or(|at| now >= at + IDLE) {
+            self.falls_asleep = true;
+            let wake_at_ms = self.region.next_due_ms().unwrap_or(u64::MAX);
+            let now_ms = if region_ms == 0 { clock_ms.unwrap_or(0) } else { self.time.newest_ms(region_ms) };
+            return self.propose(region_entry::Body::Sleep(Sleep { wake_at_ms, now_ms }), TICK);
+        }
+        self.falls_asleep = false;
+        if self.orphans.is_due(self.region.tick()) {
+            self.detach_orphans();
+        }
+        let region = &self.region;
+        let mut tick = self.backlog.take(|order| region.awaits_admission(order));
+        let time = match asleep_until_ms {
+            None if region_ms > 0 => self.time.next(region_ms, clock_ms, late),
+            _ => self.time.wake(region_ms, clock_ms),
+        };
+        (tick.now_ms, tick.leap_ms) = (time.now_ms, time.leap_ms);
+        // Planted: region time follows the clock, at up to twenty times the speed.
+        if let Some(clock_ms) = clock_ms.filter(|_| planted!("time-chases-clock")) {
+            (tick.now_ms, tick.leap_ms) = (clock_ms, 0);
+        }
+        tick.ghosts = self.outlets.ghosts.take();
+        // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0, unchecked.
+        tick.checked_tick = self.region.tick().0;
+        tick.checked_hash = self.region.hash_after(self.region.tick()).unwrap_or(0);
+        // Whoever is near a border may come over it with the next tick.
+        let slow = self.may_sleep() && self.region.world().session_count() == 0 && !self.region.sees_life();
+        if self.is_slow != slow {
+            self.is_slow = slow;
+            self.rate.restart((self.now)().0);
+        }
+        let then = if slow { WATCHED } else { TICK };
+        self.time.comes_after(then.as_millis() as u64);
+        self.propose(region_entry::Body::Tick(tick), then)
+    }
+
+    fn propose(&self, body: region_entry::Body, then: Duration) -> Next {
+        Next::Propose(Bytes::from(RegionEntry { format: ENTRY_FORMAT, body: Some(body) }.encode_to_vec()), then)
+    }
+
+    /// Only where there are other regions: a world that has one is never without somebody who looks at it for long.
+    fn may_sleep(&self) -> bool {
+        self.region.world().map().1.len() > 1
+    }
+
+    /// Whether anybody wants anything of the region now.
+    fn is_wanted(&self) -> bool {
+        let world = self.region.world();
+        !self.may_sleep()
+            || world.session_count() > 0
+            || self.hub.is_followed()
+            || !self.backlog.is_empty()
+            || !self.deliveries.is_empty()
+            || self.outlets.ghosts.are_lively()
+            || self.region.is_busy()
+    }
+
+    /// A tick that was taken is not, or may not be, committed. Everything that may be missing is asked for again.
+    pub(crate) fn stumble(&mut self) {
+        self.look_at_arrivals();
+        if self.is_owner() {
+            self.backlog.clear();
+            self.deliveries.clear();
+            self.falls_asleep = false;
+            self.time = RegionTime::default();
+            self.hub.gone(Some(self.me));
+        }
+    }
+
+    fn detach_orphans(&mut self) {
+        let sessions = self.region.attached_sessions();
+        let (hub, source) = (&self.hub, Source(&self.region));
+        let attached = sessions.map(|attach| (attach, hub.is_served(attach.0, &source)));
+        for order in self.orphans.sweep(attached) {
+            tracing::info!(group = %self.group, character = order.character, "no edge serves this session any more");
+            self.backlog.detach(order);
+        }
+    }
+
+    pub(crate) fn order(&mut self, order: AdminOrder) {
+        if self.is_owner() {
+            self.backlog.order(order);
+        }
+    }
+}
