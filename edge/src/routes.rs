@@ -15,7 +15,7 @@ const SILENCE: Duration = Duration::from_millis(500);
 /// How long it may be silent in any case.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// After so much silence at full rate, every node is asked who owns the region: four ticks.
-const DOUBT: Duration = Duration::from_millis(200);
+const ASK_AFTER: Duration = Duration::from_millis(200);
 /// Pause before a node is asked that was named as the leader.
 const HINT_PAUSE: Duration = Duration::from_millis(5);
 /// Pause before the next node is asked when nobody was named.
@@ -77,7 +77,7 @@ impl Route {
 
     /// Whether no owner has ticked for so long that somebody else should be asked, too.
     pub(crate) fn is_unserved(&self, now: Duration, time_rate: u32) -> bool {
-        now.saturating_sub(self.served_at) >= DOUBT * 100 / time_rate.clamp(1, 100)
+        now.saturating_sub(self.served_at) >= ASK_AFTER * 100 / time_rate.clamp(1, 100)
     }
 
     /// The last tick of an owner, or when one was wanted first.

@@ -18,7 +18,7 @@ use marchland_edge_core::session::{SessionKey, Whereabouts};
 use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
 use marchland_proto::client::{Pong, server_message::Body};
 use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
-use marchland_proto::net::{AcceptTrouble, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_proto::net::{AcceptBackoff, ClusterSecurity, Listener, Transport, node_channel};
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
 use tokio::sync::{Notify, Semaphore, mpsc};
@@ -183,7 +183,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
 
     async fn accept(self: Rc<Self>, listener: Arc<T::Listener>) {
         let courtesies = Arc::new(Semaphore::new(self.shared.options.limits.handshakes_max));
-        let mut trouble = AcceptTrouble::new("player port");
+        let mut backoff = AcceptBackoff::new("player port");
         loop {
             let Ok(socket) = self.shared.sockets.clone().acquire_owned().await else { return };
             while !self.shared.admission.is_workers_turn(self.number) {
@@ -193,7 +193,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 Ok((stream, from)) => {
                     spawn_local(welcome(self.clone(), (stream, socket), from, courtesies.clone()));
                 }
-                Err(error) => trouble.pause(&error).await,
+                Err(error) => backoff.pause(&error).await,
             }
         }
     }

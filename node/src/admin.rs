@@ -28,7 +28,7 @@ use prost::Message;
 use super::clocks::NodeClock;
 use super::host::Host;
 use super::rules::told;
-use super::scrubber::RotFound;
+use super::scrubber::RotCount;
 use super::settings::NodeSettings;
 
 /// How long a development token is valid.
@@ -88,7 +88,7 @@ pub struct NodeAdmin<C> {
     waits_for: Mutex<Option<String>>,
     pub(super) groups: OnceLock<Groups>,
     pub(super) edge: OnceLock<Edge>,
-    pub(super) rot_found: RotFound,
+    pub(super) rot_count: RotCount,
     pages: OnceLock<Pages>,
     pub(super) reserve_bytes: u64,
     certificates: Mutex<Vec<CertificateFacts>>,
@@ -109,7 +109,7 @@ impl<C: Clock> NodeAdmin<C> {
             host: Host::default(),
             groups: OnceLock::new(),
             edge: OnceLock::new(),
-            rot_found: RotFound::default(),
+            rot_count: RotCount::default(),
             pages: OnceLock::new(),
         }
     }
@@ -154,8 +154,8 @@ impl<C: Clock> NodeAdmin<C> {
     }
 
     /// Where found rot is counted.
-    pub(super) fn rot_found(&self) -> RotFound {
-        self.rot_found.clone()
+    pub(super) fn rot_count(&self) -> RotCount {
+        self.rot_count.clone()
     }
 
     /// The node's edge is bound. Called once.
@@ -319,7 +319,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                 groups,
                 clients: self.edge.get().map_or(0, |e| e.stats().clients as u32),
                 ready: is_served(&findings),
-                rot_found: facts.rot_found,
+                rot_count: facts.rot_count,
                 not_ready_because: findings
                     .first()
                     .filter(|worst| worst.level() == Level::NotServed)

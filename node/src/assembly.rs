@@ -26,9 +26,9 @@ use tokio::sync::{Mutex, oneshot, watch};
 use tokio::task::JoinSet;
 
 use super::admin::{NodeAdmin, OPENS_FOLDER};
-use super::birth;
 use super::front::{Front, FrontRegions};
 use super::groups::Opening;
+use super::incarnation;
 use super::neighbours::Neighbours;
 use super::scrubber::Scrubber;
 use super::settings::{Member, NodeSettings};
@@ -115,7 +115,7 @@ impl AddressBook for Book {
     fn standing(&self, replica: ReplicaId) -> Standing {
         match self.registry.standing(replica) {
             // A founder speaks before there is a directory that could know of it.
-            Standing::Unknown if replica.incarnation() == birth::FIRST && self.address(replica.node()).is_some() => {
+            Standing::Unknown if replica.incarnation() == Incarnation::FIRST && self.address(replica.node()).is_some() => {
                 Standing::Issued
             }
             standing => standing,
@@ -149,7 +149,7 @@ struct Inner<S: Seams> {
     /// Parts that end when the node stops, taken by [`Node::stop`].
     parts: Mutex<Option<Parts<S>>>,
     fatal: watch::Receiver<Option<String>>,
-    quiet: watch::Sender<bool>,
+    stopping: watch::Sender<bool>,
 }
 
 struct Parts<S: Seams> {
@@ -183,7 +183,7 @@ impl<S: Seams> Node<S> {
         security: ClusterSecurity,
     ) -> Result<Self, NodeError> {
         let (fatal_tx, fatal) = watch::channel(None);
-        let quiet = watch::Sender::new(false);
+        let stopping = watch::Sender::new(false);
         let mut tasks = JoinSet::new();
         let mut watchers = JoinSet::new();
         let front = Front::new();
@@ -222,7 +222,7 @@ impl<S: Seams> Node<S> {
             let disk = seams.disk();
             // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
             if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
-                birth::find_world::<S>(&peers, &settings, &disk, |what| source.waits(Some(what))).await?;
+                incarnation::find_world::<S>(&peers, &settings, &disk, |what| source.waits(Some(what))).await?;
                 source.waits(Some(OPENS_FOLDER.into()));
             }
             let mut opened =
@@ -245,7 +245,7 @@ impl<S: Seams> Node<S> {
             front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
             let checkpoints = Checkpoints::open(disk, &opened.checkpoints_dir(), settings.checkpoints)?;
             let waits = |what: String| source.waits(Some(what));
-            let incarnation = birth::incarnation::<S>(&peers, &settings, &mut opened, waits).await?;
+            let incarnation = incarnation::incarnation::<S>(&peers, &settings, &mut opened, waits).await?;
             source.waits(Some("its groups, which are being opened".into()));
             let registry = Registry::default();
             let options = NodeOptions {
@@ -277,7 +277,7 @@ impl<S: Seams> Node<S> {
                 registry: &registry,
                 checkpoints: &checkpoints,
                 fatal: &fatal_tx,
-                quiet: &quiet,
+                stopping: &stopping,
                 ghosts: ghosts.clone(),
                 clock,
             };
@@ -289,18 +289,18 @@ impl<S: Seams> Node<S> {
                 checkpoints: checkpoints.clone(),
                 raft: node.clone(),
                 executor: seams.executor(),
-                found: source.rot_found(),
+                found: source.rot_count(),
             };
             watchers.spawn(scrubber.run());
             let neighbours =
                 Neighbours { raft: node.clone(), regions: regions.clone(), peers: peers.clone(), members, posts: ghosts };
             watchers.spawn(neighbours.run());
             watchers.spawn(super::handover::make_way(node.clone()));
-            watchers.spawn(super::quiet::let_rest(node.clone()));
+            watchers.spawn(super::idle_groups::let_rest(node.clone()));
             watchers.spawn(super::spread::spread(node.clone(), settings.voters()));
             watchers.spawn(keep_members(node.clone(), registry.clone()));
-            watchers.spawn(birth::stand_down(registry, node.replica(), fatal_tx.clone()));
-            tasks.spawn(birth::register::<S>(peers.clone(), settings.clone(), opened.id(), incarnation, fatal_tx.clone()));
+            watchers.spawn(incarnation::stand_down(registry, node.replica(), fatal_tx.clone()));
+            tasks.spawn(incarnation::register::<S>(peers.clone(), settings.clone(), opened.id(), incarnation, fatal_tx.clone()));
             raft = Some(node);
             folder = Some(opened);
         } else {
@@ -334,7 +334,7 @@ impl<S: Seams> Node<S> {
         }
         source.waits(None);
         let parts = Parts { tasks, watchers, stop_server, edge_end, writer_end, folder };
-        Ok(Self(Arc::new(Inner { settings, source, raft, edge, seams, parts: Mutex::new(Some(parts)), fatal, quiet })))
+        Ok(Self(Arc::new(Inner { settings, source, raft, edge, seams, parts: Mutex::new(Some(parts)), fatal, stopping })))
     }
 
     /// Status, cuts and inspection of this node.
@@ -389,7 +389,7 @@ impl<S: Seams> Node<S> {
         parts.watchers.shutdown().await;
         let mut result = Ok(());
         if let Some(raft) = &self.0.raft {
-            self.0.quiet.send_replace(true);
+            self.0.stopping.send_replace(true);
             settle(&raft.groups()).await;
             persist_all(raft.groups().to_vec()).await;
             raft.shutdown().await;

@@ -95,7 +95,7 @@ impl<C: Clock> NodeClock<C> {
                 let took = now.saturating_sub(asked_at);
                 let at = asked_at + took / 2;
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
-                let heard = Heard { at, ahead_ms, doubt_ms: took.as_millis() as u64 / 2 };
+                let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
             }
             // A node of an earlier version.

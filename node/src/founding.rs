@@ -84,15 +84,15 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
     /// Initialises what is pristine, in order. Ends when everything has been initialised, here or by others.
     pub(super) async fn run(self) {
         let founded = async {
-            self.found_directory().await?;
-            self.found_others().await
+            self.initialise_directory().await?;
+            self.initialise_others().await
         };
         if let Err(Unfounded(reason)) = founded.await {
             self.fatal.send_replace(Some(format!("the world cannot be founded: {reason}")));
         }
     }
 
-    async fn found_directory(&self) -> Result<(), Unfounded> {
+    async fn initialise_directory(&self) -> Result<(), Unfounded> {
         let group = self.directory.group();
         // Others may have initialised it, and told this replica.
         let heard = async {
@@ -126,7 +126,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
         }
     }
 
-    async fn found_others(&self) -> Result<(), Unfounded> {
+    async fn initialise_others(&self) -> Result<(), Unfounded> {
         if self.others.is_empty() {
             return Ok(());
         }
@@ -154,7 +154,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
             let is_own = turn == Some(&self.own);
             if is_own { &mut own } else { &mut others }.push((group.clone(), members.clone()));
         }
-        found(own).await?;
+        initialise_all(own).await?;
         loop {
             others.retain(|(group, _)| is_pristine(&group.status()));
             let left = others.len();
@@ -165,14 +165,14 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
             others.retain(|(group, _)| is_pristine(&group.status()));
             if others.len() == left {
                 // Whoever's turn it is may be away.
-                return found(others).await;
+                return initialise_all(others).await;
             }
         }
     }
 }
 
 /// Initialises groups, and waits for each to be led.
-async fn found(groups: Vec<(Group, BTreeSet<ReplicaId>)>) -> Result<(), Unfounded> {
+async fn initialise_all(groups: Vec<(Group, BTreeSet<ReplicaId>)>) -> Result<(), Unfounded> {
     let founded = futures::stream::iter(groups).map(|(group, members)| async move {
         let mut status = group.watch();
         initialise(group, members).await?;
@@ -194,7 +194,7 @@ async fn initialise(group: Group, members: BTreeSet<ReplicaId>) -> Result<(), Un
 
 /// Begins the realm, if this replica leads one that has not begun. Ends when it has. A node that is told of another realm than there
 /// is would look for it elsewhere than the rest, and stops.
-pub(super) async fn found_realm<K: KeyedStore, C: Clock>(
+pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
     service: Arc<RealmService<Group, K, C>>,
     genesis: RealmGenesis,
     fatal: watch::Sender<Option<String>>,

@@ -1,6 +1,6 @@
 //! The services of the cluster port, which answer before the groups behind them are open.
 //!
-//! A node that starts for the first time asks the others who it is ([`super::birth`]), and they may be asking it: so the
+//! A node that starts for the first time asks the others who it is ([`super::incarnation`]), and they may be asking it: so the
 //! cluster port answers from the start. Raft is not there yet then, and the directory says "unborn" until this replica has
 //! applied the world's first entry, unless its log shows that the world was made before this start. Before its log is open it
 //! says nothing of the world at all.

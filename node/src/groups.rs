@@ -24,10 +24,10 @@ use tokio::task::JoinSet;
 
 use super::admin::NodeAdmin;
 use super::assembly::NodeError;
-use super::birth;
 use super::clocks::NodeClock;
-use super::founding::{Founding, found_realm};
+use super::founding::{Founding, propose_realm_genesis};
 use super::front::Front;
+use super::incarnation;
 use super::keeper::{Keeper, open_with_state};
 use super::order::busiest_first;
 use super::settings::NodeSettings;
@@ -64,7 +64,7 @@ pub(super) struct Opening<'a, S: Seams> {
     pub(super) registry: &'a Registry,
     pub(super) checkpoints: &'a Checkpoints<S::Disk>,
     pub(super) fatal: &'a watch::Sender<Option<String>>,
-    pub(super) quiet: &'a watch::Sender<bool>,
+    pub(super) stopping: &'a watch::Sender<bool>,
     pub(super) ghosts: GhostPosts,
     pub(super) clock: NodeClock<S::Clock>,
 }
@@ -89,7 +89,7 @@ impl<S: Seams> Opening<'_, S> {
         let directory_id = GroupId::directory(world);
         let keyed = seams.open_keyed(&folder.keyed_dir(), settings.keyed).await?;
         // A later incarnation founds nothing: whoever leads a group takes it in.
-        let founds = raft.replica().incarnation() == birth::FIRST;
+        let founds = raft.replica().incarnation() == Incarnation::FIRST;
         if !founds {
             tracing::warn!(replica = %raft.replica(), "not a founding replica: waits to be a member of its groups");
         }
@@ -140,7 +140,7 @@ impl<S: Seams> Opening<'_, S> {
             token_key: Bytes::copy_from_slice(&settings.token_key),
             vaults: VAULTS,
         };
-        tasks.spawn(birth::found(directory.service(), directory_genesis, self.fatal.clone()));
+        tasks.spawn(incarnation::propose_directory_genesis(directory.service(), directory_genesis, self.fatal.clone()));
         let founding = Founding {
             realm: realm.clone(),
             directory: directory.service(),
@@ -179,7 +179,7 @@ impl<S: Seams> Opening<'_, S> {
                 members: members.clone(),
                 delivery: delivery.clone(),
                 fatal: self.fatal.clone(),
-                quiet: self.quiet.subscribe(),
+                stopping: self.stopping.subscribe(),
             };
             tasks.spawn(keeper.run(group));
         }
@@ -210,7 +210,7 @@ impl<S: Seams> Opening<'_, S> {
         }
         front.realm().set(realm.service());
         let genesis = RealmGenesis { cluster: settings.cluster.clone(), plan: Some(plan(GroupId::realm(), &voters)) };
-        tasks.spawn(found_realm(realm.service(), genesis, self.fatal.clone()));
+        tasks.spawn(propose_realm_genesis(realm.service(), genesis, self.fatal.clone()));
         Ok(Some(realm))
     }
 

@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! another replica has another hash ─▶ ask all for theirs ─▶ sound: nothing    open: once more, later
-//!                                                          odd: owns nothing ─▶ leads no more ─▶ closed
+//!                                                          diverged: owns nothing ─▶ leads no more ─▶ closed
 //!                                                               ─▶ state of a replica of the majority ─▶ opened again
 //! ```
 //!
-//! Log and vote are kept: only the state was wrong, and what it was is put aside, never deleted. A replica that turns out odd again
+//! Log and vote are kept: only the state was wrong, and what it was is put aside, never deleted. A replica that diverges again
 //! and again is rebuilt less and less often: its machine or its build is broken, and that needs a person.
 
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ const OPEN_PAUSE: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Attempts between two lines in the log.
 const TELL_EVERY: u32 = 20;
-/// A replica that is odd again within this time is broken in some other way.
+/// A replica that diverges again within this time is broken in some other way.
 const AGAIN_WITHIN: Duration = Duration::from_secs(600);
 /// The first pause before such a replica is rebuilt; doubled each time.
 const AGAIN_PAUSE: Duration = Duration::from_secs(10);
@@ -57,7 +57,7 @@ pub(super) struct Keeper<T> {
     pub(super) delivery: Arc<PeerDelivery<T, Members>>,
     pub(super) fatal: watch::Sender<Option<String>>,
     /// The node stops: nothing new is begun.
-    pub(super) quiet: watch::Receiver<bool>,
+    pub(super) stopping: watch::Receiver<bool>,
 }
 
 /// Opens a group. One whose state is lost gets a peer's before it takes part, and waits for a peer that has one.
@@ -96,16 +96,16 @@ impl<T: Transport> Keeper<T> {
             let pump = ChannelPump::new(id, outbox, self.delivery.clone(), PumpOptions::default());
             let roles = self.machine.roles();
             work.spawn(async move { pump.run(roles).await });
-            let (mut status, mut quiet) = (group.watch(), self.quiet.clone());
+            let (mut status, mut stopping) = (group.watch(), self.stopping.clone());
             let sound = tokio::select! {
-                sound = self.found_odd(&group) => sound,
+                sound = self.until_diverged(&group) => sound,
                 // A replica that failed stays as it is, for a person to see.
                 () = async { drop(status.wait_for(|status| status.role == Role::Stopped).await) } => return self.tell_misfit(),
-                () = async { drop(quiet.wait_for(|quiet| *quiet).await) } => return work.shutdown().await,
+                () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => return work.shutdown().await,
             };
             metrics::counter!("marchland_replicas_odd_total", "group" => id.to_string()).increment(1);
             if let Err(error) = self.machine.judged(false).await {
-                tracing::error!(group = %id, %error, "an odd replica cannot be taken out of service");
+                tracing::error!(group = %id, %error, "a diverged replica cannot be taken out of service");
                 return;
             }
             give_up_leadership(&group, &sound).await;
@@ -114,7 +114,7 @@ impl<T: Transport> Keeper<T> {
             again = if rebuilt_at.is_some_and(|at| at.elapsed() < AGAIN_WITHIN) { again + 1 } else { 0 };
             if again > 0 {
                 let pause = AGAIN_PAUSE * 2u32.pow((again - 1).min(AGAIN_DOUBLINGS));
-                tracing::error!(group = %id, again, ?pause, "this replica turned out odd again: look at the machine and the build");
+                tracing::error!(group = %id, again, ?pause, "this replica diverged again: look at the machine and the build");
                 sleep(pause).await;
             }
             let Some(opened) = self.rebuilt(&group, &sound).await else { return };
@@ -132,25 +132,25 @@ impl<T: Transport> Keeper<T> {
         }
     }
 
-    /// Resolves, with replicas of the majority, when this replica is the odd one.
-    async fn found_odd(&self, group: &Group) -> Vec<ReplicaId> {
-        let mut doubts = self.machine.doubts();
+    /// Resolves, with replicas of the majority, when this replica has diverged.
+    async fn until_diverged(&self, group: &Group) -> Vec<ReplicaId> {
+        let mut suspicions = self.machine.suspicions();
         loop {
             // Its sender lives in the machine.
-            let Ok(suspicion) = doubts.wait_for(Option::is_some).await.map(|raised| *raised) else {
+            let Ok(suspicion) = suspicions.wait_for(Option::is_some).await.map(|raised| *raised) else {
                 return std::future::pending().await;
             };
             let Some(suspicion) = suspicion else { continue };
             match self.judge(group, suspicion).await {
                 // Planted: it goes on as if nothing were.
-                (Verdict::Odd(majority), sound) if !planted!("odd-leader-obeyed") => {
+                (Verdict::Diverged(majority), sound) if !planted!("odd-leader-obeyed") => {
                     tracing::error!(
                         group = %group.id(), tick = %suspicion.tick, own = suspicion.own, majority, ?sound,
                         "this replica's state is not the majority's: it is taken out of service and rebuilt"
                     );
                     return sound;
                 }
-                (Verdict::Sound | Verdict::Odd(_), _) => {
+                (Verdict::Sound | Verdict::Diverged(_), _) => {
                     tracing::warn!(group = %group.id(), tick = %suspicion.tick, "this replica has the majority's state, another one not");
                     // A worker that takes no work has failed, which the group's status shows.
                     let _ = self.machine.judged(true).await;
@@ -164,8 +164,8 @@ impl<T: Transport> Keeper<T> {
                 }
             }
             // What was raised meanwhile was raised by the same difference, and is looked into by the next tick's.
-            doubts.mark_unchanged();
-            if doubts.changed().await.is_err() {
+            suspicions.mark_unchanged();
+            if suspicions.changed().await.is_err() {
                 return std::future::pending().await;
             }
         }
@@ -185,7 +185,7 @@ impl<T: Transport> Keeper<T> {
             let verdict = judge(suspicion.own, &others, status.voters.len());
             let everyone = told.len() + 1 >= status.voters.len();
             if verdict != Verdict::Open || everyone || Instant::now() >= end {
-                let sound = told.iter().filter(|(_, hash)| Verdict::Odd(**hash) == verdict).map(|(id, _)| *id).collect();
+                let sound = told.iter().filter(|(_, hash)| Verdict::Diverged(**hash) == verdict).map(|(id, _)| *id).collect();
                 return (verdict, sound);
             }
             sleep(ASK_PAUSE).await;
@@ -212,7 +212,7 @@ impl<T: Transport> Keeper<T> {
         // Whichever replicas their nodes have now.
         let sound: Vec<_> = sound.iter().map(|id| ReplicaId::new(id.node(), Incarnation(0))).collect();
         if let Err(error) = self.machine.reopen().await {
-            tracing::error!(group = %id, %error, "an odd replica cannot be rebuilt");
+            tracing::error!(group = %id, %error, "a diverged replica cannot be rebuilt");
             return None;
         }
         let mut attempt: u32 = 0;
@@ -227,7 +227,7 @@ impl<T: Transport> Keeper<T> {
                     }
                 }
                 Err(error @ (OpenError::AlreadyOpen(_) | OpenError::Machine(_) | OpenError::Recovery { .. })) => {
-                    tracing::error!(group = %id, %error, "an odd replica cannot be rebuilt; the next start of this node tries again");
+                    tracing::error!(group = %id, %error, "a diverged replica cannot be rebuilt; the next start of this node tries again");
                     return None;
                 }
             }
@@ -245,7 +245,7 @@ async fn give_up_leadership(group: &Group, sound: &[ReplicaId]) {
     for heir in sound {
         match group.transfer_leadership(*heir).await {
             Ok(()) => {
-                tracing::warn!(group = %group.id(), %heir, "an odd replica gave up leadership");
+                tracing::warn!(group = %group.id(), %heir, "a diverged replica gave up leadership");
                 return;
             }
             Err(error) => tracing::warn!(group = %group.id(), %heir, %error, "leadership was not taken over"),

@@ -10,7 +10,6 @@
 
 mod admin;
 mod assembly;
-mod birth;
 mod certificates;
 mod clocks;
 pub mod config;
@@ -20,6 +19,8 @@ mod front;
 mod groups;
 mod handover;
 mod host;
+mod idle_groups;
+mod incarnation;
 mod keeper;
 mod logs;
 mod metrics;
@@ -32,7 +33,6 @@ mod pages;
 pub mod play;
 mod process;
 mod pumps;
-mod quiet;
 mod renewal;
 mod rules;
 mod scrubber;

@@ -35,9 +35,9 @@ const SUPERSEDE_WITHIN: Duration = Duration::from_secs(30);
 
 /// How often rot was found since the start.
 #[derive(Clone, Default)]
-pub(super) struct RotFound(Arc<AtomicU64>);
+pub(super) struct RotCount(Arc<AtomicU64>);
 
-impl RotFound {
+impl RotCount {
     pub(super) fn count(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
@@ -52,7 +52,7 @@ pub(super) struct Scrubber<D: Disk, X> {
     pub(super) raft: RaftNode,
     /// Reading is work for its background.
     pub(super) executor: X,
-    pub(super) found: RotFound,
+    pub(super) found: RotCount,
 }
 
 /// What one look at a file came to.

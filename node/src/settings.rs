@@ -15,10 +15,9 @@ use marchland_storage::checkpoint::CheckpointOptions;
 use marchland_storage::keyed::{KeyedEngine, KeyedOptions};
 use marchland_storage::log::LogOptions;
 use marchland_types::seam::Entropy;
-use marchland_types::{NodeId, ReplicaId, WorldId, text};
+use marchland_types::{Incarnation, NodeId, ReplicaId, WorldId, text};
 
 use super::assembly::NodeError;
-use super::birth;
 use crate::config::{GridConfig, KeyedEngineConfig, NodeConfig};
 use crate::seams::SystemEntropy;
 
@@ -192,12 +191,12 @@ impl NodeSettings {
 
     /// Members of every group of the world: the founding incarnation of each node.
     pub(super) fn voters(&self) -> BTreeSet<ReplicaId> {
-        self.members.keys().map(|node| ReplicaId::new(*node, birth::FIRST)).collect()
+        self.members.keys().map(|node| ReplicaId::new(*node, Incarnation::FIRST)).collect()
     }
 
     /// Members of the realm: the founding incarnation of each of its hosts.
     pub(super) fn realm_voters(&self) -> BTreeSet<ReplicaId> {
-        self.realm.keys().map(|node| ReplicaId::new(*node, birth::FIRST)).collect()
+        self.realm.keys().map(|node| ReplicaId::new(*node, Incarnation::FIRST)).collect()
     }
 }
 

@@ -200,7 +200,7 @@ impl MachineState {
         // A machine that waits may find what it waits for, and stands in for nothing.
         let mut outcome = if self.waits() { self.apply_run(rest.to_vec()).await } else { self.apply_or_skip(rest).await };
         loop {
-            if self.look_at_fit() && matches!(outcome, Err(Stop::Failed(_) | Stop::Halted(_))) {
+            if self.look_at_fit() && matches!(outcome, Err(NotApplied::Failed(_) | NotApplied::Halted(_))) {
                 return Ok(self.pass(entries));
             }
             let (halt, has_failed) = match outcome {
@@ -208,16 +208,16 @@ impl MachineState {
                     self.halts.resumed();
                     return Ok(Some(answers));
                 }
-                Err(Stop::Ended(error)) => return Err(error),
-                Err(Stop::Failed(halt)) => (halt, true),
-                Err(Stop::Halted(halt)) => (halt, false),
+                Err(NotApplied::Ended(error)) => return Err(error),
+                Err(NotApplied::Failed(halt)) => (halt, true),
+                Err(NotApplied::Halted(halt)) => (halt, false),
             };
             let restored = match self.halts.park(&halt, has_failed, self.machine.recovered()).await {
                 Way::Again => match rest.first() {
                     Some(first) => self.restore(first.position.index).await,
                     None => Ok(()),
                 },
-                Way::Given(snapshot) => self.take(snapshot).await.map_err(Stop::Ended),
+                Way::Given(snapshot) => self.take(snapshot).await.map_err(NotApplied::Ended),
                 Way::Hopeless => return Err(self.fail(halt.reason)),
                 Way::Superseded => return Ok(None),
                 Way::Closing => return Err(io::Error::other(format!("halted at entry {}", halt.index))),
@@ -293,7 +293,7 @@ impl MachineState {
     }
 
     /// Applies entries, standing in for those that are to be skipped.
-    async fn apply_or_skip(&self, entries: &[Entry]) -> Result<Vec<Bytes>, Stop> {
+    async fn apply_or_skip(&self, entries: &[Entry]) -> Result<Vec<Bytes>, NotApplied> {
         let mut answers = Vec::with_capacity(entries.len());
         let mut rest = entries;
         while let Some(next) = rest.first() {
@@ -310,7 +310,7 @@ impl MachineState {
         Ok(answers)
     }
 
-    async fn apply_run(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, Stop> {
+    async fn apply_run(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, NotApplied> {
         let count = entries.len();
         if let Some(reason) = self.fault_now() {
             return Err(io::Error::other(reason).into());
@@ -323,13 +323,13 @@ impl MachineState {
             Err(panic) => format!("panicked: {}", panic_text(&*panic)),
         };
         Err(match self.machine.halted() {
-            Some(halt) => Stop::Halted(halt),
-            None => Stop::Failed(Halt { index: first, reason }),
+            Some(halt) => NotApplied::Halted(halt),
+            None => NotApplied::Failed(Halt { index: first, reason }),
         })
     }
 
     /// Takes the state back to what is durable, and from there to just before `first`.
-    async fn restore(&self, first: LogIndex) -> Result<(), Stop> {
+    async fn restore(&self, first: LogIndex) -> Result<(), NotApplied> {
         let restored = self.guarded(self.machine.restored()).await?.position;
         let mut next = restored.map_or(LogIndex(0), |position| position.index.next());
         while next < first {
@@ -439,7 +439,7 @@ impl RaftSnapshotBuilder<TypeConfig> for MachineAdapter {
 }
 
 /// Why entries were not applied.
-enum Stop {
+enum NotApplied {
     /// The group has ended on this node.
     Ended(io::Error),
     /// The machine failed at this entry or a later one, and does not say that it halts.
@@ -448,7 +448,7 @@ enum Stop {
     Halted(Halt),
 }
 
-impl From<io::Error> for Stop {
+impl From<io::Error> for NotApplied {
     fn from(error: io::Error) -> Self {
         Self::Ended(error)
     }

@@ -195,7 +195,7 @@ impl Network {
     }
 }
 
-fn odd(body: &Body) -> Malformed {
+fn unexpected(body: &Body) -> Malformed {
     Malformed(format!("answer of another kind, about {} bytes", wire::size_of(body)))
 }
 
@@ -238,7 +238,7 @@ async fn append(
             heard(Word { applied, short_of_room, fit: Fit::from_u32(answer.fit) });
             wire::append_answer_in(&answer).map_err(refused)?
         }
-        other => return Err(refused(odd(&other))),
+        other => return Err(refused(unexpected(&other))),
     };
     if answer.is_conflict() && prev.is_none() {
         return Err(refused(Malformed("conflict before the first entry".into())));
@@ -312,7 +312,7 @@ impl Network {
         let body = Body::Vote(wire::vote_request_out(request, pre));
         match self.call(Lane::Control, body, option.soft_ttl(), RPCTypes::Vote).await? {
             Body::VoteAnswer(answer) => wire::vote_answer_in(&answer).map_err(unreachable),
-            other => Err(unreachable(odd(&other))),
+            other => Err(unreachable(unexpected(&other))),
         }
     }
 }
@@ -326,7 +326,7 @@ impl NetTransferLeader<TypeConfig> for Network {
         let body = Body::Transfer(wire::transfer_out(&request));
         match self.call(Lane::Control, body, option.soft_ttl(), RPCTypes::TransferLeader).await? {
             Body::TransferAnswer(answer) => wire::transfer_answer_in(&answer).map_err(unreachable),
-            other => Err(unreachable(odd(&other))),
+            other => Err(unreachable(unexpected(&other))),
         }
     }
 }

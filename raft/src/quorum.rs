@@ -75,7 +75,7 @@ impl GroupInner {
         let metrics = metrics.borrow_watched();
         let leads = metrics.state == ServerState::Leader;
         let is_alone = leads && types::voters(&metrics.membership_config).len() == 1;
-        if is_alone || matches!(self.rest(), Rest::Quiet(_)) {
+        if is_alone || matches!(self.rest(), Rest::Idle(_)) {
             return Some(Duration::ZERO);
         }
         let answered = metrics.last_quorum_acked.as_ref().filter(|_| leads).map(|at| at.into_inner().elapsed());

@@ -39,9 +39,9 @@ pub(crate) async fn run(group: Weak<GroupInner>, index: LogIndex) {
             return;
         }
         match look(&group, index).await {
-            Found::Helped => return,
-            Found::Later => hopeless = 0,
-            Found::Nowhere => {
+            Rescue::Helped => return,
+            Rescue::Later => hopeless = 0,
+            Rescue::Nowhere => {
                 hopeless += 1;
                 if hopeless == ROUNDS {
                     group.state.halts().give_up_hope(index);
@@ -51,7 +51,7 @@ pub(crate) async fn run(group: Weak<GroupInner>, index: LogIndex) {
     }
 }
 
-enum Found {
+enum Rescue {
     /// A state was given.
     Helped,
     /// Somebody did not answer, or is not that far yet.
@@ -60,10 +60,10 @@ enum Found {
     Nowhere,
 }
 
-async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Found {
-    let Some(node) = group.node.upgrade() else { return Found::Later };
+async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Rescue {
+    let Some(node) = group.node.upgrade() else { return Rescue::Later };
     let others: Vec<ReplicaId> = group.status().voters.into_iter().filter(|voter| *voter != node.me()).collect();
-    let mut found = Found::Nowhere;
+    let mut found = Rescue::Nowhere;
     for peer in others {
         match node.fetch(group.id(), peer, index, Bytes::new()).await {
             Ok(_) if matches!(group.status().role, Role::Leader(_)) => {
@@ -71,17 +71,17 @@ async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Found {
                     Ok(()) => tracing::warn!(group = %group.id(), heir = %peer, "handed over: only this replica stands still"),
                     Err(error) => tracing::info!(group = %group.id(), heir = %peer, %error, "not taken over"),
                 }
-                return Found::Later;
+                return Rescue::Later;
             }
             Ok(snapshot) => {
                 tracing::warn!(group = %group.id(), %peer, at = ?snapshot.applied.position, "a peer's state is taken: only this replica stands still");
                 group.state.halts().give(snapshot);
-                return Found::Helped;
+                return Rescue::Helped;
             }
             Err(LinkError::Refused(_)) => {}
             Err(error) => {
                 tracing::debug!(group = %group.id(), %peer, %error, "no state from this peer");
-                found = Found::Later;
+                found = Rescue::Later;
             }
         }
     }

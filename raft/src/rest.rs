@@ -54,7 +54,7 @@ pub(crate) enum Rest {
     #[default]
     Awake,
     /// It does not; this replica led it then.
-    Quiet(ReplicaId),
+    Idle(ReplicaId),
     /// It will, unless its leader is heard before: then, too, but without an election.
     Wakes(Instant),
 }
@@ -215,7 +215,7 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
             Rest::Awake => {}
             Rest::Wakes(at) if now >= at => group.ticks_again(),
             Rest::Wakes(_) => rests = true,
-            Rest::Quiet(_) => {
+            Rest::Idle(_) => {
                 rests = true;
                 // Planted: whoever rests does not look who is gone.
                 if !planted!("rest-outlives-leader")
@@ -296,7 +296,7 @@ impl GroupInner {
         let ready =
             matches!(status.role, Role::Leader(_)) && is_majority && status.learners.is_empty() && status.halted.is_none();
         let Some((vote, last)) = self.settled().filter(|_| ready && self.is_unused()) else { return false };
-        if matches!(self.rest(), Rest::Quiet(_)) {
+        if matches!(self.rest(), Rest::Idle(_)) {
             return true;
         }
         point!("raft.before_rest");
@@ -307,7 +307,7 @@ impl GroupInner {
             let mut state = self.rest_mut();
             // A proposal takes its place before it looks here.
             if agreed && self.is_unused() && self.settled() == Some((vote, last)) {
-                *state = Rest::Quiet(me);
+                *state = Rest::Idle(me);
                 self.raft().runtime_config().tick(false);
                 point!("raft.rests");
                 return true;
@@ -330,7 +330,7 @@ impl GroupInner {
             return false;
         }
         node.pulses().want(leader, self.id(), Instant::now(), true);
-        *state = Rest::Quiet(leader);
+        *state = Rest::Idle(leader);
         self.raft().runtime_config().tick(false);
         point!("raft.rests");
         true
@@ -351,7 +351,7 @@ impl GroupInner {
     pub(crate) fn wake(self: &Arc<Self>, later: Duration) {
         let Some(node) = self.node.upgrade() else { return };
         let mut state = self.rest_mut();
-        let Rest::Quiet(leader) = *state else { return };
+        let Rest::Idle(leader) = *state else { return };
         point!("raft.wakes");
         // It had a majority until now.
         self.sign.seen();
@@ -387,7 +387,7 @@ impl GroupInner {
 
     /// Wakes the group, if it rests, and waits until a majority has answered this leader, but not for long.
     pub(crate) async fn wake_and_be_heard(self: &Arc<Self>) {
-        if !matches!(self.rest(), Rest::Quiet(_)) {
+        if !matches!(self.rest(), Rest::Idle(_)) {
             return;
         }
         let woken = Instant::now();
@@ -416,7 +416,7 @@ impl GroupInner {
     pub(crate) fn tell_that_it_ended(&self) {
         let Some(node) = self.node.upgrade() else { return };
         let rest = std::mem::take(&mut *self.rest_mut());
-        if matches!(rest, Rest::Quiet(_)) && !*node.closing().borrow() {
+        if matches!(rest, Rest::Idle(_)) && !*node.closing().borrow() {
             let others = self.status().voters.into_iter().filter(|voter| *voter != node.me()).collect();
             self.tell(&node, others);
         }
@@ -425,7 +425,7 @@ impl GroupInner {
     /// The answer to a pre-vote while the group rests: no, if its leader's node answers pulses; the leader then wakes and is heard. A pre-vote of
     /// the leader itself says that it has begun again.
     pub(crate) fn declines(&self, rest: Rest, candidate: ReplicaId) -> Option<VoteResponse<TypeConfig>> {
-        let Rest::Quiet(leader) = rest else { return None };
+        let Rest::Idle(leader) = rest else { return None };
         let node = self.node.upgrade()?;
         if leader == candidate || !(leader == node.me() || node.pulses().is_live(leader)) {
             return None;

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::arrivals::Arrivals;
 use crate::backlog::BacklogGauge;
-use crate::doubt::Doubt;
+use crate::divergence::DivergenceCheck;
 use crate::ghosts::GhostsShown;
 use crate::misfit::Misfit;
 use crate::port::{RegionFacts, RulesFacts};
@@ -40,8 +40,8 @@ pub(crate) struct Outlets {
     pub(crate) ghosts: GhostsShown,
     /// Somebody wants something of a region that may be asleep.
     pub(crate) demand: Arc<Notify>,
-    /// What is doubted about the state.
-    pub(crate) doubt: Doubt,
+    /// Whether the state may have diverged.
+    pub(crate) divergence: DivergenceCheck,
     /// When the next tick takes what waits for it.
     pub(crate) next_tick: NextTick,
     /// Why this build is not the region's, once that is known.
@@ -78,7 +78,7 @@ impl Default for Outlets {
             gauge,
             ghosts: GhostsShown::default(),
             demand: Arc::default(),
-            doubt: Doubt::default(),
+            divergence: DivergenceCheck::default(),
             next_tick: NextTick::default(),
             misfit: Arc::default(),
             rules: Arc::default(),

@@ -145,7 +145,7 @@ pub trait RegionPort: Send + Sync + 'static {
     /// What this replica held at a cut, or holds now for cut 0.
     fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply>;
 
-    /// Another replica has this hash after a tick. Tells this one's; if they differ, this one begins to doubt itself.
+    /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.
     fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>>;
 
     /// For status pages.

@@ -32,7 +32,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::arrivals::{Arrival, Arrivals};
 use crate::backlog::Backlog;
-use crate::doubt::{Doubt, Suspicion};
+use crate::divergence::{DivergenceCheck, Suspicion};
 use crate::ghosts::GhostPosts;
 use crate::hub::{Hub, Stamp};
 use crate::orphans::Orphans;
@@ -52,7 +52,7 @@ pub(crate) type Now = Arc<dyn Fn() -> (Duration, Option<u64>) + Send + Sync>;
 
 /// Why entries were not applied.
 #[derive(Debug)]
-pub(crate) enum Stop {
+pub(crate) enum NotApplied {
     /// The replica cannot go on.
     Fault(MachineFault),
     /// One of them cannot be applied. The state is of no use any more.
@@ -66,7 +66,7 @@ pub(crate) enum Stop {
     },
 }
 
-impl From<MachineFault> for Stop {
+impl From<MachineFault> for NotApplied {
     fn from(fault: MachineFault) -> Self {
         Self::Fault(fault)
     }
@@ -101,7 +101,7 @@ pub(crate) struct Replica<G: Game> {
     rate: TickRate,
     orphans: Orphans,
     diverged: bool,
-    doubt: Doubt,
+    divergence: DivergenceCheck,
     cuts: VecDeque<TakenCut<G>>,
     /// Who waits for messages to be committed: by sender, the number and whom to tell.
     deliveries: BTreeMap<GroupId, Vec<(u64, TellTaken)>>,
@@ -143,7 +143,7 @@ impl<G: Game> Replica<G> {
             rate: TickRate::default(),
             orphans: Orphans::default(),
             diverged: false,
-            doubt: outlets.doubt.clone(),
+            divergence: outlets.divergence.clone(),
             cuts: VecDeque::new(),
             deliveries: BTreeMap::new(),
             outlets,
@@ -201,7 +201,7 @@ impl<G: Game> Replica<G> {
         let owner = match (self.role, self.applied.position) {
             // Whose state is not the majority's has nothing to publish.
             (Role::Leader(term), Some(position)) => {
-                position.term == term && !self.doubt.is_condemned() && Some(position.index) >= self.mute_until
+                position.term == term && !self.divergence.is_condemned() && Some(position.index) >= self.mute_until
             }
             _ => false,
         };
@@ -291,7 +291,7 @@ impl<G: Game> Replica<G> {
         self.applied = applied;
         self.cuts.clear();
         self.diverged = false;
-        self.doubt.clear();
+        self.divergence.clear();
         self.settle_ownership();
         self.publish_facts();
     }
@@ -329,7 +329,7 @@ impl<G: Game> Replica<G> {
         match self.region.hash_after(tick) {
             Some(own) => {
                 if own != hash {
-                    self.doubt.raise(Suspicion { tick, own });
+                    self.divergence.raise(Suspicion { tick, own });
                 }
                 Compared::Known(own)
             }
@@ -342,7 +342,7 @@ impl<G: Game> Replica<G> {
     pub(crate) fn judged(&mut self, sound: bool) {
         self.diverged = !sound;
         if !sound {
-            self.doubt.condemn();
+            self.divergence.condemn();
         }
         self.settle_ownership();
         self.publish_facts();

@@ -111,14 +111,14 @@ pub enum Fact {
     Connected {
         /// The player, and which of its connections.
         client: ClientId,
-        /// Where.
+        /// The node whose edge was called.
         node: NodeId,
     },
     /// A person could not get into the world over this node, which did not answer or could not help.
     KeptOut {
         /// Number of the player, whatever the connection.
         person: u64,
-        /// Where.
+        /// The node whose edge was called.
         node: NodeId,
     },
     /// A node was asked whether it is ready for players.

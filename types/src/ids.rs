@@ -333,6 +333,11 @@ impl CellId {
     }
 }
 
+impl Incarnation {
+    /// That of the nodes that founded a world.
+    pub const FIRST: Self = Self(1);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

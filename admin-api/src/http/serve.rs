@@ -26,7 +26,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use marchland_proto::net::{AcceptTrouble, Listener};
+use marchland_proto::net::{AcceptBackoff, Listener};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
@@ -58,7 +58,7 @@ where
     let mut waiting: VecDeque<(Weak<Place>, AbortHandle)> = VecDeque::new();
     let (closing, closed) = tokio::sync::watch::channel(false);
     let mut connections = JoinSet::new();
-    let mut trouble = AcceptTrouble::new("pages");
+    let mut backoff = AcceptBackoff::new("pages");
     let mut shutdown = pin!(shutdown);
     loop {
         while connections.try_join_next().is_some() {}
@@ -83,7 +83,7 @@ where
                     waiting.push_back((weak, task));
                 }
             }
-            Err(error) => trouble.pause(&error).await,
+            Err(error) => backoff.pause(&error).await,
         }
     }
     drop(listener);

@@ -23,20 +23,19 @@ mod transit;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::client::{ClientMessage, Waiting, Welcome, client_message::Body};
-use marchland_proto::cluster::{AttachAnswer, SessionBatch, SessionEnd, SessionMoved};
+use marchland_proto::client::{ClientMessage, client_message::Body};
+use marchland_proto::cluster::SessionMoved;
 use marchland_proto::codes::Code;
-use marchland_proto::records::OwnState;
-use marchland_proto::storage::{AttachOrder, DetachOrder, SessionInputs};
+use marchland_proto::storage::{AttachOrder, DetachOrder};
 use marchland_types::limits::{
     ACTIONS_BURST_S, ACTIONS_PER_S, CLIENT_MESSAGE_MAX_BYTES, CLIENT_MESSAGES_BURST, CLIENT_MESSAGES_PER_S, HELLO_DEADLINE_MS,
     IDLE_TIMEOUT_MS, JOIN_DEADLINE_MS, PINGS_BURST, PINGS_PER_S, RESUME_SECRET_BYTES,
 };
-use marchland_types::{AttachNumber, CharacterId, GroupId, GroupKind, SecretTag, SessionEpoch};
+use marchland_types::{GroupId, GroupKind};
 use prost::Message;
 
 use crate::rate::TokenBucket;
-use crate::replies::{Offered, Replies};
+use crate::replies::Replies;
 use commands::Unacked;
 pub use effect::{Effect, Refusal};
 use join::Joining;
@@ -47,8 +46,6 @@ use transit::Transit;
 
 /// Version of the client protocol that is spoken here.
 pub const PROTOCOL_VERSION: u32 = 1;
-/// How long the region may take to confirm a `Goodbye`.
-const LEAVE_DEADLINE: Duration = Duration::from_secs(2);
 /// Inputs that are not applied after this long go again: their owner may have dropped them.
 const RESEND_AFTER: Duration = Duration::from_secs(1);
 /// What a client is told to wait after a refusal that time cures, in milliseconds.
@@ -311,7 +308,7 @@ impl Session {
                 } else if playing.unacked.released().len() > 0 && now.saturating_sub(playing.given_at) >= RESEND_AFTER {
                     // With the attach: if another one is in force, its answer says so.
                     out.push(playing.attach_effect());
-                    playing.give_again(now, out);
+                    playing.resend(now, out);
                 }
             }
             State::Leaving { until, .. } if now >= *until => {
@@ -362,7 +359,7 @@ impl Playing {
         }
     }
 
-    fn give_again(&mut self, now: Duration, out: &mut Vec<Effect>) {
+    fn resend(&mut self, now: Duration, out: &mut Vec<Effect>) {
         self.given_at = now;
         let inputs: Vec<_> = self.unacked.released().cloned().collect();
         if !inputs.is_empty() {
@@ -371,7 +368,7 @@ impl Playing {
     }
 
     /// Everything that the region may not know: inputs, or else at least what the client acknowledged.
-    fn give_all(&mut self, now: Duration, out: &mut Vec<Effect>) {
+    fn send_all(&mut self, now: Duration, out: &mut Vec<Effect>) {
         self.given_at = now;
         let inputs: Vec<_> = self.unacked.released().cloned().collect();
         if !inputs.is_empty() || self.acked_reply_seq > 0 {
@@ -384,7 +381,7 @@ impl Playing {
         out.push(self.attach_effect());
         match &mut self.transit {
             Some(transit) => transit.asked(now),
-            None => self.give_again(now, out),
+            None => self.resend(now, out),
         }
     }
 }

@@ -1,33 +1,22 @@
 //! Performs the effects of sessions: calls to the directory, orders for regions, messages to clients.
 
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
 use marchland_edge_core::session::{SessionKey, Whereabouts};
-use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
+use marchland_edge_core::{Effect, Session, SessionConfig, Viewer};
 use marchland_proto::client::{Pong, server_message::Body};
-use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
-use marchland_proto::net::{AcceptTrouble, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_proto::cluster::SignInRequest;
+use marchland_proto::net::Transport;
+use marchland_types::point;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
-use tokio::sync::{Notify, Semaphore, mpsc};
-use tokio::task::{JoinSet, spawn_local};
-use tonic::transport::Channel;
+use tokio::task::spawn_local;
 
+use super::Worker;
 use super::regions::unlist;
-use super::{State, Worker};
-use crate::OtherEdge;
-use crate::Shared;
-use crate::beat::{Beat, GATHER};
-use crate::connection::{ConnRef, welcome};
-use crate::line::{Line, Outlook};
-use crate::links::{self, Link};
-use crate::reach::{Look, Reach};
-use crate::routes::{Asked, Owners, Route};
+use crate::connection::ConnRef;
+use crate::line::Outlook;
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// Gives something to a session and performs what follows from it.

@@ -1,33 +1,22 @@
 //! The streams to the owners of regions: finds each owner, subscribes there, and sends it what waits.
 
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use marchland_edge_core::session::{SessionKey, Whereabouts};
-use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
-use marchland_proto::client::{Pong, server_message::Body};
-use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
-use marchland_proto::net::{AcceptTrouble, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_proto::cluster::{EdgeToNode, EdgeToRegion};
+use marchland_proto::net::Transport;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
-use tokio::sync::{Notify, Semaphore, mpsc};
-use tokio::task::{JoinSet, spawn_local};
-use tonic::transport::Channel;
+use marchland_types::{GroupId, NodeId, point};
+use tokio::sync::mpsc;
 
 use super::{State, Worker};
-use crate::OtherEdge;
-use crate::Shared;
-use crate::beat::{Beat, GATHER};
-use crate::connection::{ConnRef, welcome};
-use crate::line::{Line, Outlook};
-use crate::links::{self, Link};
-use crate::reach::{Look, Reach};
-use crate::routes::{Asked, Owners, Route};
+use crate::beat::GATHER;
+use crate::reach::Look;
+use crate::routes::Asked;
 
+/// By how much the runtime's timers may be late.
+const TIMER: Duration = Duration::from_millis(1);
 /// Percent of real time at which a region ticks that has the time for it.
 const FULL_RATE: u32 = 100;
 /// How long a region is kept that nobody wants, of several.

@@ -1,32 +1,19 @@
 //! The regions that a loop follows, and which connections are listed in each.
 
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use marchland_edge_core::session::{SessionKey, Whereabouts};
-use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
-use marchland_proto::client::{Pong, server_message::Body};
-use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
-use marchland_proto::net::{AcceptTrouble, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_edge_core::session::SessionKey;
+use marchland_edge_core::{Uplink, ViewId};
+use marchland_proto::net::Transport;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
-use tokio::sync::{Notify, Semaphore, mpsc};
-use tokio::task::{JoinSet, spawn_local};
-use tonic::transport::Channel;
+use marchland_types::{AttachNumber, CharacterId, GroupId, SecretTag, SessionEpoch};
 
 use super::{State, Worker};
-use crate::OtherEdge;
-use crate::Shared;
-use crate::beat::{Beat, GATHER};
-use crate::connection::{ConnRef, welcome};
-use crate::line::{Line, Outlook};
-use crate::links::{self, Link};
-use crate::reach::{Look, Reach};
-use crate::routes::{Asked, Owners, Route};
+use crate::beat::Beat;
+use crate::connection::ConnRef;
+use crate::routes::Route;
 
 /// One region that clients of this loop are in, or go to, or see something of.
 pub(crate) struct Region<S> {

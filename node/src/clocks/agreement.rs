@@ -25,16 +25,16 @@ pub(super) struct Heard {
     /// The peer's clock less that.
     pub(super) ahead_ms: i64,
     /// By how much that may be wrong: half of the time that the answer took.
-    pub(super) doubt_ms: u64,
+    pub(super) uncertainty_ms: u64,
 }
 
 impl Heard {
     /// Whether this one is to be believed rather than an `older` one.
     fn replaces(&self, older: &Self) -> bool {
-        let aged_ms = older.doubt_ms + (self.at.saturating_sub(older.at).as_millis() / AGES_BY) as u64;
+        let aged_ms = older.uncertainty_ms + (self.at.saturating_sub(older.at).as_millis() / AGES_BY) as u64;
         // A clock that was set, or runs at another rate: the older one is wrong by now.
-        let contradicts = self.ahead_ms.abs_diff(older.ahead_ms) > self.doubt_ms + aged_ms + 1;
-        self.doubt_ms <= aged_ms || contradicts
+        let contradicts = self.ahead_ms.abs_diff(older.ahead_ms) > self.uncertainty_ms + aged_ms + 1;
+        self.uncertainty_ms <= aged_ms || contradicts
     }
 }
 
@@ -128,7 +128,7 @@ mod tests {
             self.now_ms += 2_000;
             let at = Duration::from_millis(self.now_ms);
             for (node, off_ms) in others_ms {
-                let heard = Heard { at, ahead_ms: WALL_MS + off_ms, doubt_ms: 1 };
+                let heard = Heard { at, ahead_ms: WALL_MS + off_ms, uncertainty_ms: 1 };
                 self.agreement.answered(NodeId(*node), at, Some(heard));
             }
             self.agreement.settle(at, (WALL_MS + own_ms) as u64 + self.now_ms);
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn an_answer_that_took_long_does_not_replace_a_quick_one() {
-        let heard = |at_s, ahead_ms, doubt_ms| Heard { at: Duration::from_secs(at_s), ahead_ms, doubt_ms };
+        let heard = |at_s, ahead_ms, uncertainty_ms| Heard { at: Duration::from_secs(at_s), ahead_ms, uncertainty_ms };
         let quick = heard(10, 1_000, 1);
         assert!(!heard(12, 1_200, 300).replaces(&quick));
         assert!(heard(12, 1_001, 1).replaces(&quick));

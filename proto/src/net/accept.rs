@@ -11,12 +11,12 @@ const PAUSE: Duration = Duration::from_millis(50);
 const REMIND: Duration = Duration::from_secs(10);
 
 /// Remembers what the log was told of connections that a port cannot take.
-pub struct AcceptTrouble {
+pub struct AcceptBackoff {
     port: &'static str,
     told_at: Option<Instant>,
 }
 
-impl AcceptTrouble {
+impl AcceptBackoff {
     /// Nothing has failed yet. `port` says in the log which one it is.
     #[must_use]
     pub fn new(port: &'static str) -> Self {
@@ -46,8 +46,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_log_is_told_at_once_and_then_from_time_to_time() {
-        let (mut trouble, begun) = (AcceptTrouble::new("a port"), Instant::now());
-        let told = (0..400).filter(|attempt| trouble.is_news(begun + PAUSE * *attempt)).count();
+        let (mut backoff, begun) = (AcceptBackoff::new("a port"), Instant::now());
+        let told = (0..400).filter(|attempt| backoff.is_news(begun + PAUSE * *attempt)).count();
         assert_eq!(told, 2, "in twenty seconds");
     }
 }

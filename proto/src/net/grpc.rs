@@ -14,7 +14,7 @@ use tonic::transport::{Channel, Endpoint, Server};
 use tonic::{Request, Status};
 
 use super::{
-    AcceptTrouble, CONNECT_TIMEOUT, Callee, ClusterSecurity, ClusterStream, Listener, PeerCertificate, PeerIdentity,
+    AcceptBackoff, CONNECT_TIMEOUT, Callee, ClusterSecurity, ClusterStream, Listener, PeerCertificate, PeerIdentity,
     SecurityError, Transport, Tune,
 };
 
@@ -137,12 +137,12 @@ where
     let (accepted, incoming) = mpsc::channel::<Result<ClusterStream<L::Stream>, std::io::Error>>(ACCEPTED_MAX);
     let accept = async move {
         let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
-        let mut trouble = AcceptTrouble::new("cluster port");
+        let mut backoff = AcceptBackoff::new("cluster port");
         loop {
             let (stream, from) = match listener.accept().await {
                 Ok(pair) => pair,
                 Err(error) => {
-                    trouble.pause(&error).await;
+                    backoff.pause(&error).await;
                     continue;
                 }
             };

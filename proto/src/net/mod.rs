@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-pub use accept::AcceptTrouble;
+pub use accept::AcceptBackoff;
 pub use authority::{
     Authority, Lifetime, make_authority, make_node_certificate, make_node_certificate_for, make_operator_certificate,
     make_server_certificate,

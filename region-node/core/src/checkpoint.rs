@@ -10,13 +10,14 @@
 
 use std::sync::Arc;
 
-use marchland_proto::storage::{EntityHandoff, Genesis, LocationUpdate, Neighbour, Troubles};
+use marchland_proto::storage::{EntityHandoff, Genesis, LocationUpdate, Neighbour, StoredDeadLetters};
 use marchland_types::CharacterId;
 use prost::Message;
 
 use crate::channel::Channels;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::Registry;
+use crate::dead_letters::DeadLetters;
 use crate::dormant::Dormants;
 use crate::game::{BadParameters, Game};
 use crate::invariants::{self, InvariantViolation};
@@ -24,7 +25,6 @@ use crate::random::Pcg;
 use crate::region::Region;
 use crate::table::Table;
 use crate::timer::Timers;
-use crate::trouble::Trouble;
 use crate::upgrade::RulesId;
 use crate::view::RegionView;
 use crate::world::core::Core;
@@ -94,7 +94,7 @@ pub enum DecodeError {
 /// The fixed sections, in their order.
 const SECTIONS: [u64; 14] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14];
 /// What went wrong: there when anything did. A state without it is what it always was, and read as it always was.
-const TROUBLE: u64 = 15;
+const DEAD_LETTERS: u64 = 15;
 /// What it knows of its neighbours, and of who went there: there when it knows anything.
 const BORDERS: u64 = 16;
 
@@ -139,7 +139,7 @@ impl State {
                 }
             }
             14 => put_messages(out, self.set_aside.iter()),
-            TROUBLE => put_messages(out, [self.trouble.put()].iter()),
+            DEAD_LETTERS => put_messages(out, [self.dead_letters.put()].iter()),
             BORDERS => self.borders.put(out),
             component => {
                 let tag = (component - COMPONENTS) as u32;
@@ -183,9 +183,9 @@ impl State {
                     return Err(CodecError::Invalid("more handoffs are set aside than are kept"));
                 }
             }
-            TROUBLE => {
-                let stored = take_messages::<Troubles>(input)?.pop().ok_or(CodecError::Invalid("no trouble"))?;
-                self.trouble = Trouble::take(stored)?;
+            DEAD_LETTERS => {
+                let stored = take_messages::<StoredDeadLetters>(input)?.pop().ok_or(CodecError::Invalid("no trouble"))?;
+                self.dead_letters = DeadLetters::take(stored)?;
             }
             BORDERS => self.borders = Borders::take(input)?,
             component => self.components.column((component - COMPONENTS) as u32).take(slots, input)?,
@@ -199,11 +199,11 @@ impl<G: Game> RegionView<G> {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let components = self.state.components.columns.iter().filter(|(_, column)| !column.slots().is_empty());
-        let trouble = (!self.state.trouble.is_empty()).then_some(TROUBLE);
+        let dead_letters = (!self.state.dead_letters.is_empty()).then_some(DEAD_LETTERS);
         let borders = (!self.state.borders.is_empty()).then_some(BORDERS);
         let sections: Vec<u64> = SECTIONS
             .into_iter()
-            .chain(trouble)
+            .chain(dead_letters)
             .chain(borders)
             .chain(components.map(|(tag, _)| COMPONENTS + u64::from(*tag)))
             .collect();
@@ -305,7 +305,7 @@ fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<
         return Err(DecodeError::Damaged { section });
     }
     let component = (COMPONENTS..2 * COMPONENTS).contains(&section);
-    if version != VERSION || !(component || section == TROUBLE || section == BORDERS || SECTIONS.contains(&section)) {
+    if version != VERSION || !(component || section == DEAD_LETTERS || section == BORDERS || SECTIONS.contains(&section)) {
         return Err(DecodeError::UnknownSection { section, version });
     }
     if section <= last {

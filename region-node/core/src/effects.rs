@@ -43,7 +43,7 @@ pub struct HandedOff {
     pub cell: CellId,
     /// Under which it arrives.
     pub move_number: MoveNumber,
-    /// Where.
+    /// The region that takes it.
     pub to: GroupId,
 }
 

@@ -236,18 +236,18 @@ impl<G: Game> Region<G> {
 
     /// Entries that were skipped, oldest first; as many as are remembered.
     pub fn skipped(&self) -> impl Iterator<Item = &SkippedEntry> {
-        self.world.state.trouble.skipped.iter()
+        self.world.state.dead_letters.skipped.iter()
     }
 
     /// What was taken and had no effect, oldest first; as much as is kept.
     pub fn dead_letters(&self) -> impl Iterator<Item = &DeadLetter> {
-        self.world.state.trouble.letters()
+        self.world.state.dead_letters.letters()
     }
 
     /// How much was ever taken and had no effect.
     #[must_use]
     pub fn dead_letter_count(&self) -> u64 {
-        self.world.state.trouble.set_aside
+        self.world.state.dead_letters.set_aside
     }
 
     pub(crate) fn check_order(&self, index: LogIndex) -> Result<(), ApplyFault> {

@@ -22,10 +22,10 @@ use prost::Message;
 use tokio::sync::{mpsc, oneshot};
 
 use super::publish::Source;
-use super::{Replica, Stop};
+use super::{NotApplied, Replica};
 use crate::arrivals::{Arrival, Arrivals};
 use crate::backlog::Backlog;
-use crate::doubt::{Doubt, Suspicion};
+use crate::divergence::{DivergenceCheck, Suspicion};
 use crate::ghosts::GhostPosts;
 use crate::hub::{Hub, Stamp};
 use crate::orphans::Orphans;
@@ -40,7 +40,7 @@ use crate::slot::Fence;
 const CUTS_KEPT: usize = 4;
 
 impl<G: Game> Replica<G> {
-    pub(crate) fn apply(&mut self, entries: Vec<Entry>) -> Result<Vec<Bytes>, Stop> {
+    pub(crate) fn apply(&mut self, entries: Vec<Entry>) -> Result<Vec<Bytes>, NotApplied> {
         let answers = vec![Bytes::new(); entries.len()];
         for entry in entries {
             let position = entry.position;
@@ -80,7 +80,7 @@ impl<G: Game> Replica<G> {
         Ok(Bytes::new())
     }
 
-    fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), Stop> {
+    fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), NotApplied> {
         let began = (self.now)().0;
         let (region, effects) = (&mut self.region, &mut self.effects);
         // The state is of no use after a panic; it is restored before anything else is done with it.
@@ -99,7 +99,7 @@ impl<G: Game> Replica<G> {
             }
             Ok(Err(ApplyFault::Rules { wanted_rules: rules_version, wanted_content: content_hash, .. })) => {
                 let rules = RulesId { rules_version, content_hash };
-                return Err(Stop::Rules { rules, ran: self.region.genesis_entry().is_some() });
+                return Err(NotApplied::Rules { rules, ran: self.region.genesis_entry().is_some() });
             }
             Ok(Err(fault)) => {
                 return Err(MachineFault { group: self.group, reason: format!("entry {position}: {fault}") }.into());
@@ -120,11 +120,11 @@ impl<G: Game> Replica<G> {
         Ok(())
     }
 
-    fn halts(&mut self, position: Position, reason: &str) -> Stop {
+    fn halts(&mut self, position: Position, reason: &str) -> NotApplied {
         let index = position.index;
         let tick = self.region.doing().entry().map_or_else(|| self.region.tick(), |(_, tick)| tick.next());
         self.halt(index);
-        Stop::Halt(Halt { index, reason: format!("tick {tick}: {reason}") })
+        NotApplied::Halt(Halt { index, reason: format!("tick {tick}: {reason}") })
     }
 
     fn time_step(&self, position: Position, took: Duration) {
@@ -150,7 +150,7 @@ impl<G: Game> Replica<G> {
                     "this replica's state differs from the owner's"
                 );
             }
-            self.doubt.raise(Suspicion { tick: divergence.tick, own: divergence.own });
+            self.divergence.raise(Suspicion { tick: divergence.tick, own: divergence.own });
         }
         if !self.effects.attached.is_empty() {
             point!("region.attached");

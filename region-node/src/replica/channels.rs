@@ -1,40 +1,12 @@
 //! The region's ends of its channels: messages from other groups, and its own outbox.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
-use std::time::Duration;
-
-use bytes::Bytes;
-use marchland_proto::cluster::{EdgeToRegion, InspectReply, NodeToEdge};
-use marchland_proto::storage::{
-    AdminOrder, ChannelAck, ChannelMessage, DetachOrder, Genesis, RegionEntry, Sleep, TickEntry, region_entry,
-};
-use marchland_raft::{Applied, Entry, Halt, MachineFault, Payload, Role};
-use marchland_region_core::{
-    Applied as CoreApplied, ApplyFault, Doing, ENTRY_FORMAT, Effects, Game, Region, RegionView, RulesId, TakenCut,
-};
-use marchland_types::{
-    CellId, CharacterId, CutNumber, GroupId, LogIndex, NodeId, Position, RegionId, ReplicaId, SecretTag, Term, Tick, planted,
-    point,
-};
-use prost::Message;
-use tokio::sync::{mpsc, oneshot};
+use marchland_proto::storage::{ChannelAck, ChannelMessage};
+use marchland_region_core::Game;
+use marchland_types::{CutNumber, GroupId};
+use tokio::sync::oneshot;
 
 use super::Replica;
-use super::publish::Source;
-use crate::arrivals::{Arrival, Arrivals};
-use crate::backlog::Backlog;
-use crate::doubt::{Doubt, Suspicion};
-use crate::ghosts::GhostPosts;
-use crate::hub::{Hub, Stamp};
-use crate::orphans::Orphans;
-use crate::outlets::{Outlets, Ownership};
-use crate::pace::{IDLE, Next, TICK, WATCHED};
-use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RulesFacts, SkippedFact};
-use crate::rate::TickRate;
-use crate::region_time::RegionTime;
-use crate::slot::Fence;
+use crate::port::DeliverOutcome;
 
 /// Deliveries that wait for their commit, over all senders.
 const DELIVERIES_MAX: usize = 1024;

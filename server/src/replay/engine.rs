@@ -110,8 +110,8 @@ impl<'a, G: Game> Engine<'a, G> {
         let mut summary = self.summary;
         match outcome {
             Ok(()) => {}
-            Err(Trouble::Output(error)) => return Err(error),
-            Err(Trouble::Replay(error)) => summary.error = Some(format!("{error:#}")),
+            Err(ReplayError::Output(error)) => return Err(error),
+            Err(ReplayError::Replay(error)) => summary.error = Some(format!("{error:#}")),
         }
         let world_ms = self.region.now_ms().saturating_sub(self.began_ms.unwrap_or_else(|| self.region.now_ms()));
         summary.world_s = world_ms as f64 / 1000.0;
@@ -128,7 +128,7 @@ impl<'a, G: Game> Engine<'a, G> {
         Ok(summary)
     }
 
-    fn replay(&mut self, start: &Start, output: &mut dyn Output, bar: &ProgressBar) -> Result<(), Trouble> {
+    fn replay(&mut self, start: &Start, output: &mut dyn Output, bar: &ProgressBar) -> Result<(), ReplayError> {
         let Some(end) = self.source.history.committed() else { return Ok(()) };
         let first = start.first();
         bar.set_length((end.0 + 1).saturating_sub(first.0));
@@ -152,9 +152,9 @@ impl<'a, G: Game> Engine<'a, G> {
         Ok(())
     }
 
-    fn entry(&mut self, index: LogIndex, output: &mut dyn Output) -> Result<ControlFlow<()>, Trouble> {
+    fn entry(&mut self, index: LogIndex, output: &mut dyn Output) -> Result<ControlFlow<()>, ReplayError> {
         let Some(logged) = self.source.history.entry(index).map_err(anyhow::Error::from)? else {
-            return Err(Trouble::Replay(self.gap(index)));
+            return Err(ReplayError::Replay(self.gap(index)));
         };
         let entry = logged_entry(&logged).map_err(anyhow::Error::from)?;
         let (mut tick, mut body) = (None, None);
@@ -271,13 +271,13 @@ impl<'a, G: Game> Engine<'a, G> {
     }
 
     /// Prints what needs to wait no longer: entries up to the tick that was compared.
-    fn settled(&mut self, upto: u64, output: &mut dyn Output) -> Result<(), Trouble> {
+    fn settled(&mut self, upto: u64, output: &mut dyn Output) -> Result<(), ReplayError> {
         while let Some(report) = self.waiting.front() {
             if report.tick.is_some_and(|tick| tick > upto) && self.waiting.len() < HASHES_KEPT {
                 break;
             }
             if let Some(report) = self.waiting.pop_front() {
-                self.put(&report, output).map_err(Trouble::Output)?;
+                self.put(&report, output).map_err(ReplayError::Output)?;
             }
         }
         Ok(())
@@ -344,14 +344,14 @@ impl<'a, G: Game> Engine<'a, G> {
 }
 
 /// What stopped a replay.
-enum Trouble {
+enum ReplayError {
     /// The folder, or the code.
     Replay(anyhow::Error),
     /// Nobody takes what is printed.
     Output(anyhow::Error),
 }
 
-impl From<anyhow::Error> for Trouble {
+impl From<anyhow::Error> for ReplayError {
     fn from(error: anyhow::Error) -> Self {
         Self::Replay(error)
     }

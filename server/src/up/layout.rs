@@ -81,7 +81,7 @@ pub enum LayoutError {
     /// The file system refused.
     #[error("{path}: {error}")]
     Io {
-        /// Where.
+        /// The file or folder.
         path: PathBuf,
         /// What the operating system said.
         error: io::Error,

@@ -3,7 +3,7 @@
 //!
 //! Pure: no clock, entropy, files or tasks. The state is a set of keyed records ([`Key`]), far too many for memory, so a
 //! transition reads them through [`Read`] and gives back the writes. A record that is not at hand stops the transition with
-//! [`Stop::Missing`]; the caller fetches it and runs the transition again, which is the same computation with more known:
+//! [`NotApplied::Missing`]; the caller fetches it and runs the transition again, which is the same computation with more known:
 //!
 //! ```text
 //! caller                                    apply
@@ -50,7 +50,7 @@ pub use directory::{
     encode_entry,
 };
 pub use group::inbox::SET_ASIDE_MAX;
-pub use group::{ApplyFault, Stop, Transition};
+pub use group::{ApplyFault, NotApplied, Transition};
 pub use jwt::{BadJwt, BadKeys, JWT_MAX_BYTES, Jwt, KEYS_MAX, KeySet, NOT_BEFORE_LEEWAY_MS, TrustedIssuer, account_of};
 pub use keys::{BadKey, Key, RequestDigest};
 pub use map::{BadChange, BadMap, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};

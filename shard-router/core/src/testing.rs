@@ -6,7 +6,7 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 
-use crate::group::{ApplyFault, Stop, Transition};
+use crate::group::{ApplyFault, NotApplied, Transition};
 use crate::txn::{Lookup, Read};
 
 /// Knows only what was fetched, like the shell's.
@@ -24,15 +24,15 @@ impl Read for Fetched<'_> {
 /// Applies an entry, fetching what it asks for; returns its answer and how often it asked.
 pub(crate) fn apply_to<A: PartialEq + Debug>(
     records: &mut BTreeMap<Bytes, Bytes>,
-    apply: impl Fn(&dyn Read) -> Result<Transition<A>, Stop>,
+    apply: impl Fn(&dyn Read) -> Result<Transition<A>, NotApplied>,
 ) -> Result<(A, usize), ApplyFault> {
     let fetched = Fetched { all: records, fetched: RefCell::default() };
     let mut rounds = 0;
     let transition = loop {
         match apply(&fetched) {
             Ok(transition) => break transition,
-            Err(Stop::Fault(fault)) => return Err(fault),
-            Err(Stop::Missing(keys)) => {
+            Err(NotApplied::Fault(fault)) => return Err(fault),
+            Err(NotApplied::Missing(keys)) => {
                 rounds += 1;
                 for key in keys {
                     assert!(fetched.fetched.borrow_mut().insert(key), "asked twice");

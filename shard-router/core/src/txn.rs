@@ -10,7 +10,7 @@ use marchland_proto::storage::{
 use marchland_types::{CharacterId, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
 use prost::Message;
 
-use crate::group::{ApplyFault, Halt};
+use crate::group::{Abort, ApplyFault};
 use crate::keys::{Key, RequestDigest};
 use crate::records::{encode, record_hash};
 
@@ -63,7 +63,7 @@ pub(crate) struct Changes {
 
 impl<'a> Txn<'a> {
     /// `wanted` is what every transition of the group reads.
-    pub(crate) fn begin(view: &'a dyn Read, index: LogIndex, wanted: &[Key]) -> Result<Self, Halt> {
+    pub(crate) fn begin(view: &'a dyn Read, index: LogIndex, wanted: &[Key]) -> Result<Self, Abort> {
         let mut txn = Self { view, index, counters: DirectoryCounters::default(), changes: Changes::default(), sender: None };
         txn.want(wanted.iter().cloned().chain([Key::Counters]))?;
         txn.counters = txn.message(&Key::Counters)?.unwrap_or_default();
@@ -71,30 +71,30 @@ impl<'a> Txn<'a> {
     }
 
     /// Asks for records that will be read, all at once: saves the caller a round for each.
-    pub(crate) fn want(&self, keys: impl IntoIterator<Item = Key>) -> Result<(), Halt> {
+    pub(crate) fn want(&self, keys: impl IntoIterator<Item = Key>) -> Result<(), Abort> {
         let missing: BTreeSet<_> = keys
             .into_iter()
             .map(|key| key.encode())
             .filter(|key| !self.changes.writes.contains_key(key) && self.view.get(key) == Lookup::Missing)
             .collect();
-        if missing.is_empty() { Ok(()) } else { Err(Halt::Missing(missing.into_iter().collect())) }
+        if missing.is_empty() { Ok(()) } else { Err(Abort::Missing(missing.into_iter().collect())) }
     }
 
-    pub(crate) fn get(&self, key: &Key) -> Result<Option<Bytes>, Halt> {
+    pub(crate) fn get(&self, key: &Key) -> Result<Option<Bytes>, Abort> {
         let bytes = key.encode();
         if let Some(written) = self.changes.writes.get(&bytes) {
             return Ok(written.clone());
         }
         match self.view.get(&bytes) {
             Lookup::Known(value) => Ok(value),
-            Lookup::Missing => Err(Halt::Missing(vec![bytes])),
+            Lookup::Missing => Err(Abort::Missing(vec![bytes])),
         }
     }
 
-    pub(crate) fn message<M: Message + Default>(&self, key: &Key) -> Result<Option<M>, Halt> {
+    pub(crate) fn message<M: Message + Default>(&self, key: &Key) -> Result<Option<M>, Abort> {
         match self.get(key)? {
             None => Ok(None),
-            Some(bytes) => M::decode(bytes).map(Some).map_err(|_| Halt::Fault(ApplyFault::Damaged { key: key.clone() })),
+            Some(bytes) => M::decode(bytes).map(Some).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() })),
         }
     }
 
@@ -110,82 +110,82 @@ impl<'a> Txn<'a> {
         self.changes.writes.insert(key.encode(), None);
     }
 
-    pub(crate) fn world(&self) -> Result<Option<DirectoryGenesis>, Halt> {
+    pub(crate) fn world(&self) -> Result<Option<DirectoryGenesis>, Abort> {
         self.message(&Key::World)
     }
 
-    pub(crate) fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, Halt> {
+    pub(crate) fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, Abort> {
         self.message(&Key::Plan(group))
     }
 
-    pub(crate) fn node(&self, node: NodeId) -> Result<Option<DirectoryNode>, Halt> {
+    pub(crate) fn node(&self, node: NodeId) -> Result<Option<DirectoryNode>, Abort> {
         self.message(&Key::Node(node))
     }
 
-    pub(crate) fn folder(&self, node: NodeId, folder: [u8; 16]) -> Result<Option<DirectoryFolder>, Halt> {
+    pub(crate) fn folder(&self, node: NodeId, folder: [u8; 16]) -> Result<Option<DirectoryFolder>, Abort> {
         self.message(&Key::Folder(node, folder))
     }
 
-    pub(crate) fn character(&self, character: CharacterId) -> Result<Option<DirectoryCharacter>, Halt> {
+    pub(crate) fn character(&self, character: CharacterId) -> Result<Option<DirectoryCharacter>, Abort> {
         self.message(&Key::Character(character))
     }
 
-    pub(crate) fn name_holder(&self, folded: &str) -> Result<Option<CharacterId>, Halt> {
+    pub(crate) fn name_holder(&self, folded: &str) -> Result<Option<CharacterId>, Abort> {
         let key = Key::Name(folded.to_owned());
         let Some(bytes) = self.get(&key)? else { return Ok(None) };
-        let number = <[u8; 8]>::try_from(&bytes[..]).map_err(|_| Halt::Fault(ApplyFault::Damaged { key }))?;
+        let number = <[u8; 8]>::try_from(&bytes[..]).map_err(|_| Abort::Fault(ApplyFault::Damaged { key }))?;
         Ok(Some(CharacterId(u64::from_be_bytes(number))))
     }
 
-    pub(crate) fn account(&self, account: &str) -> Result<DirectoryAccount, Halt> {
+    pub(crate) fn account(&self, account: &str) -> Result<DirectoryAccount, Abort> {
         Ok(self.message(&Key::Account(account.to_owned()))?.unwrap_or_default())
     }
 
-    pub(crate) fn request(&self, digest: RequestDigest) -> Result<Option<DirectoryRequest>, Halt> {
+    pub(crate) fn request(&self, digest: RequestDigest) -> Result<Option<DirectoryRequest>, Abort> {
         self.message(&Key::Request(digest))
     }
 
-    pub(crate) fn kept(&self, character: CharacterId) -> Result<Option<VaultCharacter>, Halt> {
+    pub(crate) fn kept(&self, character: CharacterId) -> Result<Option<VaultCharacter>, Abort> {
         self.message(&Key::Kept(character))
     }
 
-    pub(crate) fn stub(&self, character: CharacterId) -> Result<Option<VaultStub>, Halt> {
+    pub(crate) fn stub(&self, character: CharacterId) -> Result<Option<VaultStub>, Abort> {
         self.message(&Key::Stub(character))
     }
 
-    pub(crate) fn realm(&self) -> Result<Option<RealmGenesis>, Halt> {
+    pub(crate) fn realm(&self) -> Result<Option<RealmGenesis>, Abort> {
         self.message(&Key::Realm)
     }
 
-    pub(crate) fn realm_world(&self, world: WorldId) -> Result<Option<RealmWorld>, Halt> {
+    pub(crate) fn realm_world(&self, world: WorldId) -> Result<Option<RealmWorld>, Abort> {
         self.message(&Key::RealmWorld(world))
     }
 
-    pub(crate) fn world_named(&self, name: &str) -> Result<Option<WorldId>, Halt> {
+    pub(crate) fn world_named(&self, name: &str) -> Result<Option<WorldId>, Abort> {
         self.world_number(&Key::WorldName(name.to_owned()))
     }
 
-    pub(crate) fn world_of(&self, node: NodeId) -> Result<Option<WorldId>, Halt> {
+    pub(crate) fn world_of(&self, node: NodeId) -> Result<Option<WorldId>, Abort> {
         self.world_number(&Key::WorldOf(node))
     }
 
-    fn world_number(&self, key: &Key) -> Result<Option<WorldId>, Halt> {
+    fn world_number(&self, key: &Key) -> Result<Option<WorldId>, Abort> {
         let Some(bytes) = self.get(key)? else { return Ok(None) };
-        let number = <[u8; 4]>::try_from(&bytes[..]).map_err(|_| Halt::Fault(ApplyFault::Damaged { key: key.clone() }))?;
+        let number = <[u8; 4]>::try_from(&bytes[..]).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() }))?;
         Ok(Some(WorldId(u32::from_be_bytes(number))))
     }
 
-    pub(crate) fn channels(&self) -> Result<DirectoryChannelList, Halt> {
+    pub(crate) fn channels(&self) -> Result<DirectoryChannelList, Abort> {
         Ok(self.message(&Key::Channels)?.unwrap_or_default())
     }
 
-    pub(crate) fn channel(&self, group: GroupId) -> Result<DirectoryChannel, Halt> {
+    pub(crate) fn channel(&self, group: GroupId) -> Result<DirectoryChannel, Abort> {
         let new = || DirectoryChannel { group: group.0, ..DirectoryChannel::default() };
         Ok(self.message(&Key::Channel(group))?.unwrap_or_else(new))
     }
 
     /// Stores a channel's counters, and lists the channel if it is new.
-    pub(crate) fn put_channel(&mut self, channel: &DirectoryChannel) -> Result<(), Halt> {
+    pub(crate) fn put_channel(&mut self, channel: &DirectoryChannel) -> Result<(), Abort> {
         let mut list = self.channels()?;
         if let Err(at) = list.groups.binary_search(&channel.group) {
             list.groups.insert(at, channel.group);
@@ -196,7 +196,7 @@ impl<'a> Txn<'a> {
     }
 
     /// The state hash with what was written so far. Needs the old value of everything written.
-    pub(crate) fn state_hash(&self) -> Result<u64, Halt> {
+    pub(crate) fn state_hash(&self) -> Result<u64, Abort> {
         let mut hash = self.counters.state_hash;
         let mut missing = Vec::new();
         for (key, new) in &self.changes.writes {
@@ -208,11 +208,11 @@ impl<'a> Txn<'a> {
                 }
             }
         }
-        if missing.is_empty() { Ok(hash) } else { Err(Halt::Missing(missing)) }
+        if missing.is_empty() { Ok(hash) } else { Err(Abort::Missing(missing)) }
     }
 
     /// The writes of the transition, counters included, in the order of keys.
-    pub(crate) fn finish(mut self) -> Result<Written, Halt> {
+    pub(crate) fn finish(mut self) -> Result<Written, Abort> {
         self.counters.state_hash = self.state_hash()?;
         let counters = encode(&self.counters);
         self.put_bytes(&Key::Counters, counters);

@@ -23,7 +23,7 @@ use crate::keyed::records::{ReadError, Records};
 
 /// What a sign-in calls a character, and the key of its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct StoredName {
     pub(crate) shown: String,
     pub(crate) key: String,
 }
@@ -38,14 +38,14 @@ pub(crate) struct OldNames {
 
 impl OldNames {
     /// The key for a name as a player typed it.
-    pub(crate) fn find(&self, typed: &str) -> Result<Found, BadName> {
+    pub(crate) fn find(&self, typed: &str) -> Result<StoredName, BadName> {
         // First: it may be a name that is refused today.
         if let Some(before) = Name::before_folding(typed).filter(|before| self.keys.contains(before.folded())) {
-            return Ok(Found { shown: before.shown().to_owned(), key: before.folded().to_owned() });
+            return Ok(StoredName { shown: before.shown().to_owned(), key: before.folded().to_owned() });
         }
         let name = Name::parse(typed)?;
         let key = self.by_folded.get(name.folded()).map_or(name.folded(), String::as_str);
-        Ok(Found { shown: name.shown().to_owned(), key: key.to_owned() })
+        Ok(StoredName { shown: name.shown().to_owned(), key: key.to_owned() })
     }
 
     async fn read<K: KeyedStore>(records: &Records<K>) -> Result<Self, ReadError> {

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use marchland_proto::storage::DirectoryApplied;
 use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot};
-use marchland_router_core::{KEYED_FORMAT, Key, Lookup, Read, Stop, apply, apply_realm, apply_vault};
+use marchland_router_core::{KEYED_FORMAT, Key, Lookup, NotApplied, Read, apply, apply_realm, apply_vault};
 use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
 use marchland_types::{GroupId, LogIndex, Position, Term, point};
 use prost::Message;
@@ -75,7 +75,7 @@ impl Read for Known {
 }
 
 impl Kind {
-    fn apply(&self, group: GroupId, view: &dyn Read, index: LogIndex, command: &[u8]) -> Result<Step, Stop> {
+    fn apply(&self, group: GroupId, view: &dyn Read, index: LogIndex, command: &[u8]) -> Result<Step, NotApplied> {
         match self {
             Self::Directory(_) => {
                 let done = apply(view, index, command)?;
@@ -232,8 +232,8 @@ impl<K: KeyedStore> KeyedMachine<K> {
                     }
                     return Ok((answer, posted));
                 }
-                Err(Stop::Fault(fault)) => return Err(self.fault(fault)),
-                Err(Stop::Missing(keys)) => {
+                Err(NotApplied::Fault(fault)) => return Err(self.fault(fault)),
+                Err(NotApplied::Missing(keys)) => {
                     for key in keys {
                         let value = self.store.get(&key).await.map_err(|e| self.fault(e))?;
                         if known.records.insert(key.clone(), value).is_some() {

@@ -2,26 +2,13 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
-use marchland_proto::client::{ClientMessage, Waiting, Welcome, client_message::Body};
 use marchland_proto::cluster::{AttachAnswer, SessionBatch, SessionEnd, SessionMoved};
 use marchland_proto::codes::Code;
 use marchland_proto::records::OwnState;
-use marchland_proto::storage::{AttachOrder, DetachOrder, SessionInputs};
-use marchland_types::limits::{
-    ACTIONS_BURST_S, ACTIONS_PER_S, CLIENT_MESSAGE_MAX_BYTES, CLIENT_MESSAGES_BURST, CLIENT_MESSAGES_PER_S, HELLO_DEADLINE_MS,
-    IDLE_TIMEOUT_MS, JOIN_DEADLINE_MS, PINGS_BURST, PINGS_PER_S, RESUME_SECRET_BYTES,
-};
-use marchland_types::{AttachNumber, CharacterId, GroupId, GroupKind, SecretTag, SessionEpoch};
-use prost::Message;
+use marchland_types::GroupId;
 
-use super::commands::Unacked;
-use super::join::Joining;
-use super::pace::Pace;
-use super::transit::Transit;
-use super::{Effect, Playing, Refusal, Session, SessionConfig, State, is_region, refusal_of};
-use crate::rate::TokenBucket;
-use crate::replies::{Offered, Replies};
+use super::{Effect, Refusal, Session, SessionConfig, State, detach_order, is_region, refusal_of};
+use crate::replies::Offered;
 
 impl Session {
     /// Its answer to an attach.
@@ -76,7 +63,7 @@ impl Session {
         if let State::Playing(playing) | State::Leaving { playing, .. } = &mut self.state
             && playing.is_at(group)
         {
-            playing.give_again(now, out);
+            playing.resend(now, out);
         }
     }
 
@@ -99,7 +86,7 @@ impl Session {
             out.push(playing.attach_effect());
         }
         if arrived {
-            playing.give_all(now, out);
+            playing.send_all(now, out);
             self.say_goodbye(out);
         }
     }

@@ -44,7 +44,7 @@ pub enum TellError {
 /// An event that everyone who may see it near its place is shown, best effort.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AreaEvent {
-    /// Where.
+    /// The cell whose viewers are told.
     pub cell: CellId,
     /// As edges are told of it.
     pub event: cluster::CellEvent,

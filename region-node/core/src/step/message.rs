@@ -7,11 +7,11 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, CutNumber, EntityId, GroupId, LogIndex, MapEpoch, MoveNumber, level, planted};
 
 use crate::channel::Body;
+use crate::dead_letters::{CAUSE_PANIC, What};
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::{Game, Letter};
 use crate::region::Region;
-use crate::trouble::{CAUSE_PANIC, What};
 
 /// How often a message for a character is sent on after it. Whoever moves faster than its messages gets none.
 const FORWARDS_MAX: u32 = 8;

@@ -31,12 +31,12 @@ use marchland_proto::storage::{DeadTimer, TickEntry};
 use marchland_types::limits::INPUTS_PER_TICK_MAX;
 use marchland_types::{LogIndex, Tick};
 
+use crate::dead_letters::{CAUSE_PANIC, What};
 use crate::doing::Handler;
 use crate::effects::{Applied, Divergence, Effects};
 use crate::game::Game;
 use crate::region::{ApplyFault, Region};
 use crate::timer::TimerId;
-use crate::trouble::{CAUSE_PANIC, What};
 
 impl<G: Game> Region<G> {
     pub(crate) fn tick_entry(&mut self, index: LogIndex, entry: &TickEntry, effects: &mut Effects<G>) -> Result<(), ApplyFault> {

@@ -4,11 +4,11 @@ use marchland_proto::storage::AdminOrder;
 use marchland_types::LogIndex;
 
 use super::Failure;
+use crate::dead_letters::{CAUSE_PANIC, What};
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::{Game, Order};
 use crate::region::Region;
-use crate::trouble::{CAUSE_PANIC, What};
 use crate::world::core::ORDERS_REMEMBERED;
 
 impl<G: Game> Region<G> {

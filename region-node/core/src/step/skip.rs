@@ -14,10 +14,10 @@ use marchland_types::{GroupId, LogIndex};
 use prost::Message as _;
 
 use crate::channel::Body;
+use crate::dead_letters::{CAUSE_SKIPPED, What};
 use crate::effects::{Applied, Effects};
 use crate::game::Game;
 use crate::region::{ApplyFault, ENTRY_FORMAT, Region};
-use crate::trouble::{CAUSE_SKIPPED, What};
 
 /// Longest reason that an order keeps, in bytes.
 pub const SKIP_REASON_MAX_BYTES: usize = 256;
@@ -73,7 +73,7 @@ impl<G: Game> Region<G> {
         if let (Some(region_entry::Body::Tick(tick)), true, None) = (body, self.ground.is_some(), self.world.state.core.barrier) {
             self.skip_tick(index, &tick, &mut skipped, effects);
         }
-        self.world.state.trouble.skipped(skipped);
+        self.world.state.dead_letters.skipped(skipped);
         self.finish(index, effects);
         Ok(())
     }
@@ -173,7 +173,7 @@ impl<G: Game> Region<G> {
     /// Keeps what had no effect.
     pub(crate) fn set_aside(&mut self, index: LogIndex, cause: u32, what: What) {
         let tick = self.world.tick().0;
-        self.world.state.trouble.set_aside(DeadLetter { index: index.0, tick, cause, what: Some(what) });
+        self.world.state.dead_letters.set_aside(DeadLetter { index: index.0, tick, cause, what: Some(what) });
     }
 
     /// The order to skip an entry, met in the log above it: it must have been obeyed by then.
@@ -189,7 +189,7 @@ impl<G: Game> Region<G> {
             // Of no effect on any replica.
             return Ok(());
         }
-        let skipped = std::sync::Arc::make_mut(&mut self.world.state.trouble.skipped);
+        let skipped = std::sync::Arc::make_mut(&mut self.world.state.dead_letters.skipped);
         let Some(entry) = skipped.iter_mut().rev().find(|entry| entry.index == about.0) else {
             return Err(ApplyFault::NotSkipped { index, about });
         };

@@ -13,6 +13,7 @@ use super::slots::Slots;
 use crate::channel::Channels;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::Registry;
+use crate::dead_letters::DeadLetters;
 use crate::dormant::Dormants;
 use crate::entity::{Body, Identity};
 use crate::ghost::Ghosts;
@@ -23,7 +24,6 @@ use crate::session::{Mover, Session};
 use crate::stub::Stubs;
 use crate::table::Table;
 use crate::timer::Timers;
-use crate::trouble::Trouble;
 
 /// Handoffs that could be neither taken nor returned, kept so that nothing is lost.
 pub(crate) const SET_ASIDE_MAX: usize = 1024;
@@ -52,7 +52,7 @@ pub(crate) struct State {
     pub(crate) locations: BTreeMap<CharacterId, LocationUpdate>,
     pub(crate) streams: BTreeMap<u32, Pcg>,
     pub(crate) set_aside: Arc<Vec<EntityHandoff>>,
-    pub(crate) trouble: Trouble,
+    pub(crate) dead_letters: DeadLetters,
     pub(crate) borders: Borders,
     /// Hash of the parts that change seldom, as of the last settling.
     seldom: Seldom,
@@ -143,7 +143,7 @@ impl State {
             locations: BTreeMap::new(),
             streams: BTreeMap::new(),
             set_aside: Arc::default(),
-            trouble: Trouble::default(),
+            dead_letters: DeadLetters::default(),
             borders: Borders::default(),
             seldom: Seldom::default(),
         }
@@ -168,7 +168,7 @@ impl State {
             locations: self.locations.clone(),
             streams: self.streams.clone(),
             set_aside: self.set_aside.clone(),
-            trouble: self.trouble.clone(),
+            dead_letters: self.dead_letters.clone(),
             borders: self.borders.clone(),
             seldom: self.seldom,
         }
@@ -223,7 +223,7 @@ impl State {
         for handoff in self.set_aside.iter() {
             waiting = mix(waiting, hash(17, &handoff.encode_to_vec()));
         }
-        waiting = self.trouble.sum(waiting);
+        waiting = self.dead_letters.sum(waiting);
         (core, random, waiting)
     }
 

@@ -4,6 +4,7 @@
 mod arena;
 mod borders;
 mod checkpoint;
+mod dead_letters;
 mod deeds;
 mod effects;
 mod marches;
@@ -12,6 +13,5 @@ mod restore_midway;
 mod sessions;
 mod template;
 mod time;
-mod trouble;
 mod upgrade;
 mod whole;

@@ -12,12 +12,12 @@ use marchland_types::{MapEpoch, WorldId};
 
 use super::place;
 use crate::group::post::post;
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::map::{MapRegion, RegionMap};
 use crate::txn::{Sender, Txn};
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: MapOrder) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, order: MapOrder) -> Result<DirectoryAnswer, Abort> {
     let Some(mut world) = txn.world()? else {
         return refuse(Code::Unavailable, "the world has not begun");
     };

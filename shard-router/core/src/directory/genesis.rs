@@ -4,7 +4,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis};
 use marchland_types::{GroupId, MapEpoch, WorldId};
 
-use crate::group::{Halt, plan, refuse};
+use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
 use crate::token::TokenVerifier;
@@ -15,7 +15,7 @@ pub(crate) const WORLD_NAME_MAX_BYTES: usize = 64;
 /// Vaults of one world: each is a group on every node.
 pub const VAULTS_MAX: u32 = 64;
 
-pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result<DirectoryAnswer, Abort> {
     let world = WorldId(genesis.world);
     if genesis.world == 0 || genesis.world >= 1 << 24 {
         return refuse(Code::Malformed, format!("world {world} is out of range"));

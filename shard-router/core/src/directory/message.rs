@@ -7,11 +7,11 @@ use marchland_types::GroupId;
 
 use super::place;
 use crate::group::inbox::{self, Verdict};
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::map::RegionMap;
 use crate::txn::Txn;
 
-pub(super) fn handle(txn: &mut Txn<'_>, messages: Vec<ChannelMessage>) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, messages: Vec<ChannelMessage>) -> Result<DirectoryAnswer, Abort> {
     let from = inbox::sender(&messages)?;
     let Some(world) = txn.world()? else {
         return refuse(Code::Unavailable, "the world has not begun");
@@ -30,7 +30,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, messages: Vec<ChannelMessage>) -> Result
     })
 }
 
-fn take(txn: &mut Txn<'_>, map: &RegionMap, message: &ChannelMessage) -> Result<Verdict, Halt> {
+fn take(txn: &mut Txn<'_>, map: &RegionMap, message: &ChannelMessage) -> Result<Verdict, Abort> {
     let from = GroupId(message.from_group);
     let usable = match &message.body {
         Some(Body::Location(update)) => place::located(txn, from, map, *update)?,

@@ -16,7 +16,7 @@ use marchland_proto::storage::{ChannelAck, Cut, DirectoryAnswer, DirectoryEntry}
 use marchland_types::{GroupId, LogIndex, MapEpoch, WorldId};
 use prost::Message;
 
-use crate::group::{ApplyFault, Halt, Stop, Transition, ack, check_format, cut, refuse, run};
+use crate::group::{Abort, ApplyFault, NotApplied, Transition, ack, check_format, cut, refuse, run};
 use crate::keys::Key;
 use crate::records::KEYED_FORMAT;
 use crate::txn::{Read, Sender, Txn};
@@ -30,8 +30,8 @@ pub use sign_in::{REQUESTS_KEPT, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTR
 /// Applies one committed entry of a directory.
 ///
 /// The result is a function of the entry and of the records that were read; `index` is only recorded.
-pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transition<DirectoryAnswer>, Stop> {
-    let entry = decode(index, entry).map_err(Stop::Fault)?;
+pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transition<DirectoryAnswer>, NotApplied> {
+    let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() };
     let handle = |txn: &mut Txn<'_>| {
         txn.sender = txn
@@ -60,7 +60,7 @@ fn decode(index: LogIndex, bytes: &[u8]) -> Result<DirectoryEntry, ApplyFault> {
     Ok(entry)
 }
 
-fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Halt> {
+fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abort> {
     match body {
         Some(Body::Genesis(genesis)) => genesis::handle(txn, genesis),
         Some(Body::Plan(plan)) => plan::handle(txn, plan),
@@ -77,12 +77,12 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Halt
     }
 }
 
-fn acked(txn: &mut Txn<'_>, ack: ChannelAck) -> Result<DirectoryAnswer, Halt> {
+fn acked(txn: &mut Txn<'_>, ack: ChannelAck) -> Result<DirectoryAnswer, Abort> {
     let taken_seq = ack::take(txn, ack, |_, _, _| Ok(()))?;
     Ok(DirectoryAnswer { taken_seq, ..DirectoryAnswer::default() })
 }
 
-fn cut_ordered(txn: &mut Txn<'_>, order: Cut) -> Result<DirectoryAnswer, Halt> {
+fn cut_ordered(txn: &mut Txn<'_>, order: Cut) -> Result<DirectoryAnswer, Abort> {
     let cut = cut::ordered(txn, order)?;
     Ok(DirectoryAnswer { cut, ..DirectoryAnswer::default() })
 }

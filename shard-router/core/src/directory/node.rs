@@ -11,10 +11,10 @@ use marchland_proto::storage::{DirectoryAnswer, NodeRegistration};
 use marchland_types::{GroupId, WorldId};
 
 use crate::group::node::{FOUNDING, Fresh, Registration, is_founding};
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::txn::Txn;
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: NodeRegistration) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, order: NodeRegistration) -> Result<DirectoryAnswer, Abort> {
     let registered = Registration::read(txn, order, 0)?.settle(txn, fresh)?;
     Ok(DirectoryAnswer {
         code: registered.code as u32,
@@ -24,7 +24,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: NodeRegistration) -> Result<Direc
     })
 }
 
-fn fresh(txn: &Txn<'_>, registration: &Registration) -> Result<Fresh, Halt> {
+fn fresh(txn: &Txn<'_>, registration: &Registration) -> Result<Fresh, Abort> {
     let (node, newest) = (registration.node, registration.newest);
     match (registration.order.incarnation, registration.order.issued) {
         (0, issued) => {

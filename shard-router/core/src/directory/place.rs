@@ -19,15 +19,15 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId, level, planted};
 
 use crate::group::post::post;
-use crate::group::{ApplyFault, Halt};
+use crate::group::{Abort, ApplyFault};
 use crate::keys::Key;
 use crate::map::{MapRegion, RegionMap};
 use crate::txn::Txn;
 
 /// The map of a world that has begun.
-pub(super) fn map_of(world: &DirectoryGenesis) -> Result<RegionMap, Halt> {
+pub(super) fn map_of(world: &DirectoryGenesis) -> Result<RegionMap, Abort> {
     RegionMap::parse(WorldId(world.world), MapEpoch(world.map_epoch), &world.map)
-        .map_err(|_| Halt::Fault(ApplyFault::Damaged { key: Key::World }))
+        .map_err(|_| Abort::Fault(ApplyFault::Damaged { key: Key::World }))
 }
 
 /// Where a character comes into the world out of its vault: where it left, or where newcomers do.
@@ -62,7 +62,7 @@ pub(super) fn admit(
     character: &mut DirectoryCharacter,
     mut admit: Admit,
     limit: usize,
-) -> Result<(), Halt> {
+) -> Result<(), Abort> {
     let place = GroupId(character.group);
     let to = admission(map, character).group;
     admit.move_number = character.move_number;
@@ -73,7 +73,7 @@ pub(super) fn admit(
 
 /// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older one,
 /// and whoever had it before, may drop what it keeps of the character.
-pub(super) fn located(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, update: LocationUpdate) -> Result<bool, Halt> {
+pub(super) fn located(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, update: LocationUpdate) -> Result<bool, Abort> {
     let region = match from.kind() {
         Some(GroupKind::Vault) => 0,
         _ => match map.of_group(from) {
@@ -125,7 +125,7 @@ pub(super) fn located(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, update:
 ///
 /// If that place is where it is thought to be, it is not heard yet where it went: channels are in order, so a return to the
 /// place would be reported behind this.
-pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved: &Moved) -> Result<bool, Halt> {
+pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved: &Moved) -> Result<bool, Abort> {
     let returned = moved.message.as_ref().and_then(|message| message.body.clone());
     let returned = match returned {
         Some(Body::Admit(admit)) => admit,
@@ -162,7 +162,7 @@ pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved:
     Ok(true)
 }
 
-fn drop_stub(txn: &mut Txn<'_>, at: GroupId, character: &DirectoryCharacter) -> Result<(), Halt> {
+fn drop_stub(txn: &mut Txn<'_>, at: GroupId, character: &DirectoryCharacter) -> Result<(), Abort> {
     let stub = DropStub { character: character.character, move_number: character.move_number };
     post(txn, at, CHANNEL_MESSAGES_MAX, Body::DropStub(stub))
 }

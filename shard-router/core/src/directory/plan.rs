@@ -4,10 +4,10 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryAnswer, GroupPlan};
 use marchland_types::WorldId;
 
-use crate::group::{Halt, plan, refuse};
+use crate::group::{Abort, plan, refuse};
 use crate::txn::Txn;
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: GroupPlan) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, order: GroupPlan) -> Result<DirectoryAnswer, Abort> {
     let Some(world) = txn.world()? else {
         return refuse(Code::Unavailable, "the world has not begun");
     };

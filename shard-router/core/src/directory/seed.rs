@@ -9,7 +9,7 @@ use marchland_proto::storage::{CharacterSeed, DirectoryAccount, DirectoryAnswer,
 use marchland_types::limits::NAME_MAX_BYTES;
 use marchland_types::{CharacterId, WorldId, vault_of};
 
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -18,7 +18,7 @@ pub const SEED_COUNT_MAX: u32 = 1024;
 /// Digits of the largest id.
 const ID_DIGITS_MAX: usize = 20;
 
-pub(super) fn handle(txn: &mut Txn<'_>, seed: &CharacterSeed) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, seed: &CharacterSeed) -> Result<DirectoryAnswer, Abort> {
     let Some(world) = txn.world()? else {
         return refuse(Code::Unavailable, "the world has not begun");
     };
@@ -78,7 +78,7 @@ fn name(prefix: &str, id: u64) -> String {
 }
 
 /// The ids of a seed order.
-pub(crate) fn check_count(first: u64, count: u32) -> Result<std::ops::Range<u64>, Halt> {
+pub(crate) fn check_count(first: u64, count: u32) -> Result<std::ops::Range<u64>, Abort> {
     if count == 0 || count > SEED_COUNT_MAX {
         return refuse(Code::TooLarge, format!("seed of {count} characters, 1 to {SEED_COUNT_MAX} expected"));
     }

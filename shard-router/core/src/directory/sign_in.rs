@@ -13,7 +13,7 @@ use marchland_types::{CharacterId, GroupId};
 use super::place;
 use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account};
 use crate::group::post::post;
-use crate::group::{ApplyFault, Halt, refuse};
+use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::{Key, RequestDigest};
 use crate::map::RegionMap;
 use crate::names::FOLDED_NAME_MAX_BYTES;
@@ -30,13 +30,13 @@ pub const SIGN_INS_PER_ENTRY_MAX: usize = 64;
 /// Length of the hash of a resume secret (SHA-256).
 const SECRET_HASH_BYTES: usize = 32;
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: SignInOrder) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {
     let map = known_map(txn)?;
     decide(txn, map.as_ref(), order)
 }
 
 /// Decides one after the other, as entries of their own would: what is refused leaves no trace, and the others stand.
-pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<DirectoryAnswer, Halt> {
+pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<DirectoryAnswer, Abort> {
     if orders.len() > SIGN_INS_PER_ENTRY_MAX {
         return refuse(Code::TooLarge, format!("{} sign-ins in an entry, at most {SIGN_INS_PER_ENTRY_MAX}", orders.len()));
     }
@@ -47,18 +47,18 @@ pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<
         let before = (txn.changes.clone(), txn.counters);
         each.push(match decide(txn, map.as_ref(), order) {
             Ok(answer) => answer,
-            Err(Halt::Refused(code, reason)) => {
+            Err(Abort::Refused(code, reason)) => {
                 (txn.changes, txn.counters) = before;
                 DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() }
             }
-            Err(halt @ (Halt::Missing(_) | Halt::Fault(_))) => return Err(halt),
+            Err(halt @ (Abort::Missing(_) | Abort::Fault(_))) => return Err(halt),
         });
     }
     Ok(DirectoryAnswer { each, ..DirectoryAnswer::default() })
 }
 
 /// Asks for what all of them will read at once: else each would cost the caller rounds of its own.
-fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Halt> {
+fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
     let kept = (0..orders.len() as u64)
         .flat_map(|at| [Key::RequestOrder(txn.counters.requests_end + at), Key::RequestOrder(txn.counters.requests_begin + at)]);
     let own = orders.iter().flat_map(|order| {
@@ -78,11 +78,11 @@ fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Halt> {
 }
 
 /// None before the world has begun.
-fn known_map(txn: &Txn<'_>) -> Result<Option<RegionMap>, Halt> {
+fn known_map(txn: &Txn<'_>) -> Result<Option<RegionMap>, Abort> {
     txn.world()?.map(|world| place::map_of(&world)).transpose()
 }
 
-fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Result<DirectoryAnswer, Halt> {
+fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = request_digest(&order);
     txn.want([
         Key::Request(digest),
@@ -100,7 +100,7 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
     };
     let mut character = match txn.name_holder(&order.folded_name)? {
         Some(id) => {
-            let damaged = || Halt::Fault(ApplyFault::Damaged { key: Key::Character(id) });
+            let damaged = || Abort::Fault(ApplyFault::Damaged { key: Key::Character(id) });
             let character = txn.character(id)?.ok_or_else(damaged)?;
             if character.account != order.account {
                 let reason = format!("the name {:?} belongs to another account", character.name);
@@ -147,7 +147,7 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
 }
 
 /// What needs no tables of the toolchain. The rest of a name's rules is the proposer's business.
-fn check_order(order: &SignInOrder) -> Result<(), Halt> {
+fn check_order(order: &SignInOrder) -> Result<(), Abort> {
     if let Err(bad) = check_account(&order.account) {
         return refuse(Code::BadToken, bad.to_string());
     }
@@ -165,7 +165,7 @@ fn check_order(order: &SignInOrder) -> Result<(), Halt> {
 }
 
 /// A new character at its entrance to the world, not stored yet; `None` if the account has its share.
-fn create(txn: &mut Txn<'_>, order: &SignInOrder, map: &RegionMap) -> Result<Option<DirectoryCharacter>, Halt> {
+fn create(txn: &mut Txn<'_>, order: &SignInOrder, map: &RegionMap) -> Result<Option<DirectoryCharacter>, Abort> {
     let mut account = txn.account(&order.account)?;
     if account.characters.len() >= CHARACTERS_PER_ACCOUNT_MAX {
         return Ok(None);
@@ -191,7 +191,7 @@ fn create(txn: &mut Txn<'_>, order: &SignInOrder, map: &RegionMap) -> Result<Opt
 }
 
 /// Remembers the answer, forgets the oldest one beyond the bound, and gives it.
-fn decided(txn: &mut Txn<'_>, digest: RequestDigest, given: SignInAnswer, reason: String) -> Result<DirectoryAnswer, Halt> {
+fn decided(txn: &mut Txn<'_>, digest: RequestDigest, given: SignInAnswer, reason: String) -> Result<DirectoryAnswer, Abort> {
     let order = txn.counters.requests_end;
     txn.counters.requests_end += 1;
     txn.put(&Key::Request(digest), &DirectoryRequest { order, answer: Some(given), reason: reason.clone() });
@@ -200,7 +200,7 @@ fn decided(txn: &mut Txn<'_>, digest: RequestDigest, given: SignInAnswer, reason
         let oldest = Key::RequestOrder(txn.counters.requests_begin);
         let forgotten = txn.get(&oldest)?.and_then(|digest| RequestDigest::try_from(&digest[..]).ok());
         let Some(forgotten) = forgotten else {
-            return Err(Halt::Fault(ApplyFault::Damaged { key: oldest }));
+            return Err(Abort::Fault(ApplyFault::Damaged { key: oldest }));
         };
         txn.remove(&oldest);
         txn.remove(&Key::Request(forgotten));

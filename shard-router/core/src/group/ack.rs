@@ -7,7 +7,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{ChannelAck, ChannelMessage};
 use marchland_types::{CutNumber, GroupId};
 
-use super::{ApplyFault, Halt, cut, refuse};
+use super::{Abort, ApplyFault, cut, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -15,8 +15,8 @@ use crate::txn::Txn;
 pub(crate) fn take(
     txn: &mut Txn<'_>,
     ack: ChannelAck,
-    mut trimmed: impl FnMut(&mut Txn<'_>, GroupId, ChannelMessage) -> Result<(), Halt>,
-) -> Result<u64, Halt> {
+    mut trimmed: impl FnMut(&mut Txn<'_>, GroupId, ChannelMessage) -> Result<(), Abort>,
+) -> Result<u64, Abort> {
     let group = GroupId(ack.from_group);
     let posted = txn.channel(group)?.posted_seq;
     if ack.seq > posted {
@@ -28,7 +28,7 @@ pub(crate) fn take(
         txn.want((channel.acked_seq + 1..=ack.seq).map(|seq| Key::Posted(group, seq)))?;
         for seq in channel.acked_seq + 1..=ack.seq {
             let key = Key::Posted(group, seq);
-            let Some(message) = txn.message(&key)? else { return Err(Halt::Fault(ApplyFault::Damaged { key })) };
+            let Some(message) = txn.message(&key)? else { return Err(Abort::Fault(ApplyFault::Damaged { key })) };
             trimmed(txn, group, message)?;
             txn.remove(&key);
         }

@@ -4,7 +4,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, DirectoryCut};
 use marchland_types::{CutNumber, GroupId};
 
-use super::{Halt, refuse};
+use super::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -12,7 +12,7 @@ use crate::txn::Txn;
 const CUTS_KEPT: u64 = 16;
 
 /// Takes the cut that was ordered; 0 is the next one. Returns the highest one taken.
-pub(crate) fn ordered(txn: &mut Txn<'_>, order: Cut) -> Result<u64, Halt> {
+pub(crate) fn ordered(txn: &mut Txn<'_>, order: Cut) -> Result<u64, Abort> {
     txn.counters.now_ms = txn.counters.now_ms.max(order.now_ms);
     if order.number == 0 && txn.counters.cut == u64::MAX {
         return refuse(Code::Full, "cut numbers are used up");
@@ -23,7 +23,7 @@ pub(crate) fn ordered(txn: &mut Txn<'_>, order: Cut) -> Result<u64, Halt> {
 }
 
 /// Takes a cut unless it, or a later one, has been taken.
-pub(crate) fn take(txn: &mut Txn<'_>, number: CutNumber) -> Result<(), Halt> {
+pub(crate) fn take(txn: &mut Txn<'_>, number: CutNumber) -> Result<(), Abort> {
     let last = txn.counters.cut;
     if number.0 <= last {
         return Ok(());

@@ -8,7 +8,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::ChannelMessage;
 use marchland_types::{CutNumber, GroupId};
 
-use super::{Halt, cut, refuse};
+use super::{Abort, cut, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -31,7 +31,7 @@ pub(crate) struct Taken {
 }
 
 /// The one group that all messages of a delivery are from.
-pub(crate) fn sender(messages: &[ChannelMessage]) -> Result<GroupId, Halt> {
+pub(crate) fn sender(messages: &[ChannelMessage]) -> Result<GroupId, Abort> {
     let Some(from) = messages.first().map(|m| GroupId(m.from_group)) else {
         return refuse(Code::Malformed, "no messages");
     };
@@ -46,15 +46,15 @@ pub(crate) fn take(
     txn: &mut Txn<'_>,
     from: GroupId,
     messages: Vec<ChannelMessage>,
-    mut handle: impl FnMut(&mut Txn<'_>, &ChannelMessage) -> Result<Verdict, Halt>,
-) -> Result<Taken, Halt> {
+    mut handle: impl FnMut(&mut Txn<'_>, &ChannelMessage) -> Result<Verdict, Abort>,
+) -> Result<Taken, Abort> {
     txn.want([Key::Channel(from), Key::Channels])?;
     let (mut code, mut reason) = (Code::Ok, String::new());
     for message in messages {
         let savepoint = (txn.changes.clone(), txn.counters);
         match take_one(txn, from, message, &mut handle) {
             Ok(()) => {}
-            Err(Halt::Refused(refusal, why)) => {
+            Err(Abort::Refused(refusal, why)) => {
                 (txn.changes, txn.counters) = savepoint;
                 (code, reason) = (refusal, why);
                 break;
@@ -69,8 +69,8 @@ fn take_one(
     txn: &mut Txn<'_>,
     from: GroupId,
     message: ChannelMessage,
-    handle: &mut impl FnMut(&mut Txn<'_>, &ChannelMessage) -> Result<Verdict, Halt>,
-) -> Result<(), Halt> {
+    handle: &mut impl FnMut(&mut Txn<'_>, &ChannelMessage) -> Result<Verdict, Abort>,
+) -> Result<(), Abort> {
     let last = txn.channel(from)?.taken_seq;
     if message.seq <= last {
         return Ok(());
@@ -92,7 +92,7 @@ fn take_one(
 }
 
 /// The sender has said that nothing follows.
-pub(crate) fn finished(txn: &mut Txn<'_>, from: GroupId) -> Result<(), Halt> {
+pub(crate) fn finished(txn: &mut Txn<'_>, from: GroupId) -> Result<(), Abort> {
     let mut channel = txn.channel(from)?;
     channel.finished = true;
     txn.put_channel(&channel)

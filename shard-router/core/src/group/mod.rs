@@ -61,7 +61,7 @@ pub enum ApplyFault {
 
 /// Why a transition did not come to an end.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum NotApplied {
     /// These keys are needed: fetch them and apply again.
     Missing(Vec<Bytes>),
     /// The replica must stop.
@@ -70,15 +70,15 @@ pub enum Stop {
 
 /// Why a handler ended early.
 #[derive(Clone, Debug)]
-pub(crate) enum Halt {
+pub(crate) enum Abort {
     /// The order is refused; whatever it wrote is dropped.
     Refused(Code, String),
     Missing(Vec<Bytes>),
     Fault(ApplyFault),
 }
 
-pub(crate) fn refuse<T>(code: Code, reason: impl Into<String>) -> Result<T, Halt> {
-    Err(Halt::Refused(code, reason.into()))
+pub(crate) fn refuse<T>(code: Code, reason: impl Into<String>) -> Result<T, Abort> {
+    Err(Abort::Refused(code, reason.into()))
 }
 
 /// Refuses entries of another format or without content.
@@ -96,17 +96,17 @@ pub(crate) fn check_format(index: LogIndex, format: u32, any: bool) -> Result<()
 pub(crate) fn run<A>(
     (view, index, now_ms): (&dyn Read, LogIndex, u64),
     wanted: &[Key],
-    handle: impl FnOnce(&mut Txn<'_>) -> Result<A, Halt>,
+    handle: impl FnOnce(&mut Txn<'_>) -> Result<A, Abort>,
     refused: impl FnOnce(Code, String) -> A,
-) -> Result<Transition<A>, Stop> {
-    let body = || -> Result<Transition<A>, Halt> {
+) -> Result<Transition<A>, NotApplied> {
+    let body = || -> Result<Transition<A>, Abort> {
         let mut txn = Txn::begin(view, index, wanted)?;
         let before = txn.counters;
         // Clocks of successive leaders differ; time as records see it never goes back.
         txn.counters.now_ms = txn.counters.now_ms.max(now_ms);
         let answer = match handle(&mut txn) {
             Ok(answer) => answer,
-            Err(Halt::Refused(code, reason)) => {
+            Err(Abort::Refused(code, reason)) => {
                 txn.changes = Changes::default();
                 txn.counters = before;
                 refused(code, reason)
@@ -117,9 +117,9 @@ pub(crate) fn run<A>(
         Ok(Transition { writes: written.writes, answer, posted: written.posted })
     };
     body().map_err(|halt| match halt {
-        Halt::Missing(keys) => Stop::Missing(keys),
-        Halt::Fault(fault) => Stop::Fault(fault),
+        Abort::Missing(keys) => NotApplied::Missing(keys),
+        Abort::Fault(fault) => NotApplied::Fault(fault),
         // Handlers' refusals are answered above; one that comes from elsewhere would have no state to belong to.
-        Halt::Refused(code, reason) => Stop::Fault(ApplyFault::Malformed { index, reason: format!("{code:?}: {reason}") }),
+        Abort::Refused(code, reason) => NotApplied::Fault(ApplyFault::Malformed { index, reason: format!("{code:?}: {reason}") }),
     })
 }

@@ -7,7 +7,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryFolder, DirectoryNode, GroupPlan, NodeRegistered, NodeRegistration};
 use marchland_types::{NodeId, ReplicaId};
 
-use super::{Halt, refuse};
+use super::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -49,7 +49,7 @@ impl Registered {
 
 impl Registration {
     /// Checks an order. `told` is what somebody else knows to be issued to the node.
-    pub(crate) fn read(txn: &Txn<'_>, order: NodeRegistration, told: u32) -> Result<Self, Halt> {
+    pub(crate) fn read(txn: &Txn<'_>, order: NodeRegistration, told: u32) -> Result<Self, Abort> {
         let node = NodeId(order.node);
         let Ok(folder) = <[u8; 16]>::try_from(&order.folder_id[..]) else {
             return refuse(Code::Malformed, format!("folder id of {} bytes, 16 expected", order.folder_id.len()));
@@ -67,7 +67,7 @@ impl Registration {
     }
 
     /// The incarnation that follows on all that were given to the node.
-    pub(crate) fn next_after(&self, taken: u32) -> Result<Fresh, Halt> {
+    pub(crate) fn next_after(&self, taken: u32) -> Result<Fresh, Abort> {
         match taken.checked_add(1) {
             Some(next) => Ok(Fresh::Bound(next)),
             None => refuse(Code::Full, format!("node {} has used up its incarnations", self.node)),
@@ -78,8 +78,8 @@ impl Registration {
     pub(crate) fn settle(
         self,
         txn: &mut Txn<'_>,
-        fresh: impl FnOnce(&Txn<'_>, &Self) -> Result<Fresh, Halt>,
-    ) -> Result<Registered, Halt> {
+        fresh: impl FnOnce(&Txn<'_>, &Self) -> Result<Fresh, Abort>,
+    ) -> Result<Registered, Abort> {
         let Self { node, folder, newest, .. } = self;
         let superseded = |own: u32| Registered {
             code: Code::Superseded,

@@ -6,7 +6,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::GroupPlan;
 use marchland_types::{GroupId, WorldId};
 
-use super::{Halt, refuse};
+use super::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -14,7 +14,7 @@ use crate::txn::Txn;
 const REPLICAS_MAX: usize = 7;
 
 /// Records the plan of a group of this world (0 for the realm's own).
-pub(crate) fn record(txn: &mut Txn<'_>, world: WorldId, plan: GroupPlan) -> Result<(), Halt> {
+pub(crate) fn record(txn: &mut Txn<'_>, world: WorldId, plan: GroupPlan) -> Result<(), Abort> {
     let group = GroupId(plan.group);
     if group.kind().is_none() || group.world() != world {
         return refuse(Code::Malformed, format!("{group} is no group of world {world}"));

@@ -5,12 +5,12 @@ use marchland_proto::storage::ChannelMessage;
 use marchland_proto::storage::channel_message::Body;
 use marchland_types::GroupId;
 
-use super::{Halt, refuse};
+use super::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
 /// Posts a message. Refused with [`Code::Unavailable`] when `limit` messages wait already.
-pub(crate) fn post(txn: &mut Txn<'_>, to: GroupId, limit: usize, body: Body) -> Result<(), Halt> {
+pub(crate) fn post(txn: &mut Txn<'_>, to: GroupId, limit: usize, body: Body) -> Result<(), Abort> {
     txn.want([Key::Channel(to), Key::Channels])?;
     let Some(sender) = txn.sender else {
         return refuse(Code::Unavailable, "the world has not begun");

@@ -4,14 +4,14 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{RealmAnswer, RealmGenesis};
 use marchland_types::GroupId;
 
-use crate::group::{Halt, plan, refuse};
+use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
 /// Longest name of a cluster, in bytes.
 const CLUSTER_NAME_MAX_BYTES: usize = 64;
 
-pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: RealmGenesis) -> Result<RealmAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: RealmGenesis) -> Result<RealmAnswer, Abort> {
     if genesis.cluster.is_empty() || genesis.cluster.len() > CLUSTER_NAME_MAX_BYTES {
         return refuse(Code::Malformed, format!("cluster name of {} bytes", genesis.cluster.len()));
     }

@@ -20,7 +20,7 @@ use marchland_proto::storage::{Cut, RealmAnswer, RealmEntry};
 use marchland_types::LogIndex;
 use prost::Message;
 
-use crate::group::{ApplyFault, Halt, Stop, Transition, check_format, cut, refuse, run};
+use crate::group::{Abort, ApplyFault, NotApplied, Transition, check_format, cut, refuse, run};
 use crate::keys::Key;
 use crate::records::KEYED_FORMAT;
 use crate::txn::{Read, Txn};
@@ -30,8 +30,8 @@ pub use world::WORLD_NODES_MAX;
 /// Applies one committed entry of the realm.
 ///
 /// The result is a function of the entry and of the records that were read; `index` is only recorded.
-pub fn apply_realm(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transition<RealmAnswer>, Stop> {
-    let entry = decode(index, entry).map_err(Stop::Fault)?;
+pub fn apply_realm(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transition<RealmAnswer>, NotApplied> {
+    let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| RealmAnswer { code: code as u32, reason, ..RealmAnswer::default() };
     run((view, index, entry.now_ms), &[Key::Realm], |txn| handle(txn, entry.body), refused)
 }
@@ -49,7 +49,7 @@ fn decode(index: LogIndex, bytes: &[u8]) -> Result<RealmEntry, ApplyFault> {
     Ok(entry)
 }
 
-fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<RealmAnswer, Halt> {
+fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<RealmAnswer, Abort> {
     match body {
         Some(Body::Genesis(genesis)) => genesis::handle(txn, genesis),
         Some(Body::World(world)) => world::handle(txn, world),
@@ -59,13 +59,13 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<RealmAnswer, Halt> {
     }
 }
 
-fn cut_ordered(txn: &mut Txn<'_>, order: Cut) -> Result<RealmAnswer, Halt> {
+fn cut_ordered(txn: &mut Txn<'_>, order: Cut) -> Result<RealmAnswer, Abort> {
     let cut = cut::ordered(txn, order)?;
     Ok(RealmAnswer { cut, ..RealmAnswer::default() })
 }
 
 /// Whatever is recorded belongs to a realm that has begun.
-fn begun(txn: &Txn<'_>) -> Result<(), Halt> {
+fn begun(txn: &Txn<'_>) -> Result<(), Abort> {
     match txn.realm()? {
         Some(_) => Ok(()),
         None => refuse(Code::Unavailable, "the realm has not begun"),

@@ -10,11 +10,11 @@ use marchland_types::{GroupId, NodeId, WorldId, planted};
 
 use super::{begun, world};
 use crate::group::node::{FOUNDING, Fresh, Registration, is_founding};
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: RealmNode) -> Result<RealmAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, order: RealmNode) -> Result<RealmAnswer, Abort> {
     begun(txn)?;
     let own = WorldId(order.world);
     let Some(registration) = order.node else {
@@ -37,7 +37,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: RealmNode) -> Result<RealmAnswer,
     })
 }
 
-fn fresh(txn: &Txn<'_>, world: WorldId, registration: &Registration) -> Result<Fresh, Halt> {
+fn fresh(txn: &Txn<'_>, world: WorldId, registration: &Registration) -> Result<Fresh, Abort> {
     let newest = registration.newest;
     match registration.order.incarnation {
         0 => {

@@ -9,7 +9,7 @@ use prost::Message as _;
 
 use super::testing::{Realm, genesis, plan, world};
 use super::{WORLD_NODES_MAX, apply_realm, encode_realm_entry};
-use crate::group::{ApplyFault, Stop};
+use crate::group::{ApplyFault, NotApplied};
 use crate::keys::Key;
 
 fn code(answer: &RealmAnswer) -> Code {
@@ -148,8 +148,8 @@ fn entries_of_another_format_stop_the_replica() {
     let mut newer = marchland_proto::storage::RealmEntry::decode(encode_realm_entry(1, Body::World(world(2)))).unwrap();
     newer.format += 1;
     let found = newer.format;
-    assert_eq!(apply(&newer.encode_to_vec()), Err(Stop::Fault(ApplyFault::NewerFormat { index: LogIndex(9), found })));
-    assert!(matches!(apply(&[]), Err(Stop::Fault(ApplyFault::Malformed { .. }))));
+    assert_eq!(apply(&newer.encode_to_vec()), Err(NotApplied::Fault(ApplyFault::NewerFormat { index: LogIndex(9), found })));
+    assert!(matches!(apply(&[]), Err(NotApplied::Fault(ApplyFault::Malformed { .. }))));
 }
 
 /// A folder asks, or claims what it was given; the directory knows so much.

@@ -9,14 +9,14 @@ use marchland_types::{GroupId, NodeId, ReplicaId, WorldId};
 
 use super::begun;
 use crate::directory::WORLD_NAME_MAX_BYTES;
-use crate::group::{Halt, plan, refuse};
+use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
 /// Nodes of one world when it is recorded: far more than host a directory.
 pub const WORLD_NODES_MAX: usize = 64;
 
-pub(super) fn handle(txn: &mut Txn<'_>, mut order: RealmWorld) -> Result<RealmAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, mut order: RealmWorld) -> Result<RealmAnswer, Abort> {
     begun(txn)?;
     let world = WorldId(order.world);
     if order.world == 0 || order.world >= 1 << 24 {
@@ -67,7 +67,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut order: RealmWorld) -> Result<RealmAn
 }
 
 /// The node belongs to this world from here on, and to no other.
-pub(super) fn settle(txn: &mut Txn<'_>, world: WorldId, node: NodeId) -> Result<(), Halt> {
+pub(super) fn settle(txn: &mut Txn<'_>, world: WorldId, node: NodeId) -> Result<(), Abort> {
     match txn.world_of(node)? {
         Some(other) if other != world => refuse(Code::Refused, format!("node {node} belongs to world {other}")),
         Some(_) => Ok(()),

@@ -10,7 +10,7 @@ use marchland_types::{CharacterId, GroupId};
 
 use super::undo;
 use crate::accounts::ACCOUNT_MAX_BYTES;
-use crate::group::Halt;
+use crate::group::Abort;
 use crate::group::inbox::Verdict;
 use crate::group::post::post;
 use crate::keys::Key;
@@ -23,7 +23,7 @@ const _: () = assert!(
 /// Longest encoding of a number.
 const ITEM_MAX_BYTES: usize = 10;
 
-pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, deposit: &Deposit) -> Result<Verdict, Halt> {
+pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, deposit: &Deposit) -> Result<Verdict, Abort> {
     let id = CharacterId(deposit.character);
     let size = deposit.record.len() + deposit.items.len() * ITEM_MAX_BYTES;
     let gone = txn.stub(id)?.is_some_and(|stub| deposit.move_number <= stub.move_number);
@@ -57,7 +57,7 @@ pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, de
 
 /// A region gave a character back that was on its way there. Regions keep what comes with its record; should one not, the
 /// character is here again, as after a deposit.
-pub(super) fn take_back(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, moved: &Moved) -> Result<Verdict, Halt> {
+pub(super) fn take_back(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, moved: &Moved) -> Result<Verdict, Abort> {
     let returned = moved.message.as_ref().and_then(|returned| returned.body.as_ref());
     let Some(Body::Admit(admit)) = returned else { return Ok(Verdict::SetAside(message.clone())) };
     let id = CharacterId(admit.character);
@@ -71,7 +71,7 @@ pub(super) fn take_back(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessag
     Ok(Verdict::Used)
 }
 
-fn keep(txn: &mut Txn<'_>, own: GroupId, id: CharacterId, new: &VaultCharacter) -> Result<(), Halt> {
+fn keep(txn: &mut Txn<'_>, own: GroupId, id: CharacterId, new: &VaultCharacter) -> Result<(), Abort> {
     undo::character(txn, id)?;
     if txn.kept(id)?.is_none() {
         txn.counters.held += 1;

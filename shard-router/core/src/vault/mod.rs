@@ -32,7 +32,7 @@ use marchland_types::{CharacterId, GroupId, GroupKind, LogIndex, MapEpoch};
 use prost::Message as _;
 
 use crate::group::inbox::{self, Verdict};
-use crate::group::{ApplyFault, Halt, Stop, Transition, ack, check_format, cut, refuse, run};
+use crate::group::{Abort, ApplyFault, NotApplied, Transition, ack, check_format, cut, refuse, run};
 use crate::keys::Key;
 use crate::records::KEYED_FORMAT;
 use crate::txn::{Read, Sender, Txn};
@@ -43,8 +43,8 @@ pub use undo::UNDO_MAX;
 /// Applies one committed entry of the vault `own`.
 ///
 /// The result is a function of the entry and of the records that were read; `index` is only recorded.
-pub fn apply_vault(view: &dyn Read, own: GroupId, index: LogIndex, entry: &[u8]) -> Result<Transition<VaultAnswer>, Stop> {
-    let entry = decode(index, entry).map_err(Stop::Fault)?;
+pub fn apply_vault(view: &dyn Read, own: GroupId, index: LogIndex, entry: &[u8]) -> Result<Transition<VaultAnswer>, NotApplied> {
+    let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| VaultAnswer { code: code as u32, reason, ..VaultAnswer::default() };
     let handle = |txn: &mut Txn<'_>| {
         txn.sender = Some(Sender { group: own, map_epoch: MapEpoch(0) });
@@ -66,7 +66,7 @@ fn decode(index: LogIndex, bytes: &[u8]) -> Result<VaultEntry, ApplyFault> {
     Ok(entry)
 }
 
-fn handle(txn: &mut Txn<'_>, own: GroupId, body: Option<Body>) -> Result<VaultAnswer, Halt> {
+fn handle(txn: &mut Txn<'_>, own: GroupId, body: Option<Body>) -> Result<VaultAnswer, Abort> {
     match body {
         Some(Body::Messages(messages)) => take(txn, own, messages.messages),
         Some(Body::Ack(ack)) => {
@@ -82,7 +82,7 @@ fn handle(txn: &mut Txn<'_>, own: GroupId, body: Option<Body>) -> Result<VaultAn
     }
 }
 
-fn take(txn: &mut Txn<'_>, own: GroupId, messages: Vec<ChannelMessage>) -> Result<VaultAnswer, Halt> {
+fn take(txn: &mut Txn<'_>, own: GroupId, messages: Vec<ChannelMessage>) -> Result<VaultAnswer, Abort> {
     let from = inbox::sender(&messages)?;
     let known = from == GroupId::directory(own.world()) || is_region_of(own, from);
     if !known {
@@ -99,7 +99,7 @@ fn take(txn: &mut Txn<'_>, own: GroupId, messages: Vec<ChannelMessage>) -> Resul
     })
 }
 
-fn take_one(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage) -> Result<Verdict, Halt> {
+fn take_one(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage) -> Result<Verdict, Abort> {
     let from = GroupId(message.from_group);
     let of_directory = from == GroupId::directory(own.world());
     match &message.body {

@@ -9,12 +9,12 @@ use marchland_types::{CharacterId, GroupId, vault_of};
 
 use super::undo;
 use crate::directory::{VAULTS_MAX, check_count};
-use crate::group::{Halt, refuse};
+use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 use marchland_types::limits::CARRIED_MAX_BYTES;
 
-pub(super) fn handle(txn: &mut Txn<'_>, own: GroupId, seed: &VaultSeed) -> Result<VaultAnswer, Halt> {
+pub(super) fn handle(txn: &mut Txn<'_>, own: GroupId, seed: &VaultSeed) -> Result<VaultAnswer, Abort> {
     let ids = check_count(seed.first, seed.count)?;
     if seed.vaults == 0 || seed.vaults > VAULTS_MAX || own.serial() > seed.vaults {
         return refuse(Code::Malformed, format!("{own} of {} vaults", seed.vaults));

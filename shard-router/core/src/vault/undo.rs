@@ -9,7 +9,7 @@ use marchland_proto::storage::vault_undo::What;
 use marchland_proto::storage::{ChannelMessage, VaultBefore, VaultTrimmed, VaultUndo};
 use marchland_types::{CharacterId, GroupId};
 
-use crate::group::Halt;
+use crate::group::Abort;
 use crate::keys::Key;
 use crate::txn::Txn;
 
@@ -17,7 +17,7 @@ use crate::txn::Txn;
 pub const UNDO_MAX: u64 = 65_536;
 
 /// To be called before a character that is kept is changed, or a new one kept.
-pub(super) fn character(txn: &mut Txn<'_>, id: CharacterId) -> Result<(), Halt> {
+pub(super) fn character(txn: &mut Txn<'_>, id: CharacterId) -> Result<(), Abort> {
     if !is_wanted(txn) {
         return Ok(());
     }
@@ -27,7 +27,7 @@ pub(super) fn character(txn: &mut Txn<'_>, id: CharacterId) -> Result<(), Halt> 
 }
 
 /// A message has left the outbox.
-pub(super) fn trimmed(txn: &mut Txn<'_>, to: GroupId, message: ChannelMessage) -> Result<(), Halt> {
+pub(super) fn trimmed(txn: &mut Txn<'_>, to: GroupId, message: ChannelMessage) -> Result<(), Abort> {
     match message.body {
         Some(Body::Admit(admit)) if is_wanted(txn) => {
             let (character, items) = (admit.character, admit.items);
@@ -42,7 +42,7 @@ fn is_wanted(txn: &Txn<'_>) -> bool {
     txn.counters.cut > 0 && txn.counters.cut_undo >= txn.counters.undo_begin
 }
 
-fn push(txn: &mut Txn<'_>, what: What) -> Result<(), Halt> {
+fn push(txn: &mut Txn<'_>, what: What) -> Result<(), Abort> {
     txn.put(&Key::Undo(txn.counters.undo_end), &VaultUndo { what: Some(what) });
     txn.counters.undo_end += 1;
     if txn.counters.undo_end - txn.counters.undo_begin > UNDO_MAX {

@@ -6,13 +6,13 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId};
 
 use super::{is_region_of, undo};
-use crate::group::Halt;
+use crate::group::Abort;
 use crate::group::inbox::Verdict;
 use crate::group::post::post;
 use crate::keys::Key;
 use crate::txn::Txn;
 
-pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, withdraw: &Withdraw) -> Result<Verdict, Halt> {
+pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, withdraw: &Withdraw) -> Result<Verdict, Abort> {
     let to = GroupId(withdraw.to_group);
     let Some(admit) = withdraw.admit.as_ref().filter(|_| is_region_of(own, to)) else {
         return Ok(Verdict::SetAside(message.clone()));
@@ -38,7 +38,7 @@ pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, wi
 }
 
 /// The directory knows where the character went.
-pub(super) fn drop_stub(txn: &mut Txn<'_>, drop: DropStub) -> Result<Verdict, Halt> {
+pub(super) fn drop_stub(txn: &mut Txn<'_>, drop: DropStub) -> Result<Verdict, Abort> {
     let id = CharacterId(drop.character);
     if txn.stub(id)?.is_some_and(|stub| stub.move_number <= drop.move_number) {
         txn.remove(&Key::Stub(id));

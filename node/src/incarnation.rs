@@ -40,8 +40,6 @@ use super::assembly::NodeError;
 use super::settings::NodeSettings;
 use crate::seams::Seams;
 
-/// The incarnation of the founding nodes.
-pub(super) const FIRST: Incarnation = Incarnation(1);
 /// How long one member may take to answer.
 const ASK_WITHIN: Duration = Duration::from_secs(1);
 /// Pause between two rounds.
@@ -158,7 +156,7 @@ pub(super) async fn incarnation<S: Seams>(
             (None, true) if folder.is_anew() || settings.world_exists && !planted!("world-founded-anew") => {
                 waiting_for.push("nobody knows the world that this node was part of".into())
             }
-            (None, true) => break FIRST,
+            (None, true) => break Incarnation::FIRST,
             (None, false) => {}
         }
         let waiting_for = waiting_for.join("; ");
@@ -251,7 +249,7 @@ fn is_of_another_map(world: &DirectoryGenesis, configured: &DirectoryGenesis) ->
 
 /// Makes the world, if this replica leads a directory that has none. Ends when the world is there. A node that is configured for
 /// another map than the world was made with would open other groups than the rest, and stops.
-pub(super) async fn found<K: KeyedStore, C: Clock>(
+pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
     service: Arc<DirectoryService<Group, K, C>>,
     genesis: DirectoryGenesis,
     fatal: watch::Sender<Option<String>>,

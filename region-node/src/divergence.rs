@@ -2,11 +2,11 @@
 //!
 //! Every tick's entry names the owner's hash after an earlier tick. A replica that has another one cannot know whose is wrong, so it
 //! asks all of them for theirs after that very tick, and the majority of the voters decides. Whoever is asked and has another hash
-//! asks in turn: so an owner learns that it is the odd one.
+//! asks in turn: so an owner learns that it has diverged.
 //!
 //! ```text
 //! own hash is that of more than half of the voters     sound: the others find out about themselves
-//! another one is                                        odd: this replica owns nothing any more, and is rebuilt
+//! another one is                                        diverged: this replica owns nothing any more, and is rebuilt
 //! neither                                               open: too few are there, or all differ; nobody may judge
 //! ```
 //!
@@ -33,7 +33,7 @@ pub enum Verdict {
     /// This replica has what the majority has.
     Sound,
     /// The majority has this hash, and this replica another.
-    Odd(u64),
+    Diverged(u64),
     /// There is no majority.
     Open,
 }
@@ -46,14 +46,14 @@ pub fn judge(own: u64, others: &[u64], voters: usize) -> Verdict {
         return Verdict::Sound;
     }
     match others.iter().find(|hash| **hash != own && 2 * with(**hash) > voters) {
-        Some(hash) => Verdict::Odd(*hash),
+        Some(hash) => Verdict::Diverged(*hash),
         None => Verdict::Open,
     }
 }
 
 /// What a replica and whoever judges it share. Cheap to clone.
 #[derive(Clone, Default)]
-pub(crate) struct Doubt(Arc<Shared>);
+pub(crate) struct DivergenceCheck(Arc<Shared>);
 
 #[derive(Default)]
 struct Shared {
@@ -62,7 +62,7 @@ struct Shared {
     condemned: AtomicBool,
 }
 
-impl Doubt {
+impl DivergenceCheck {
     pub(crate) fn raise(&self, suspicion: Suspicion) {
         self.0.raised.send_replace(Some(suspicion));
     }
@@ -93,13 +93,13 @@ mod tests {
     #[test]
     fn the_majority_of_all_voters_decides() {
         assert_eq!(judge(7, &[7, 9], 3), Verdict::Sound);
-        assert_eq!(judge(9, &[7, 7], 3), Verdict::Odd(7));
+        assert_eq!(judge(9, &[7, 7], 3), Verdict::Diverged(7));
         // One is away: neither of the two can know.
         assert_eq!(judge(9, &[7], 3), Verdict::Open);
         assert_eq!(judge(7, &[7], 3), Verdict::Sound);
         assert_eq!(judge(9, &[7, 8], 3), Verdict::Open, "all differ");
         assert_eq!(judge(9, &[7, 7, 8], 5), Verdict::Open);
-        assert_eq!(judge(9, &[7, 7, 7, 9], 5), Verdict::Odd(7));
+        assert_eq!(judge(9, &[7, 7, 7, 9], 5), Verdict::Diverged(7));
         assert_eq!(judge(9, &[], 1), Verdict::Sound);
         // Two against two.
         assert_eq!(judge(9, &[9, 7, 7], 4), Verdict::Open);
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_new_state_is_judged_anew() {
-        let doubt = Doubt::default();
+        let doubt = DivergenceCheck::default();
         doubt.raise(Suspicion { tick: Tick(3), own: 1 });
         doubt.condemn();
         assert!(doubt.is_condemned());

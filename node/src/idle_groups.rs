@@ -12,18 +12,18 @@ use tokio::time::{Instant, sleep};
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A group rests when its log has not grown for so long.
-const QUIET_FOR: Duration = Duration::from_secs(5);
+const IDLE_FOR: Duration = Duration::from_secs(5);
 
 /// Runs until it is dropped.
 pub(super) async fn let_rest(raft: RaftNode) {
-    let mut quiet = Quiet::default();
+    let mut idle = IdleGroups::default();
     loop {
         sleep(LOOK_EVERY).await;
         let groups = raft.groups();
         let keyed =
             |group: &&Group| matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault));
         for group in groups.iter().filter(keyed).filter(|group| !group.is_at_rest()) {
-            if quiet.look(group.id(), &group.status(), Instant::now()) && group.rest().await {
+            if idle.look(group.id(), &group.status(), Instant::now()) && group.rest().await {
                 tracing::debug!(group = %group.id(), "rests");
             }
         }
@@ -32,9 +32,9 @@ pub(super) async fn let_rest(raft: RaftNode) {
 
 /// Since when which group's log has not grown.
 #[derive(Debug, Default)]
-struct Quiet(BTreeMap<GroupId, (Term, Option<LogIndex>, Instant)>);
+struct IdleGroups(BTreeMap<GroupId, (Term, Option<LogIndex>, Instant)>);
 
-impl Quiet {
+impl IdleGroups {
     /// Whether a group may rest.
     fn look(&mut self, group: GroupId, status: &GroupStatus, now: Instant) -> bool {
         if !matches!(status.role, Role::Leader(_)) {
@@ -45,7 +45,7 @@ impl Quiet {
         if (seen.0, seen.1) != (status.term, status.last) {
             *seen = (status.term, status.last, now);
         }
-        now.saturating_duration_since(seen.2) >= QUIET_FOR
+        now.saturating_duration_since(seen.2) >= IDLE_FOR
     }
 }
 
@@ -74,14 +74,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_leader_whose_log_has_not_grown_may_rest() {
-        let (mut quiet, start, group) = (Quiet::default(), Instant::now(), GroupId(7));
+        let (mut idle, start, group) = (IdleGroups::default(), Instant::now(), GroupId(7));
         let leads = |term, last| status(Role::Leader(Term(term)), term, last);
-        assert!(!quiet.look(group, &leads(1, 10), start));
-        assert!(!quiet.look(group, &leads(1, 11), start + QUIET_FOR), "it has grown");
-        assert!(quiet.look(group, &leads(1, 11), start + QUIET_FOR * 2));
-        assert!(!quiet.look(group, &leads(2, 11), start + QUIET_FOR * 3), "it leads anew");
+        assert!(!idle.look(group, &leads(1, 10), start));
+        assert!(!idle.look(group, &leads(1, 11), start + IDLE_FOR), "it has grown");
+        assert!(idle.look(group, &leads(1, 11), start + IDLE_FOR * 2));
+        assert!(!idle.look(group, &leads(2, 11), start + IDLE_FOR * 3), "it leads anew");
         let follows = status(Role::Follower { term: Term(2), leader: None }, 2, 11);
-        assert!(!quiet.look(group, &follows, start + QUIET_FOR * 9));
-        assert!(!quiet.look(group, &leads(3, 11), start + QUIET_FOR * 9), "nothing is known of the time between");
+        assert!(!idle.look(group, &follows, start + IDLE_FOR * 9));
+        assert!(!idle.look(group, &leads(3, 11), start + IDLE_FOR * 9), "nothing is known of the time between");
     }
 }

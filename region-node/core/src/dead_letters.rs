@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use marchland_proto::storage::{DeadLetter, SkippedEntry, Troubles, dead_letter};
+use marchland_proto::storage::{DeadLetter, SkippedEntry, StoredDeadLetters, dead_letter};
 use prost::Message;
 
 use crate::codec::CodecError;
@@ -33,7 +33,7 @@ struct Kept {
 
 /// What went wrong so far.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Trouble {
+pub(crate) struct DeadLetters {
     letters: Arc<VecDeque<Kept>>,
     bytes: usize,
     pub(crate) skipped: Arc<VecDeque<SkippedEntry>>,
@@ -41,7 +41,7 @@ pub(crate) struct Trouble {
     pub(crate) set_aside: u64,
 }
 
-impl Trouble {
+impl DeadLetters {
     pub(crate) fn is_empty(&self) -> bool {
         self.set_aside == 0 && self.letters.is_empty() && self.skipped.is_empty()
     }
@@ -84,25 +84,25 @@ impl Trouble {
         self.skipped.iter().fold(letters, |state, entry| mix(state, hash(19, &entry.encode_to_vec())))
     }
 
-    pub(crate) fn put(&self) -> Troubles {
-        Troubles {
+    pub(crate) fn put(&self) -> StoredDeadLetters {
+        StoredDeadLetters {
             letters: self.letters().cloned().collect(),
             skipped: self.skipped.iter().cloned().collect(),
             set_aside: self.set_aside,
         }
     }
 
-    pub(crate) fn take(stored: Troubles) -> Result<Self, CodecError> {
+    pub(crate) fn take(stored: StoredDeadLetters) -> Result<Self, CodecError> {
         if stored.letters.len() > DEAD_LETTERS_MAX || stored.skipped.len() > SKIPPED_MAX {
             return Err(CodecError::Invalid("more is set aside than is kept"));
         }
-        let mut trouble = Self { skipped: Arc::new(stored.skipped.into()), set_aside: stored.set_aside, ..Self::default() };
+        let mut dead_letters = Self { skipped: Arc::new(stored.skipped.into()), set_aside: stored.set_aside, ..Self::default() };
         let count = stored.letters.len();
-        stored.letters.into_iter().for_each(|letter| trouble.keep(letter));
-        if trouble.letters.len() != count {
+        stored.letters.into_iter().for_each(|letter| dead_letters.keep(letter));
+        if dead_letters.letters.len() != count {
             return Err(CodecError::Invalid("what is set aside is larger than what is kept"));
         }
-        Ok(trouble)
+        Ok(dead_letters)
     }
 }
 
@@ -122,32 +122,36 @@ mod tests {
 
     #[test]
     fn the_newest_are_kept_within_count_and_bytes() {
-        let mut trouble = Trouble::default();
-        (0..200).for_each(|index| trouble.set_aside(letter(index, 10)));
-        assert_eq!((trouble.letters().count(), trouble.set_aside), (DEAD_LETTERS_MAX, 200));
-        assert_eq!(trouble.letters().last().unwrap().index, 199);
-        (200..210).for_each(|index| trouble.set_aside(letter(index, 60_000)));
-        assert!(trouble.bytes <= DEAD_LETTERS_MAX_BYTES && trouble.letters().count() == 4, "{}", trouble.letters().count());
+        let mut dead_letters = DeadLetters::default();
+        (0..200).for_each(|index| dead_letters.set_aside(letter(index, 10)));
+        assert_eq!((dead_letters.letters().count(), dead_letters.set_aside), (DEAD_LETTERS_MAX, 200));
+        assert_eq!(dead_letters.letters().last().unwrap().index, 199);
+        (200..210).for_each(|index| dead_letters.set_aside(letter(index, 60_000)));
+        assert!(
+            dead_letters.bytes <= DEAD_LETTERS_MAX_BYTES && dead_letters.letters().count() == 4,
+            "{}",
+            dead_letters.letters().count()
+        );
         // One that is larger than all is kept alone.
-        trouble.set_aside(letter(300, DEAD_LETTERS_MAX_BYTES));
-        assert_eq!(trouble.letters().map(|letter| letter.index).collect::<Vec<_>>(), [300]);
-        let copy = Trouble::take(trouble.put()).unwrap();
-        assert_eq!((copy.sum(1), copy.put()), (trouble.sum(1), trouble.put()));
+        dead_letters.set_aside(letter(300, DEAD_LETTERS_MAX_BYTES));
+        assert_eq!(dead_letters.letters().map(|letter| letter.index).collect::<Vec<_>>(), [300]);
+        let copy = DeadLetters::take(dead_letters.put()).unwrap();
+        assert_eq!((copy.sum(1), copy.put()), (dead_letters.sum(1), dead_letters.put()));
     }
 
     #[test]
-    fn no_trouble_leaves_the_hash_alone() {
-        assert_eq!(Trouble::default().sum(42), 42);
-        let mut trouble = Trouble::default();
-        trouble.skipped(SkippedEntry { index: 1, ..SkippedEntry::default() });
-        assert_ne!(trouble.sum(42), 42);
+    fn no_dead_letter_leaves_the_hash_alone() {
+        assert_eq!(DeadLetters::default().sum(42), 42);
+        let mut dead_letters = DeadLetters::default();
+        dead_letters.skipped(SkippedEntry { index: 1, ..SkippedEntry::default() });
+        assert_ne!(dead_letters.sum(42), 42);
     }
 
     #[test]
     fn more_than_is_kept_is_refused() {
         let letters = vec![letter(1, 1); DEAD_LETTERS_MAX + 1];
-        assert!(Trouble::take(Troubles { letters, ..Troubles::default() }).is_err());
+        assert!(DeadLetters::take(StoredDeadLetters { letters, ..StoredDeadLetters::default() }).is_err());
         let letters = vec![letter(1, DEAD_LETTERS_MAX_BYTES / 2); 3];
-        assert!(Trouble::take(Troubles { letters, ..Troubles::default() }).is_err());
+        assert!(DeadLetters::take(StoredDeadLetters { letters, ..StoredDeadLetters::default() }).is_err());
     }
 }
