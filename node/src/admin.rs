@@ -11,8 +11,8 @@ use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToke
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     CertificateStatus, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DescriptorStatus, DiskStatus,
-    EdgeStatus, GroupStatus as WireStatus, InspectReply, MoveOwnerReply, PeerStatus, SeedCharactersReply, SeedCharactersRequest,
-    SkipEntryReply, StatusReply, TakeCutReply,
+    EdgeStatus, GroupStatus as WireStatus, InspectCode, InspectReply, MoveOwnerReply, PeerStatus, SeedCharactersReply,
+    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, RegionEntry, region_entry};
@@ -88,7 +88,7 @@ pub struct NodeAdmin<C> {
     waits_for: Mutex<Option<String>>,
     pub(super) groups: OnceLock<Groups>,
     pub(super) edge: OnceLock<Edge>,
-    pub(super) rot_count: RotCount,
+    pub(super) rot_found: RotCount,
     pages: OnceLock<Pages>,
     pub(super) reserve_bytes: u64,
     certificates: Mutex<Vec<CertificateFacts>>,
@@ -109,7 +109,7 @@ impl<C: Clock> NodeAdmin<C> {
             host: Host::default(),
             groups: OnceLock::new(),
             edge: OnceLock::new(),
-            rot_count: RotCount::default(),
+            rot_found: RotCount::default(),
             pages: OnceLock::new(),
         }
     }
@@ -154,8 +154,8 @@ impl<C: Clock> NodeAdmin<C> {
     }
 
     /// Where found rot is counted.
-    pub(super) fn rot_count(&self) -> RotCount {
-        self.rot_count.clone()
+    pub(super) fn rot_found(&self) -> RotCount {
+        self.rot_found.clone()
     }
 
     /// The node's edge is bound. Called once.
@@ -319,7 +319,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                 groups,
                 clients: self.edge.get().map_or(0, |e| e.stats().clients as u32),
                 ready: is_served(&findings),
-                rot_count: facts.rot_count,
+                rot_found: facts.rot_found,
                 not_ready_because: findings
                     .first()
                     .filter(|worst| worst.level() == Level::NotServed)
@@ -366,7 +366,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             match self.region(group) {
                 Some((_, region)) => region.clone().inspect(cut).await,
                 None => InspectReply {
-                    code: 1,
+                    code: InspectCode::NoReplica.into(),
                     reason: format!("node {} has no replica of {group}", self.node),
                     ..InspectReply::default()
                 },

@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use marchland_proto::cluster::CompareRequest;
 use marchland_proto::cluster::regions_client::RegionsClient;
+use marchland_proto::cluster::{CompareCode, CompareRequest};
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_raft::{Group, Machine, OpenError, RaftNode, Role};
 use marchland_region::{RegionUnit, Suspicion, Verdict, judge, run_switch, run_ticker};
@@ -199,7 +199,7 @@ impl<T: Transport> Keeper<T> {
         match timeout(ASK_WITHIN, client.compare(request)).await {
             Ok(Ok(reply)) => {
                 let reply = reply.into_inner();
-                (reply.code == 0).then_some((replica, reply.hash))
+                (reply.code == CompareCode::Known as i32).then_some((replica, reply.hash))
             }
             // Who does not answer has no voice.
             Ok(Err(_)) | Err(_) => None,

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::raft_transport_client::RaftTransportClient;
-use marchland_proto::cluster::{RaftAppendAnswer, RaftBatch, RaftEnvelope, RaftError};
+use marchland_proto::cluster::{RaftAppendAnswer, RaftBatch, RaftEnvelope, RaftError, RaftRefusal};
 use marchland_proto::net::{CONNECT_TIMEOUT, ClusterClient, ClusterSecurity, Transport, node_channel};
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId};
 use tokio::sync::{mpsc, oneshot};
@@ -24,7 +24,7 @@ use tonic::transport::Channel;
 
 use crate::folders::{FolderTag, Folders};
 use crate::options::AddressBook;
-use crate::wire::{self, Refusal};
+use crate::wire::{self, refusal};
 
 /// Envelopes that go into one message at most.
 const BATCH_ENVELOPES: usize = 512;
@@ -340,7 +340,7 @@ impl Waiting {
             let result = match envelope.body {
                 Some(Body::Error(error)) => Err(LinkError::Refused(error)),
                 Some(body) => Ok(body),
-                None => Err(LinkError::Refused(Refusal::Malformed.with("answer without a body"))),
+                None => Err(LinkError::Refused(refusal(RaftRefusal::Malformed, "answer without a body"))),
             };
             for rider in riders {
                 let _ = rider.send(to_rider(&result));

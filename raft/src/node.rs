@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::RaftError;
+use marchland_proto::cluster::RaftRefusal;
 use marchland_proto::net::{ClusterSecurity, Transport};
 use marchland_storage::raft_log::{LogOp, RaftLog};
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, planted};
@@ -28,7 +29,7 @@ use crate::service::RaftService;
 use crate::snapshots::{self, Wanted};
 use crate::standby::Standby;
 use crate::types::Raft;
-use crate::wire::Refusal;
+use crate::wire::refusal;
 
 /// How far back the newest command of a log is looked for.
 const LOOK_BACK: u64 = 8;
@@ -163,7 +164,7 @@ impl NodeInner {
                  Decide which world is to stay, and put away the data folders of the other"
             );
         }
-        Err(Refusal::OtherReplica.with(reason))
+        Err(refusal(RaftRefusal::OtherReplica, reason))
     }
 
     pub(crate) fn hosts_realm(&self, node: NodeId) -> bool {

@@ -13,7 +13,7 @@ use futures::{FutureExt, Stream, StreamExt};
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::raft_transport_server::{RaftTransport, RaftTransportServer};
 use marchland_proto::cluster::{
-    RaftBatch, RaftEnvelope, RaftError, RaftPulse, RaftRestAnswer, SnapshotAnswer, SnapshotChunk, SnapshotRequest,
+    RaftBatch, RaftEnvelope, RaftError, RaftPulse, RaftRefusal, RaftRestAnswer, SnapshotAnswer, SnapshotChunk, SnapshotRequest,
 };
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
@@ -29,7 +29,7 @@ use crate::options::Standing;
 use crate::quorum::LeaderSaid;
 use crate::snapshots::{self, Outgoing};
 use crate::types::RaftSnapshot;
-use crate::wire::{self, Refusal};
+use crate::wire::{self, refusal};
 
 /// Answers that go into one message at most.
 const ANSWERS: usize = 512;
@@ -78,45 +78,46 @@ impl Caller {
 fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, group: GroupId) -> Result<(), RaftError> {
     let peer = &caller.peer;
     if !may_speak(node, peer, group) {
-        return Err(Refusal::Forbidden.with(format!("{peer} may not speak raft for {group}")));
+        return Err(refusal(RaftRefusal::Forbidden, format!("{peer} may not speak raft for {group}")));
     }
     if from.node() != peer.node {
-        return Err(Refusal::OtherReplica.with(format!("replica {from} on a connection of node {}", peer.node)));
+        return Err(refusal(RaftRefusal::OtherReplica, format!("replica {from} on a connection of node {}", peer.node)));
     }
     if to != node.me() {
-        return Err(Refusal::OtherReplica.with(format!("this is replica {}, not {to}", node.me())));
+        return Err(refusal(RaftRefusal::OtherReplica, format!("this is replica {}, not {to}", node.me())));
     }
     node.is_of_this_world(from, caller.folders)?;
     match node.standing(from) {
         Standing::Issued => Ok(()),
-        Standing::Superseded => {
-            Err(Refusal::OtherReplica.with(format!("replica {from} was superseded: its node has another data folder now")))
-        }
+        Standing::Superseded => Err(refusal(
+            RaftRefusal::OtherReplica,
+            format!("replica {from} was superseded: its node has another data folder now"),
+        )),
         // From their own logs this node learns who was issued: it cannot know that before it is told.
         Standing::Unknown if matches!(group.kind(), Some(GroupKind::Realm | GroupKind::Directory)) => Ok(()),
         Standing::Unknown if node.has_member(group, from) => Ok(()),
-        Standing::Unknown => Err(Refusal::OtherReplica.with(format!("replica {from} was never issued"))),
+        Standing::Unknown => Err(refusal(RaftRefusal::OtherReplica, format!("replica {from} was never issued"))),
     }
 }
 
 fn group(node: &NodeInner, id: GroupId) -> Result<Arc<GroupInner>, RaftError> {
-    let group = node.group(id).ok_or_else(|| Refusal::UnknownGroup.with(format!("{id} is not open here")))?;
+    let group = node.group(id).ok_or_else(|| refusal(RaftRefusal::UnknownGroup, format!("{id} is not open here")))?;
     match group.fault() {
         None => Ok(group),
-        Some(reason) => Err(Refusal::Stopped.with(reason)),
+        Some(reason) => Err(refusal(RaftRefusal::Stopped, reason)),
     }
 }
 
 async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) -> Result<Body, RaftError> {
     let raft = group.raft();
-    let stopped = |error: &dyn std::fmt::Display| Refusal::Stopped.with(error.to_string());
+    let stopped = |error: &dyn std::fmt::Display| refusal(RaftRefusal::Stopped, error.to_string());
     match body {
         Some(Body::Append(append)) => {
             let committed = LogIndex(append.committed.as_ref().map_or(0, |id| id.index));
             group.hear(wire::vote_in(&append.vote)?, LeaderSaid { leader: from, committed });
             // Entries that the log has no room for would stop the group. The leader tries again.
             if !append.entries.is_empty() {
-                group.takes_entries().map_err(|reason| Refusal::Busy.with(reason))?;
+                group.takes_entries().map_err(|reason| refusal(RaftRefusal::Busy, reason))?;
             }
             let request = wire::append_in(append)?;
             let wakes = !request.entries.is_empty() || group.is_other_vote(&request.vote);
@@ -150,7 +151,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
         }
         Some(Body::Rest(rest)) => {
             let (Some(last), vote) = (&rest.last, wire::vote_in(&rest.vote)?) else {
-                return Err(Refusal::Malformed.with("rest without a last entry"));
+                return Err(refusal(RaftRefusal::Malformed, "rest without a last entry"));
             };
             let agreed = group.rests_with(from, &vote, &wire::id_in(last)?);
             Ok(Body::RestAnswer(RaftRestAnswer { agreed }))
@@ -163,7 +164,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             | Body::Pulse(_)
             | Body::Error(_),
         )
-        | None => Err(Refusal::Malformed.with("not a request")),
+        | None => Err(refusal(RaftRefusal::Malformed, "not a request")),
     }
 }
 
@@ -273,14 +274,14 @@ impl RaftTransport for RaftService {
         let request = request.into_inner();
         let (id, from) = (GroupId(request.group), ReplicaId(request.from));
         // Who stands still itself says so: when all do, there is no use in asking again.
-        let refused = |error: RaftError| match error.code == Refusal::Stopped as u32 {
+        let refused = |error: RaftError| match error.code() == RaftRefusal::Stopped {
             true => Status::aborted(error.reason),
             false => Status::failed_precondition(error.reason),
         };
         admit(&self.0, &caller, from, self.me_or(ReplicaId(request.to)), id).map_err(refused)?;
         let group = group(&self.0, id).map_err(refused)?;
         if let Some(index) = group.state.halts().stuck() {
-            return Err(refused(Refusal::Stopped.with(format!("it stands still at entry {index}"))));
+            return Err(refused(refusal(RaftRefusal::Stopped, format!("it stands still at entry {index}"))));
         }
         let machine = group.state.machine();
         if machine.fit().waits() || !(request.wants.is_empty() || machine.offers(&request.wants)) {
@@ -316,9 +317,10 @@ impl RaftService {
         let group = group(node, id)?;
         let vote = wire::vote_in(&begin.vote)?;
         group.wake(Duration::ZERO);
-        let _turn = node.received().try_acquire_owned().map_err(|_| Refusal::Busy.with("too many snapshots at once"))?;
+        let _turn = node.received().try_acquire_owned().map_err(|_| refusal(RaftRefusal::Busy, "too many snapshots at once"))?;
         let received = snapshots::receive_rest(&mut chunks, begin, node.timings(), node.limits().snapshot_bytes).await?;
-        let meta = crate::machine::meta_of(&received.snapshot.applied).map_err(|e| Refusal::Malformed.with(e.to_string()))?;
+        let meta =
+            crate::machine::meta_of(&received.snapshot.applied).map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
         tracing::info!(group = %id, from = %ReplicaId(received.begin.from), last = ?meta.last_log_id, "snapshot received");
         let makes_way = group.state.halts().supersede(meta.last_log_id.as_ref().map(|last| LogIndex(last.index)));
         let snapshot = RaftSnapshot { meta, snapshot: received.snapshot };
@@ -327,6 +329,6 @@ impl RaftService {
             // Entries were passed over for a state that did not come. A restart begins from what is durable.
             group.state.fail("a peer's state was refused after this one had made way for it".into());
         }
-        answer.map(|answer| wire::vote_out(&answer.vote)).map_err(|e| Refusal::Stopped.with(e.to_string()))
+        answer.map(|answer| wire::vote_out(&answer.vote)).map_err(|e| refusal(RaftRefusal::Stopped, e.to_string()))
     }
 }

@@ -10,7 +10,9 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use marchland_proto::cluster::raft_transport_client::RaftTransportClient;
 use marchland_proto::cluster::snapshot_chunk::Body as Chunk;
-use marchland_proto::cluster::{RaftError, SnapshotBegin, SnapshotChunk, SnapshotData, SnapshotEnd, SnapshotRequest};
+use marchland_proto::cluster::{
+    RaftError, RaftRefusal, SnapshotBegin, SnapshotChunk, SnapshotData, SnapshotEnd, SnapshotRequest,
+};
 use marchland_proto::net::ClusterClient;
 use marchland_types::limits::SNAPSHOT_CHUNK_BYTES;
 use marchland_types::{GroupId, LogIndex, ReplicaId, point};
@@ -25,7 +27,7 @@ use crate::link::LinkError;
 use crate::options::Timings;
 use crate::record;
 use crate::types::Vote;
-use crate::wire::{self, Refusal};
+use crate::wire::{self, refusal};
 
 /// Chunks that wait for the connection.
 const CHUNKS_AHEAD: usize = 2;
@@ -126,7 +128,7 @@ impl SnapshotBody for Collected {
 }
 
 fn damaged<T>(reason: impl Into<String>) -> Result<T, RaftError> {
-    Err(Refusal::Damaged.with(reason))
+    Err(refusal(RaftRefusal::Damaged, reason))
 }
 
 async fn next_chunk<S>(stream: &mut S, pause: Duration) -> Result<Chunk, RaftError>
@@ -138,7 +140,7 @@ where
         Ok(None) => damaged("ended early"),
         Ok(Some(Err(status))) => damaged(status.to_string()),
         Ok(Some(Ok(SnapshotChunk { body: Some(chunk) }))) => Ok(chunk),
-        Ok(Some(Ok(SnapshotChunk { body: None }))) => Err(Refusal::Malformed.with("empty chunk")),
+        Ok(Some(Ok(SnapshotChunk { body: None }))) => Err(refusal(RaftRefusal::Malformed, "empty chunk")),
     }
 }
 
@@ -149,7 +151,7 @@ where
 {
     match next_chunk(stream, Duration::from_millis(timings.chunk_ms)).await? {
         Chunk::Begin(begin) => Ok(begin),
-        Chunk::Data(_) | Chunk::End(_) => Err(Refusal::Malformed.with("snapshot without a beginning")),
+        Chunk::Data(_) | Chunk::End(_) => Err(refusal(RaftRefusal::Malformed, "snapshot without a beginning")),
     }
 }
 
@@ -169,10 +171,10 @@ where
     let mut size = 0;
     loop {
         match next_chunk(stream, pause).await? {
-            Chunk::Begin(_) => return Err(Refusal::Malformed.with("snapshot begins twice")),
+            Chunk::Begin(_) => return Err(refusal(RaftRefusal::Malformed, "snapshot begins twice")),
             Chunk::Data(data) => {
                 if data.bytes.len() > SNAPSHOT_CHUNK_BYTES {
-                    return Err(Refusal::Malformed.with(format!("chunk of {} bytes", data.bytes.len())));
+                    return Err(refusal(RaftRefusal::Malformed, format!("chunk of {} bytes", data.bytes.len())));
                 }
                 if crc32fast::hash(&data.bytes) != data.crc {
                     return damaged(format!("chunk at byte {size} does not match its CRC"));
@@ -180,7 +182,7 @@ where
                 whole.update(&data.bytes);
                 size += data.bytes.len();
                 if size > limit_bytes {
-                    return Err(Refusal::Busy.with(format!("snapshot exceeds {limit_bytes} bytes")));
+                    return Err(refusal(RaftRefusal::Busy, format!("snapshot exceeds {limit_bytes} bytes")));
                 }
                 chunks.push(data.bytes);
                 point!("raft.chunk_received");
@@ -194,8 +196,8 @@ where
         }
     }
     point!("raft.snapshot_received");
-    record::to_membership(&begin.membership).map_err(|e| Refusal::Malformed.with(e.to_string()))?;
-    let Some(last) = &begin.last else { return Err(Refusal::Malformed.with("snapshot of nothing")) };
+    record::to_membership(&begin.membership).map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
+    let Some(last) = &begin.last else { return Err(refusal(RaftRefusal::Malformed, "snapshot of nothing")) };
     let last = wire::id_in(last)?;
     let applied = Applied { position: Some(crate::types::position(&last)), membership: begin.membership.clone() };
     Ok(Received { snapshot: Snapshot { applied, body: Box::new(Collected { chunks: chunks.into_iter() }) }, begin })
@@ -226,7 +228,7 @@ pub(crate) async fn fetch(
     let mut stream = match tokio::time::timeout(chunk, client.fetch_snapshot(folders.on(request))).await {
         Ok(Ok(stream)) => stream.into_inner(),
         Ok(Err(status)) if status.code() == Code::Aborted => {
-            return Err(LinkError::Refused(Refusal::Stopped.with(status.message())));
+            return Err(LinkError::Refused(refusal(RaftRefusal::Stopped, status.message())));
         }
         Ok(Err(status)) => return Err(LinkError::Unreachable(status.to_string())),
         Err(_) => return Err(LinkError::Timeout(chunk)),
@@ -310,26 +312,25 @@ mod tests {
     #[tokio::test]
     async fn damage_loss_excess_and_disorder_are_refused() {
         let make = || async { chunks_of(snapshot(vec![vec![1; 100], vec![2; 100]])).await };
-        let code = |refusal: Refusal| refusal as u32;
 
         let mut flipped = make().await;
         if let Some(Chunk::Data(data)) = &mut flipped[1].as_mut().unwrap().body {
             data.bytes = Bytes::from(vec![3; 100]);
         }
-        assert_eq!(receive(flipped, 1 << 20).await.unwrap_err().code, code(Refusal::Damaged));
+        assert_eq!(receive(flipped, 1 << 20).await.unwrap_err().code(), RaftRefusal::Damaged);
 
         let mut lost = make().await;
         drop(lost.remove(1));
-        assert_eq!(receive(lost, 1 << 20).await.unwrap_err().code, code(Refusal::Damaged));
+        assert_eq!(receive(lost, 1 << 20).await.unwrap_err().code(), RaftRefusal::Damaged);
 
         let mut torn = make().await;
         drop(torn.pop());
-        assert_eq!(receive(torn, 1 << 20).await.unwrap_err().code, code(Refusal::Damaged));
+        assert_eq!(receive(torn, 1 << 20).await.unwrap_err().code(), RaftRefusal::Damaged);
 
-        assert_eq!(receive(make().await, 150).await.unwrap_err().code, code(Refusal::Busy));
+        assert_eq!(receive(make().await, 150).await.unwrap_err().code(), RaftRefusal::Busy);
 
         let mut headless = make().await;
         drop(headless.remove(0));
-        assert_eq!(receive(headless, 1 << 20).await.unwrap_err().code, code(Refusal::Malformed));
+        assert_eq!(receive(headless, 1 << 20).await.unwrap_err().code(), RaftRefusal::Malformed);
     }
 }

@@ -4,8 +4,8 @@
 use bytes::Bytes;
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::{
-    RaftAppend, RaftAppendAnswer, RaftEntry as WireEntry, RaftError, RaftLogId, RaftTransfer, RaftTransferAnswer, RaftVote,
-    RaftVoteAnswer, RaftVoteId,
+    AppendOutcome, RaftAppend, RaftAppendAnswer, RaftEntry as WireEntry, RaftError, RaftLogId, RaftRefusal, RaftTransfer,
+    RaftTransferAnswer, RaftVote, RaftVoteAnswer, RaftVoteId, TransferOutcome,
 };
 use openraft::entry::RaftEntry as _;
 use openraft::raft::{
@@ -17,31 +17,9 @@ use crate::record;
 use crate::standby::Word;
 use crate::types::{LogId, RaftEntry, TypeConfig, Vote, log_id, position, vote};
 
-/// Why a peer's request was not handled; the numbers are on the wire.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u32)]
-pub(crate) enum Refusal {
-    /// The group is not open here.
-    UnknownGroup = 1,
-    /// This is another replica, or another incarnation of it; or the sender is not who it says.
-    OtherReplica = 2,
-    /// The group has stopped here.
-    Stopped = 3,
-    /// The sender's certificate lacks the role or the world.
-    Forbidden = 4,
-    /// Too much at once.
-    Busy = 5,
-    /// Not a request that this build understands.
-    Malformed = 6,
-    /// A snapshot did not arrive as it was sent.
-    Damaged = 7,
-}
-
-impl Refusal {
-    /// As a message.
-    pub(crate) fn with(self, reason: impl Into<String>) -> RaftError {
-        RaftError { code: self as u32, reason: reason.into() }
-    }
+/// Says why a peer's request was not handled.
+pub(crate) fn refusal(code: RaftRefusal, reason: impl Into<String>) -> RaftError {
+    RaftError { code: code.into(), reason: reason.into() }
 }
 
 /// A message that cannot be understood.
@@ -51,7 +29,7 @@ pub(crate) struct Malformed(pub(crate) String);
 
 impl From<Malformed> for RaftError {
     fn from(malformed: Malformed) -> Self {
-        Refusal::Malformed.with(malformed.0)
+        refusal(RaftRefusal::Malformed, malformed.0)
     }
 }
 
@@ -129,22 +107,22 @@ fn entry_in(entry: WireEntry, expected_index: u64) -> Result<RaftEntry, Malforme
 
 pub(crate) fn append_answer_out(answer: &AppendEntriesResponse<TypeConfig>, state: Word) -> RaftAppendAnswer {
     let (outcome, matched, vote) = match answer {
-        AppendEntriesResponse::Success => (1, None, None),
-        AppendEntriesResponse::PartialSuccess(matched) => (2, opt_out(matched), None),
-        AppendEntriesResponse::Conflict => (3, None, None),
-        AppendEntriesResponse::HigherVote(vote) => (4, None, Some(vote_out(vote))),
+        AppendEntriesResponse::Success => (AppendOutcome::Success, None, None),
+        AppendEntriesResponse::PartialSuccess(matched) => (AppendOutcome::PartialSuccess, opt_out(matched), None),
+        AppendEntriesResponse::Conflict => (AppendOutcome::Conflict, None, None),
+        AppendEntriesResponse::HigherVote(vote) => (AppendOutcome::HigherVote, None, Some(vote_out(vote))),
     };
     let Word { applied, short_of_room, fit } = state;
-    RaftAppendAnswer { outcome, matched, vote, applied: applied.0, short_of_room, fit: fit as u32 }
+    RaftAppendAnswer { outcome: outcome.into(), matched, vote, applied: applied.0, short_of_room, fit: fit as u32 }
 }
 
 pub(crate) fn append_answer_in(answer: &RaftAppendAnswer) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {
-    match answer.outcome {
-        1 => Ok(AppendEntriesResponse::Success),
-        2 => Ok(AppendEntriesResponse::PartialSuccess(opt_in(&answer.matched)?)),
-        3 => Ok(AppendEntriesResponse::Conflict),
-        4 => Ok(AppendEntriesResponse::HigherVote(vote_in(&answer.vote)?)),
-        other => malformed(format!("append answer {other}")),
+    match answer.outcome() {
+        AppendOutcome::Success => Ok(AppendEntriesResponse::Success),
+        AppendOutcome::PartialSuccess => Ok(AppendEntriesResponse::PartialSuccess(opt_in(&answer.matched)?)),
+        AppendOutcome::Conflict => Ok(AppendEntriesResponse::Conflict),
+        AppendOutcome::HigherVote => Ok(AppendEntriesResponse::HigherVote(vote_in(&answer.vote)?)),
+        AppendOutcome::Unspecified => malformed(format!("append answer {}", answer.outcome)),
     }
 }
 
@@ -185,31 +163,34 @@ pub(crate) fn transfer_in(request: &RaftTransfer) -> Result<TransferLeaderReques
 
 pub(crate) fn transfer_answer_out(answer: &TransferLeaderResponse<TypeConfig>) -> RaftTransferAnswer {
     match answer {
-        Ok(()) => RaftTransferAnswer { outcome: 1, ..Default::default() },
+        Ok(()) => RaftTransferAnswer { outcome: TransferOutcome::Taken.into(), ..Default::default() },
         Err(TransferLeaderError::VoteChanged { expected, actual }) => RaftTransferAnswer {
-            outcome: 2,
+            outcome: TransferOutcome::VoteChanged.into(),
             expected_vote: Some(vote_out(expected)),
             actual_vote: Some(vote_out(actual)),
             ..Default::default()
         },
-        Err(TransferLeaderError::LogNotFlushed { expected, actual }) => {
-            RaftTransferAnswer { outcome: 3, expected_log: opt_out(expected), actual_log: opt_out(actual), ..Default::default() }
-        }
+        Err(TransferLeaderError::LogNotFlushed { expected, actual }) => RaftTransferAnswer {
+            outcome: TransferOutcome::LogNotFlushed.into(),
+            expected_log: opt_out(expected),
+            actual_log: opt_out(actual),
+            ..Default::default()
+        },
     }
 }
 
 pub(crate) fn transfer_answer_in(answer: &RaftTransferAnswer) -> Result<TransferLeaderResponse<TypeConfig>, Malformed> {
-    match answer.outcome {
-        1 => Ok(Ok(())),
-        2 => Ok(Err(TransferLeaderError::VoteChanged {
+    match answer.outcome() {
+        TransferOutcome::Taken => Ok(Ok(())),
+        TransferOutcome::VoteChanged => Ok(Err(TransferLeaderError::VoteChanged {
             expected: vote_in(&answer.expected_vote)?,
             actual: vote_in(&answer.actual_vote)?,
         })),
-        3 => Ok(Err(TransferLeaderError::LogNotFlushed {
+        TransferOutcome::LogNotFlushed => Ok(Err(TransferLeaderError::LogNotFlushed {
             expected: opt_in(&answer.expected_log)?,
             actual: opt_in(&answer.actual_log)?,
         })),
-        other => malformed(format!("transfer answer {other}")),
+        TransferOutcome::Unspecified => malformed(format!("transfer answer {}", answer.outcome)),
     }
 }
 

@@ -10,39 +10,28 @@ mod propose;
 mod publish;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use marchland_proto::cluster::{EdgeToRegion, InspectReply, NodeToEdge};
-use marchland_proto::storage::{
-    AdminOrder, ChannelAck, ChannelMessage, DetachOrder, Genesis, RegionEntry, Sleep, TickEntry, region_entry,
-};
-use marchland_raft::{Applied, Entry, Halt, MachineFault, Payload, Role};
-use marchland_region_core::{
-    Applied as CoreApplied, ApplyFault, Doing, ENTRY_FORMAT, Effects, Game, Region, RegionView, RulesId, TakenCut,
-};
-use marchland_types::{
-    CellId, CharacterId, CutNumber, GroupId, LogIndex, NodeId, Position, RegionId, ReplicaId, SecretTag, Term, Tick, planted,
-    point,
-};
+use marchland_proto::cluster::{InspectCode, InspectReply};
+use marchland_proto::storage::Genesis;
+use marchland_raft::{Applied, Halt, MachineFault, Role};
+use marchland_region_core::{Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
+use marchland_types::{CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
 use prost::Message;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
-use crate::arrivals::{Arrival, Arrivals};
+use crate::arrivals::Arrivals;
 use crate::backlog::Backlog;
 use crate::divergence::{DivergenceCheck, Suspicion};
 use crate::ghosts::GhostPosts;
 use crate::hub::{Hub, Stamp};
 use crate::orphans::Orphans;
 use crate::outlets::{Outlets, Ownership};
-use crate::pace::{IDLE, Next, TICK, WATCHED};
-use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RulesFacts, SkippedFact};
+use crate::port::{Compared, RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
 use crate::slot::Fence;
-use publish::Source;
 
 /// Who waits for messages to be taken is told how many were, and the newest cut.
 type TellTaken = oneshot::Sender<(u64, CutNumber)>;
@@ -361,11 +350,15 @@ impl<G: Game> Replica<G> {
         match kept {
             Some(reply) => reply,
             None if self.region.world().cut_number() < cut => InspectReply {
-                code: 2,
+                code: InspectCode::NotReached.into(),
                 reason: format!("{} has taken cut {}, not {cut} yet", self.group, self.region.world().cut_number()),
                 ..InspectReply::default()
             },
-            None => InspectReply { code: 3, reason: format!("cut {cut} is not kept any more"), ..InspectReply::default() },
+            None => InspectReply {
+                code: InspectCode::Forgotten.into(),
+                reason: format!("cut {cut} is not kept any more"),
+                ..InspectReply::default()
+            },
         }
     }
 }

@@ -12,8 +12,8 @@ use std::time::Duration;
 use futures::{Stream, StreamExt};
 use marchland_proto::cluster::regions_server::Regions;
 use marchland_proto::cluster::{
-    CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, EdgeToRegion, GhostAnswer, GhostRequest, GroupOwner,
-    NodeToEdge,
+    CompareCode, CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, EdgeToRegion, GhostAnswer,
+    GhostRequest, GroupOwner, NodeToEdge,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
@@ -221,12 +221,12 @@ impl Regions for RegionsService {
             None => None,
         };
         let (code, hash) = match compared {
-            Some(Compared::Known(hash)) => (0, hash),
-            Some(Compared::NotYet) => (1, 0),
-            Some(Compared::Forgotten) => (2, 0),
-            None => (3, 0),
+            Some(Compared::Known(hash)) => (CompareCode::Known, hash),
+            Some(Compared::NotYet) => (CompareCode::NotReached, 0),
+            Some(Compared::Forgotten) => (CompareCode::Forgotten, 0),
+            None => (CompareCode::NoReplica, 0),
         };
-        Ok(Response::new(CompareReply { code, hash, replica: 0 }))
+        Ok(Response::new(CompareReply { code: code.into(), hash, replica: 0 }))
     }
 
     async fn show_ghosts(&self, request: Request<GhostRequest>) -> Result<Response<GhostAnswer>, Status> {

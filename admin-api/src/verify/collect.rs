@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
+use marchland_proto::cluster::InspectCode;
 use marchland_proto::codes::Code;
 use marchland_types::{CutNumber, GroupId, GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
@@ -32,11 +33,6 @@ const ASKED_AT_ONCE: usize = 32;
 const CUT_ATTEMPTS: usize = 4;
 /// How often a loss is looked at again.
 const LOOKS_AT_LOSS: usize = 2;
-
-/// Outcomes of `Inspect`, as the schema numbers them.
-const INSPECTED: u32 = 0;
-const NO_SUCH_REPLICA: u32 = 1;
-const NOT_REACHED: u32 = 2;
 
 /// Why there is no verdict.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -245,15 +241,19 @@ async fn look_at(
     };
     loop {
         let reply = node.inspect(group, cut).await?;
-        match reply.code {
-            INSPECTED => return Ok(ReplicaAnswer { replica, state: Some(reply), reported: *reported }),
+        match InspectCode::try_from(reply.code) {
+            Ok(InspectCode::Ok) => return Ok(ReplicaAnswer { replica, state: Some(reply), reported: *reported }),
             // One that is merely late is waited for, also when it is reported: perhaps it was the owner that was wrong.
-            NOT_REACHED if fault.is_empty() && Instant::now() + PAUSE < end => sleep(PAUSE).await,
+            Ok(InspectCode::NotReached) if fault.is_empty() && Instant::now() + PAUSE < end => sleep(PAUSE).await,
             // It was found out and waits to be rebuilt: it has no state at this cut, and needs none to be wrong.
-            NO_SUCH_REPLICA | NOT_REACHED if *reported => return Ok(ReplicaAnswer { replica, state: None, reported: true }),
-            NOT_REACHED if fault.is_empty() => return Err(unseen(format!("has not reached cut {cut}"))),
-            NOT_REACHED => return Err(unseen(format!("has stopped: {fault}"))),
-            code => return Err(unseen(format!("code {code}, {}", reply.reason))),
+            Ok(InspectCode::NoReplica | InspectCode::NotReached) if *reported => {
+                return Ok(ReplicaAnswer { replica, state: None, reported: true });
+            }
+            Ok(InspectCode::NotReached) if fault.is_empty() => return Err(unseen(format!("has not reached cut {cut}"))),
+            Ok(InspectCode::NotReached) => return Err(unseen(format!("has stopped: {fault}"))),
+            Ok(InspectCode::NoReplica | InspectCode::Forgotten) | Err(_) => {
+                return Err(unseen(format!("code {}, {}", reply.code, reply.reason)));
+            }
         }
     }
 }

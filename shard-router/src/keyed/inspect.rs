@@ -6,7 +6,7 @@
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, InspectReply, SeedCharactersReply, SeedCharactersRequest, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, InspectCode, InspectReply, SeedCharactersReply, SeedCharactersRequest, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{ChannelMessage, DirectoryCharacter, DirectoryCut};
@@ -20,9 +20,6 @@ use crate::keyed::records::{ReadError, Records};
 
 /// How often the state of now is read before that is given up.
 const TRIES: usize = 8;
-const NO_REPLICA: u32 = 1;
-const NOT_REACHED: u32 = 2;
-const FORGOTTEN: u32 = 3;
 
 /// A keyed group's replica, as whoever looks over a whole world sees it.
 pub trait Audited: Send + Sync + 'static {
@@ -51,7 +48,7 @@ pub(crate) fn not_seeded(error: &OrderError) -> SeedCharactersReply {
 
 /// Why there is no state to tell.
 enum Failed {
-    Code(u32, String),
+    Code(InspectCode, String),
     Read(ReadError),
 }
 
@@ -160,7 +157,7 @@ async fn kept_cut<K: KeyedStore>(id: GroupId, records: &Records<K>, number: CutN
     }
     let newest = records.counters().await?.cut;
     if newest < number.0 {
-        return Err(Failed::Code(NOT_REACHED, format!("{id} has taken cut {newest}, not {number} yet")));
+        return Err(Failed::Code(InspectCode::NotReached, format!("{id} has taken cut {newest}, not {number} yet")));
     }
     Err(forgotten(number.0))
 }
@@ -185,11 +182,11 @@ async fn is_still<K: KeyedStore>(records: &Records<K>, now: &DirectoryCut) -> Re
 }
 
 fn forgotten(number: u64) -> Failed {
-    Failed::Code(FORGOTTEN, format!("cut {number} is not kept any more"))
+    Failed::Code(InspectCode::Forgotten, format!("cut {number} is not kept any more"))
 }
 
 fn restless(id: GroupId) -> Failed {
-    Failed::Code(NOT_REACHED, format!("{id} changes while it is read: take a cut"))
+    Failed::Code(InspectCode::NotReached, format!("{id} changes while it is read: take a cut"))
 }
 
 fn reply(cut: &DirectoryCut) -> InspectReply {
@@ -207,10 +204,10 @@ fn answer(id: GroupId, told: Result<InspectReply, Failed>) -> InspectReply {
         Err(Failed::Code(code, reason)) => (code, reason),
         Err(Failed::Read(error)) => {
             tracing::error!(group = %id, %error, "records cannot be read");
-            (NO_REPLICA, format!("records of {id} cannot be read: {error}"))
+            (InspectCode::NoReplica, format!("records of {id} cannot be read: {error}"))
         }
     };
-    InspectReply { code, reason, ..InspectReply::default() }
+    InspectReply { code: code.into(), reason, ..InspectReply::default() }
 }
 
 /// What is told of a cut that was ordered: code, reason and highest cut of the answer, if there is one.

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::support::*;
-use marchland_proto::cluster::{RecordWorldRequest, RegisterNodeRequest, RegisterRequest};
+use marchland_proto::cluster::{InspectCode, RecordWorldRequest, RegisterNodeRequest, RegisterRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, Role as PeerRole, TokioTransport, Transport, serve_cluster};
 use marchland_proto::storage::directory_entry::Body as DirectoryBody;
@@ -123,8 +123,8 @@ async fn the_realm_is_told_at_a_cut_and_as_it_stands() {
     assert_eq!((at.code, at.index, at.state_hash), (0, taken.index, now.state_hash));
     let later = rig.service.inspect(CutNumber(0)).await;
     assert!(later.index > at.index && later.state_hash != at.state_hash);
-    assert_eq!(rig.service.inspect(CutNumber(5)).await.code, 2, "not taken yet");
-    assert_eq!(rig.service.inspect(CutNumber(3)).await.code, 3, "passed over");
+    assert_eq!(rig.service.inspect(CutNumber(5)).await.code(), InspectCode::NotReached, "not taken yet");
+    assert_eq!(rig.service.inspect(CutNumber(3)).await.code(), InspectCode::Forgotten, "passed over");
     let seeded = rig.service.seed(Default::default(), Default::default()).await;
     assert_eq!(code(seeded.code), Code::Refused);
 }

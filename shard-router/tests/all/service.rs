@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::support::*;
-use marchland_proto::cluster::{ChangeMapRequest, DeliverRequest, LocateRequest, RegisterRequest, SignInRequest};
+use marchland_proto::cluster::{ChangeMapRequest, DeliverRequest, InspectCode, LocateRequest, RegisterRequest, SignInRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
 use marchland_proto::storage::directory_entry::Body;
@@ -306,8 +306,8 @@ async fn a_cut_of_the_directory_names_those_who_must_be_somewhere() {
     assert_eq!((at.code, at.index, &at.characters[..], at.items.len()), (0, taken.index, &[2][..], 0));
     assert_eq!(at.taken.iter().map(|t| (t.from_group, t.seq)).collect::<Vec<_>>(), [(region(1).0, 1)]);
     assert_eq!(rig.service.inspect(0.into()).await.characters, [1, 2]);
-    assert_eq!(rig.service.inspect(6.into()).await.code, 2, "not taken yet");
-    assert_eq!(rig.service.inspect(4.into()).await.code, 3, "passed over");
+    assert_eq!(rig.service.inspect(6.into()).await.code(), InspectCode::NotReached, "not taken yet");
+    assert_eq!(rig.service.inspect(4.into()).await.code(), InspectCode::Forgotten, "passed over");
 }
 
 /// A directory that has looked up the world's key: from then on nobody waits before the queue.

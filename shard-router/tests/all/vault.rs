@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::support::*;
 use bytes::Bytes;
-use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, InspectReply};
+use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, InspectCode, InspectReply};
 use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
 use marchland_proto::storage::channel_message::Body as Message;
@@ -124,7 +124,7 @@ async fn a_cut_is_told_or_why_it_can_not_be() {
             assert_eq!(rig.service.order(Body::Ack(ack)).await.unwrap().code, 0);
         }
     }
-    assert_eq!(inspect(&rig, 1).await.code, 2, "not taken yet");
+    assert_eq!(inspect(&rig, 1).await.code(), InspectCode::NotReached, "not taken yet");
     let taken = rig.service.take_cut(CutNumber(0)).await;
     assert_eq!((taken.code, taken.number), (0, 1));
     assert_eq!(rig.service.take_cut(CutNumber(1)).await.index, taken.index, "taken already");
@@ -143,7 +143,7 @@ async fn a_cut_is_told_or_why_it_can_not_be() {
     for _ in 0..20 {
         rig.service.order(Body::Cut(Cut::default())).await.unwrap();
     }
-    assert_eq!(inspect(&rig, 1).await.code, 3, "forgotten");
+    assert_eq!(inspect(&rig, 1).await.code(), InspectCode::Forgotten, "forgotten");
     *rig.group.leader.lock().unwrap() = Some(replica(3));
     rig.group.then([Outcome::NotLeader(Some(replica(3)))]);
     let refused = rig.service.take_cut(CutNumber(99)).await;

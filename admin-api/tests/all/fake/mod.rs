@@ -8,8 +8,8 @@ use marchland_admin::client::AdminEndpoint;
 use marchland_admin::health::{Finding, is_served};
 use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken};
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectReply,
-    MoveOwnerReply, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectCode,
+    InspectReply, MoveOwnerReply, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
@@ -208,16 +208,16 @@ impl AdminBackend for Node {
         let reply = if let Some((taken, state)) = world.more.get(&asked) {
             // A cut is kept until the next one.
             let code = match cut.0.cmp(taken) {
-                Ordering::Greater => 2,
-                Ordering::Equal => 0,
-                Ordering::Less => 3,
+                Ordering::Greater => InspectCode::NotReached,
+                Ordering::Equal => InspectCode::Ok,
+                Ordering::Less => InspectCode::Forgotten,
             };
-            InspectReply { code, ..state.clone() }
+            InspectReply { code: code.into(), ..state.clone() }
         } else if asked != group() {
-            InspectReply { code: 1, ..InspectReply::default() }
+            InspectReply { code: InspectCode::NoReplica.into(), ..InspectReply::default() }
         } else if *late > 0 || cut.0 > world.cut {
             *late = late.saturating_sub(1);
-            InspectReply { code: 2, ..InspectReply::default() }
+            InspectReply { code: InspectCode::NotReached.into(), ..InspectReply::default() }
         } else {
             let mut state = world.state.clone();
             (self.plant)(&mut state);

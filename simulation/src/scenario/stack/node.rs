@@ -12,7 +12,7 @@ use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_node::config::GridConfig;
 use marchland_node::seams::Seams;
 use marchland_node::{Member, Node, NodeAdmin, NodeError, NodeSettings};
-use marchland_proto::cluster::{GroupStatus, InspectReply};
+use marchland_proto::cluster::{GroupStatus, InspectCode, InspectReply};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role as PeerRole};
 use marchland_raft::{Limits, Role, Timings};
@@ -332,7 +332,7 @@ async fn last_cut(number: u32, group: GroupId, node: &Node<SimSeams>, stage: &St
         tell(&Fact::CutTaken { group, cut: LAST_CUT, at: LogIndex(taken.index) });
     }
     let held = admin.inspect(group, LAST_CUT).await;
-    let told = held.code == Code::Ok as u32;
+    let told = held.code == InspectCode::Ok as i32;
     if told {
         stage.finals.borrow_mut().entry(number).or_default().insert(group, held);
     }
