@@ -6,8 +6,6 @@
 //! world has one region; it is asked for again when somebody names a region that is not on it, or goes by
 //! a newer one.
 
-use std::cell::RefCell;
-use std::future::Future;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -16,24 +14,20 @@ use marchland_edge_core::session::{Located, SignInRefused, Whereabouts};
 use marchland_proto::cluster::directory_client::DirectoryClient;
 use marchland_proto::cluster::{LocateReply, LocateRequest, SignInReply, SignInRequest};
 use marchland_proto::codes::Code;
-use marchland_proto::net::{ClusterClient, Transport};
+use marchland_proto::net::{Backoff, ClusterClient, GroupMembers, NoAnswer, Transport};
 use marchland_proto::storage::SignInAnswer;
 use marchland_types::limits::JOIN_DEADLINE_MS;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{CharacterId, GroupId, GroupKind, NodeId, RegionId, ReplicaId};
+use marchland_types::{CharacterId, GroupId, GroupKind, NodeId, RegionId};
 use tokio::time::Instant;
-use tonic::Status;
 use tonic::transport::Channel;
 
 use crate::line::{Errand, Outlook};
 use crate::worker::Worker;
 
-/// One attempt. Longer than a commit, shorter than an election.
-const ATTEMPT: Duration = Duration::from_millis(1_500);
-/// Pause before the next node is asked, doubled each time up to the longest.
-const PAUSE: Duration = Duration::from_millis(50);
-/// Longest pause: no more than it adds to an election.
-const PAUSE_MAX: Duration = Duration::from_millis(400);
+/// An attempt is longer than a commit and shorter than an election. The longest pause adds little to an election.
+pub(crate) const BACKOFF: Backoff =
+    Backoff { attempt: Duration::from_millis(1_500), pause: Duration::from_millis(50), pause_max: Duration::from_millis(400) };
 /// How long the directory is asked to sign somebody in: a second less than the client waits, so that it hears why it is refused.
 const SIGN_IN_MS: u64 = JOIN_DEADLINE_MS - 1_000;
 /// How often somebody who waits in line is told how long it will take.
@@ -48,96 +42,26 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// No character has this id.
 const NOBODY: CharacterId = CharacterId(u64::MAX);
 
-/// What a directory's answer says about asking on.
-trait Answer {
-    fn code(&self) -> u32;
-    fn leader(&self) -> u64;
-    /// Why it does not do what was asked, if it says so.
-    fn reason(&self) -> &str {
-        ""
+impl<T: Transport, C: Clock, E: Entropy> GroupMembers for Worker<T, C, E> {
+    fn nodes(&self) -> Vec<NodeId> {
+        self.nodes.clone()
     }
-    /// When to ask again, if it says so.
-    fn retry_after(&self) -> Duration {
-        Duration::ZERO
-    }
-}
 
-impl Answer for SignInReply {
-    fn reason(&self) -> &str {
-        &self.reason
+    fn channel_to(&self, node: NodeId) -> Channel {
+        self.channel(node)
     }
-    fn retry_after(&self) -> Duration {
-        Duration::from_millis(self.retry_after_ms.into())
-    }
-    fn code(&self) -> u32 {
-        self.code
-    }
-    fn leader(&self) -> u64 {
-        self.leader
-    }
-}
 
-impl Answer for LocateReply {
-    fn code(&self) -> u32 {
-        self.code
-    }
-    fn leader(&self) -> u64 {
-        self.leader
+    fn may_answer(&self, node: NodeId) -> bool {
+        self.is_reached(node)
     }
 }
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
-    /// Asks nodes in turn until one gives an answer that is not about itself, or nobody wants it any more. Why the leader last
-    /// did not do what was asked is left in `told`.
-    async fn ask<A: Answer, F: Future<Output = Result<tonic::Response<A>, Status>>>(
-        self: &Rc<Self>,
-        wanted: impl Fn() -> bool,
-        told: &RefCell<String>,
-        call: impl Fn(DirectoryClient<Channel>) -> F,
-    ) -> Option<A> {
-        let first = self.directory_at.get().unwrap_or(self.nodes[0]);
-        let mut node = if self.is_reached(first) { first } else { self.next_reached(first) };
-        let mut pause = PAUSE;
-        while wanted() {
-            let client = DirectoryClient::over(self.channel(node));
-            let mut retry_after = Duration::ZERO;
-            let leader = match tokio::time::timeout(ATTEMPT, call(client)).await {
-                Ok(Ok(answer)) => {
-                    let answer = answer.into_inner();
-                    let code = Code::from_u32(answer.code());
-                    if !matches!(code, Some(Code::NotLeader | Code::Unavailable)) {
-                        self.directory_at.set(Some(node));
-                        return Some(answer);
-                    }
-                    if code == Some(Code::Unavailable) {
-                        answer.reason().clone_into(&mut told.borrow_mut());
-                        retry_after = answer.retry_after();
-                    }
-                    ReplicaId(answer.leader()).node()
-                }
-                Ok(Err(status)) => {
-                    tracing::debug!(node = node.0, %status, "directory call failed");
-                    NodeId(0)
-                }
-                Err(_) => NodeId(0),
-            };
-            if leader != node && self.nodes.contains(&leader) && self.is_reached(leader) {
-                node = leader;
-                tokio::time::sleep(PAUSE / 10).await;
-            } else {
-                node = self.next_reached(node);
-                tokio::time::sleep(pause.max(retry_after)).await;
-                pause = (pause * 2).min(PAUSE_MAX);
-            }
-        }
-        None
-    }
-
-    /// The node after this one to which there is a stream, or else this one; if there is none to any, the one after it.
-    fn next_reached(&self, node: NodeId) -> NodeId {
-        let at = self.nodes.iter().position(|&other| other == node).unwrap_or(0);
-        let others = || (1..=self.nodes.len()).map(|step| self.nodes[(at + step) % self.nodes.len()]);
-        others().find(|&other| self.is_reached(other)).or_else(|| others().next()).unwrap_or(node)
+    /// Asks where a character is, or with 0 for the map.
+    async fn ask_for(&self, character: CharacterId) -> Result<LocateReply, NoAnswer> {
+        let request = LocateRequest { world: self.shared.options.world.0, character: character.0 };
+        let call = |channel| async move { DirectoryClient::over(channel).locate(request).await };
+        self.directory.ask(self, Duration::from_millis(JOIN_DEADLINE_MS), || true, call).await
     }
 
     /// Admits a character, within the time that a `Hello` has. Not tried again once the client has gone: it may have come back over
@@ -153,19 +77,18 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             tell(place.outlook());
         }
         let _turn = place.take_turn();
-        let told = RefCell::default();
-        let asked = self.ask(wanted, &told, |mut client| {
+        let call = |channel| {
             let request = request.clone();
-            async move { client.sign_in(request).await }
-        });
-        let reply = tokio::time::timeout(Duration::from_millis(SIGN_IN_MS), asked).await;
-        let Ok(Some(SignInReply { code, cause, reason, answer, .. })) = reply else {
-            let reason = match told.into_inner() {
-                told if told.is_empty() => "the directory does not answer".to_owned(),
+            async move { DirectoryClient::over(channel).sign_in(request).await }
+        };
+        let reply = self.directory.ask(&**self, Duration::from_millis(SIGN_IN_MS), wanted, call).await;
+        let SignInReply { code, cause, reason, answer, .. } = reply.map_err(|none| {
+            let reason = match none.unavailable.as_str() {
+                "" => "the directory does not answer".to_owned(),
                 told => format!("the directory takes nobody in at the moment: {told}"),
             };
-            return Err(SignInRefused { code: Code::Unavailable as u32, reason });
-        };
+            SignInRefused { code: Code::Unavailable as u32, reason }
+        })?;
         match answer {
             Some(answer) if code == Code::Ok as u32 => Ok(answer),
             None if code == Code::Ok as u32 => {
@@ -180,14 +103,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         if let Some(only) = self.only_region() {
             return Whereabouts::At(only);
         }
-        let request = LocateRequest { world: self.shared.options.world.0, character: character.0 };
         let place = self.line.enter(Errand::Resume);
         place.called().await;
         let _turn = place.take_turn();
-        let told = RefCell::default();
-        let asked = self.ask(|| true, &told, |mut client| async move { client.locate(request).await });
-        let reply = tokio::time::timeout(Duration::from_millis(JOIN_DEADLINE_MS), asked).await;
-        let Ok(Some(reply)) = reply else { return Whereabouts::Unknown };
+        let Ok(reply) = self.ask_for(character).await else { return Whereabouts::Unknown };
         let (group, region) = (GroupId(reply.group), RegionId(reply.region));
         // A character that left the world is in a vault.
         if reply.code != Code::Ok as u32 || group.kind() != Some(GroupKind::Region) {
@@ -200,11 +119,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// Asks the directory for nobody, again and again, so that an edge without replicas knows whether its world is there. The answer
     /// needs a majority, and the directory has the same members as the regions.
     pub(crate) async fn look_for_world(self: Rc<Self>) {
-        let request = LocateRequest { world: self.shared.options.world.0, character: NOBODY.0 };
         loop {
-            let told = RefCell::default();
-            let asked = self.ask(|| true, &told, |mut client| async move { client.locate(request).await });
-            if let Ok(Some(_)) = tokio::time::timeout(Duration::from_millis(JOIN_DEADLINE_MS), asked).await {
+            if self.ask_for(NOBODY).await.is_ok() {
                 self.shared.served.answered(self.clock.monotonic());
             }
             tokio::time::sleep(LOOK_EVERY).await;
@@ -236,10 +152,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     pub(crate) async fn learn_map(self: Rc<Self>) {
         let mut pause = MAP_PAUSE;
         loop {
-            let request = LocateRequest { world: self.shared.options.world.0, character: 0 };
-            let (told, asked) = (RefCell::default(), Instant::now());
-            let Some(reply) = self.ask(|| true, &told, |mut client| async move { client.locate(request).await }).await else {
-                return;
+            let asked = Instant::now();
+            let Ok(reply) = self.ask_for(CharacterId(0)).await else {
+                tokio::time::sleep(BACKOFF.pause).await;
+                continue;
             };
             let regions = reply.map.iter().filter(|region| region.group != 0).map(|region| MapRegion {
                 group: GroupId(region.group),

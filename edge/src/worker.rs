@@ -8,32 +8,28 @@ mod owners;
 mod regions;
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use marchland_edge_core::session::{SessionKey, Whereabouts};
-use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, SessionConfig, Uplink, ViewId, Viewer, Views};
-use marchland_proto::client::{Pong, server_message::Body};
-use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, SignInRequest};
-use marchland_proto::net::{AcceptBackoff, ClusterSecurity, Listener, Transport, node_channel};
+use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, Views};
+use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport, node_channel};
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{AttachNumber, CharacterId, GroupId, NodeId, SecretTag, SessionEpoch, point};
-use tokio::sync::{Notify, Semaphore, mpsc};
+use marchland_types::{GroupId, NodeId};
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::{JoinSet, spawn_local};
 use tonic::transport::Channel;
 
 pub(crate) use self::regions::Region;
 use crate::OtherEdge;
 use crate::Shared;
-use crate::beat::{Beat, GATHER};
 use crate::connection::{ConnRef, welcome};
-use crate::line::{Line, Outlook};
+use crate::line::Line;
 use crate::links::{self, Link};
-use crate::reach::{Look, Reach};
-use crate::routes::{Asked, Owners, Route};
+use crate::reach::Reach;
+use crate::routes::Owners;
 
 /// How often routes are looked after while there are clients.
 const SWEEP: Duration = Duration::from_millis(20);
@@ -43,8 +39,6 @@ const SWEEP_IDLE: Duration = Duration::from_millis(500);
 const SESSIONS_EVERY: u32 = 3;
 /// How long connections may take to end when the edge stops.
 const STOP: Duration = Duration::from_millis(1_500);
-/// By how much the runtime's timers may be late.
-const TIMER: Duration = Duration::from_millis(1);
 /// Pause of a worker that has more than its share of connections.
 const OTHERS_TURN: Duration = Duration::from_millis(2);
 
@@ -76,8 +70,8 @@ pub(crate) struct Worker<T: Transport, C, E> {
     pub(crate) map_soon: Notify,
     /// Who asks the directory, and who waits for that.
     pub(crate) line: Rc<Line>,
-    /// The node that answered for the directory last.
-    pub(crate) directory_at: Cell<Option<NodeId>>,
+    /// Knows which node answers for the directory.
+    pub(crate) directory: LeaderFinder,
     /// Something waits for an owner that does not wait for its next tick.
     pub(crate) uplink_soon: Notify,
     /// Inputs of a region wait for its next tick that had none waiting.
@@ -134,7 +128,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             map: RefCell::default(),
             map_soon: Notify::new(),
             line: Line::new(),
-            directory_at: Cell::new(None),
+            directory: LeaderFinder::new(None, crate::directory::BACKOFF),
             uplink_soon: Notify::new(),
             inputs_soon: Notify::new(),
             sweep_soon: Notify::new(),

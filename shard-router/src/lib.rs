@@ -22,7 +22,6 @@
 //!
 //! The pump knows nothing of directories: regions deliver with it, too.
 
-mod asking;
 mod channels;
 mod directory;
 mod keyed;

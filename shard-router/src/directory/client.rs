@@ -8,13 +8,13 @@ use std::time::Duration;
 use marchland_proto::cluster::directory_client::DirectoryClient as Grpc;
 use marchland_proto::cluster::{LocateReply, LocateRequest, RegisterRequest, SignInRequest};
 use marchland_proto::codes::Code;
-use marchland_proto::net::{ClusterClient, Transport};
+use marchland_proto::net::{ClusterClient, LeaderReply, Transport};
 use marchland_proto::storage::{NodeRegistration, SignInAnswer};
-use marchland_types::{CharacterId, GroupId, Incarnation, NodeId, WorldId};
+use marchland_types::{CharacterId, Incarnation, NodeId, WorldId};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-use crate::asking::{Asking, NoAnswer, Reply};
+use crate::keyed::client::{CallError, KeyedClient};
 use crate::options::ClientOptions;
 use crate::peers::Peers;
 
@@ -44,18 +44,18 @@ pub enum DirectoryError {
 /// A client of one world's directory. Shared by all callers in a process.
 pub struct DirectoryClient<T> {
     world: WorldId,
-    asking: Asking<T>,
+    client: KeyedClient<T>,
 }
 
 impl<T: Transport> DirectoryClient<T> {
     /// For the directory whose replicas are on `members` (node and `host:port`). `start` says which one is asked first.
     pub fn new(world: WorldId, peers: Peers<T>, members: Vec<(NodeId, String)>, start: usize, options: ClientOptions) -> Self {
-        Self { world, asking: Asking::new(GroupId::directory(world), peers, members, start, options) }
+        Self { world, client: KeyedClient::new(peers, members, start, options) }
     }
 
     /// Replaces the members, for instance after a node came back under another address.
     pub fn set_members(&self, members: Vec<(NodeId, String)>) {
-        self.asking.set_members(members);
+        self.client.set_members(members);
     }
 
     /// Signs in. `request.world` is set here; a request id of the caller's makes repetitions one sign-in: it must be new for
@@ -86,7 +86,7 @@ impl<T: Transport> DirectoryClient<T> {
         self.ask(within, || request.clone(), call).await.map(|reply| Incarnation(reply.incarnation))
     }
 
-    async fn ask<Q, R: Reply, F>(
+    async fn ask<Q, R: LeaderReply, F>(
         &self,
         within: Duration,
         request: impl Fn() -> Q,
@@ -95,9 +95,9 @@ impl<T: Transport> DirectoryClient<T> {
     where
         F: Future<Output = Result<Response<R>, Status>>,
     {
-        self.asking.ask(within, request, call).await.map_err(|none| match none {
-            NoAnswer::Refused { code, reason } => DirectoryError::Refused { code, reason },
-            NoAnswer::Unknown(last) => DirectoryError::Unknown { world: self.world, within, last },
+        self.client.ask(within, request, call).await.map_err(|none| match none {
+            CallError::Refused { code, reason } => DirectoryError::Refused { code, reason },
+            CallError::Unknown(last) => DirectoryError::Unknown { world: self.world, within, last },
         })
     }
 }

@@ -1,5 +1,6 @@
 //! What directory, vaults and realm share: each is a raft group whose state is records in the keyed store.
 
+pub(crate) mod client;
 pub(crate) mod group;
 pub(crate) mod inspect;
 pub(crate) mod machine;

@@ -8,9 +8,9 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_proto::storage::{RealmNode, RealmWorld};
 use marchland_raft::BoxFuture;
-use marchland_types::{GroupId, Incarnation, NodeId};
+use marchland_types::{Incarnation, NodeId};
 
-use crate::asking::{Asking, NoAnswer};
+use crate::keyed::client::{CallError, KeyedClient};
 use crate::options::ClientOptions;
 use crate::peers::Peers;
 use crate::realm::issuer::Issuer;
@@ -41,12 +41,12 @@ pub enum RealmError {
 }
 
 /// A client of the realm. Shared by all callers in a process.
-pub struct RealmClient<T>(Asking<T>);
+pub struct RealmClient<T>(KeyedClient<T>);
 
 impl<T: Transport> RealmClient<T> {
     /// For the realm whose replicas are on `hosts` (node and `host:port`). `start` says which one is asked first.
     pub fn new(peers: Peers<T>, hosts: Vec<(NodeId, String)>, start: usize, options: ClientOptions) -> Self {
-        Self(Asking::new(GroupId::realm(), peers, hosts, start, options))
+        Self(KeyedClient::new(peers, hosts, start, options))
     }
 
     /// Records a world with the members of its directory.
@@ -66,10 +66,10 @@ impl<T: Transport> RealmClient<T> {
     }
 }
 
-fn no_answer(none: NoAnswer, within: Duration) -> RealmError {
+fn no_answer(none: CallError, within: Duration) -> RealmError {
     match none {
-        NoAnswer::Refused { code, reason } => RealmError::Refused { code, reason },
-        NoAnswer::Unknown(last) => RealmError::Unknown { within, last },
+        CallError::Refused { code, reason } => RealmError::Refused { code, reason },
+        CallError::Unknown(last) => RealmError::Unknown { within, last },
     }
 }
 
