@@ -1,37 +1,21 @@
 //! Puts a node together, and takes it apart.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use marchland_admin::AdminService;
-use marchland_edge::{Edge, EdgeOptions, EdgeStats, OtherEdge, SessionConfig};
-use marchland_proto::cluster::directory_server::DirectoryServer;
-use marchland_proto::cluster::regions_server::RegionsServer;
-use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
-use marchland_raft::{AddressBook, BadOptions, FolderTag, Group, NodeOptions, OpenError, ProposeError, RaftNode, Standing};
-use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
-use marchland_router::{OpenDirectoryError, Peers, Registry, keep_members};
-use marchland_storage::checkpoint::{CheckpointError, Checkpoints};
-use marchland_storage::folder::{DataFolder, FolderError, FolderOwner};
-use marchland_storage::keyed::KeyedError;
-use marchland_storage::log::{LogOptions, OpenError as LogOpenError, SharedLog};
+use marchland_edge::{Edge, EdgeStats};
+use marchland_proto::net::ClusterSecurity;
+use marchland_raft::{Group, RaftNode};
 use marchland_storage::raft_log::RaftLog;
-use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
-use marchland_types::seam::Clock;
-use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, ReplicaId};
+use marchland_types::GroupKind;
 use tokio::sync::{Mutex, oneshot, watch};
 use tokio::task::JoinSet;
 
-use super::admin::{NodeAdmin, OPENS_FOLDER};
-use super::front::{Front, FrontRegions};
-use super::groups::Opening;
-use super::incarnation;
-use super::neighbours::Neighbours;
-use super::scrubber::Scrubber;
-use super::settings::{Member, NodeSettings};
+use super::admin::NodeAdmin;
+use super::error::NodeError;
+use super::settings::NodeSettings;
+use super::start::{Start, Storage};
 use crate::seams::{Seams, WriterEnd};
 use crate::served::AnyServed;
 
@@ -44,92 +28,6 @@ const SETTLE_AGAIN: Duration = Duration::from_millis(10);
 const PERSIST_AT_ONCE: usize = 16;
 /// How long connections may take to end when the node stops.
 const DRAIN_WITHIN: Duration = Duration::from_secs(1);
-
-/// Where a group's log has its founders. An entry above it is of a leader, whom a majority of them elected.
-const FOUNDERS_AT: LogIndex = LogIndex(0);
-
-/// Why a node cannot start or go on.
-#[derive(Debug, thiserror::Error)]
-pub enum NodeError {
-    /// The data folder is not usable.
-    #[error(transparent)]
-    Folder(#[from] FolderError),
-    /// The node was part of a world, and has nothing of it any more.
-    #[error(
-        "data folder {data} is empty, but this node was part of world {world:?}, which no other node that answers knows any more ({heard}). \
-         Is a disk not mounted? Mount it, or restore the folders of all nodes from one copy, and start again. To give that world up and \
-         found a new one: marchland node --config FILE --found-anew, for each node"
-    )]
-    LostWorld {
-        /// The folder.
-        data: PathBuf,
-        /// The world's name.
-        world: String,
-        /// What the other nodes said.
-        heard: String,
-    },
-    /// The raft log is not usable.
-    #[error(transparent)]
-    Log(#[from] LogOpenError),
-    /// The checkpoints are not usable.
-    #[error(transparent)]
-    Checkpoints(#[from] CheckpointError),
-    /// The keyed store is not usable.
-    #[error(transparent)]
-    Keyed(#[from] KeyedError),
-    /// Raft's options contradict each other.
-    #[error(transparent)]
-    Options(#[from] BadOptions),
-    /// A group cannot be opened.
-    #[error(transparent)]
-    Group(#[from] OpenError),
-    /// The directory cannot be opened.
-    #[error(transparent)]
-    Directory(#[from] OpenDirectoryError),
-    /// A group cannot be founded.
-    #[error(transparent)]
-    Found(#[from] ProposeError),
-    /// A socket or thread is not to be had.
-    #[error("{0}")]
-    Io(#[from] std::io::Error),
-    /// The edge cannot start.
-    #[error(transparent)]
-    Edge(#[from] marchland_edge::EdgeError),
-    /// The configuration names something that does not fit.
-    #[error("{0}")]
-    Settings(String),
-}
-
-/// Addresses from the configuration, incarnations from directory and realm.
-struct Book {
-    members: BTreeMap<NodeId, Member>,
-    realm: BTreeMap<NodeId, String>,
-    registry: Registry,
-}
-
-impl AddressBook for Book {
-    fn address(&self, node: NodeId) -> Option<String> {
-        self.members.get(&node).map(|m| &m.grpc).or_else(|| self.realm.get(&node)).cloned()
-    }
-
-    fn standing(&self, replica: ReplicaId) -> Standing {
-        match self.registry.standing(replica) {
-            // A founder speaks before there is a directory that could know of it.
-            Standing::Unknown if replica.incarnation() == Incarnation::FIRST && self.address(replica.node()).is_some() => {
-                Standing::Issued
-            }
-            standing => standing,
-        }
-    }
-
-    fn folder(&self, replica: ReplicaId) -> FolderTag {
-        self.registry.folder(replica)
-    }
-
-    fn hosts_realm(&self, node: NodeId) -> bool {
-        self.realm.contains_key(&node)
-    }
-}
 
 /// A running node. Cheap to clone.
 pub struct Node<S: Seams>(Arc<Inner<S>>);
@@ -158,8 +56,7 @@ struct Parts<S: Seams> {
     watchers: JoinSet<()>,
     stop_server: oneshot::Sender<()>,
     edge_end: Option<WriterEnd>,
-    writer_end: Option<WriterEnd>,
-    folder: Option<DataFolder<S::Disk>>,
+    storage: Option<Storage<S>>,
 }
 
 impl<S: Seams> Node<S> {
@@ -182,159 +79,22 @@ impl<S: Seams> Node<S> {
         served: AnyServed<S>,
         security: ClusterSecurity,
     ) -> Result<Self, NodeError> {
-        let (fatal_tx, fatal) = watch::channel(None);
-        let stopping = watch::Sender::new(false);
-        let mut tasks = JoinSet::new();
-        let mut watchers = JoinSet::new();
-        let front = Front::new();
-        let peers = Peers::new(seams.transport(), security.clone());
-        let regions = RegionsService::new(RegionsServiceOptions::default());
-        let (stop_server, server_stopped) = oneshot::channel::<()>();
-        let mut routes = tonic::service::Routes::builder();
-        let members: BTreeMap<_, _> = settings.members.iter().map(|(node, m)| (*node, m.grpc.clone())).collect();
-        let clock = source.clock.clone();
-        watchers.spawn(clock.clone().compare(peers.clone(), settings.node, members.clone()));
-        routes.add_service(
-            DirectoryServer::new(front.clone())
-                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
-                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
-        );
-        routes.add_service(
-            RegionsServer::new(FrontRegions::new(regions.clone(), front.clone()))
-                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
-                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
-        );
-        routes.add_service(clock.server());
-        routes.add_service(front.realm().clone().into_server());
-        routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
-
-        // Others that start for the first time ask this node who they are before it knows who it is itself, and operators ask what it waits
-        // for: so the port is served from the start.
-        let raft_slot = super::front::RaftSlot::default();
-        routes.add_service(raft_slot.clone().into_server());
-        let listener = seams.transport().listen(&settings.listen_grpc).await?;
-        spawn_server(&mut tasks, listener, &security, routes.routes(), server_stopped, fatal_tx.clone());
-
-        let mut raft = None;
-        let mut writer_end = None;
-        let mut folder = None;
+        let mut start = Start::new(&seams, &settings, &security, &source);
+        // First of all: new nodes ask this one who they are before it knows who it is, and operators ask what it waits for.
+        let stop_server = start.serve_port().await?;
+        let (mut raft, mut storage) = (None, None);
         if settings.shard {
-            let disk = seams.disk();
-            // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
-            if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
-                incarnation::find_world::<S>(&peers, &settings, &disk, |what| source.waits(Some(what))).await?;
-                source.waits(Some(OPENS_FOLDER.into()));
-            }
-            let mut opened =
-                DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
-            if opened.has_lost_log()? {
-                // It has forgotten its votes, so it must not speak as who it was.
-                let aside = opened.start_anew("lost-log", &seams.entropy())?;
-                tracing::error!(aside = %aside.display(), "the raft log is lost: what is left is put aside, and the node rejoins");
-                metrics::counter!("marchland_folders_started_anew_total").increment(1);
-            }
-            let wall = seams.clock();
-            let log_options = LogOptions {
-                salt: opened.id().salt(),
-                wall_clock: Some(Arc::new(move || wall.wall_ms())),
-                ..settings.log.clone()
-            };
-            let (log, writer) = SharedLog::open(disk.clone(), &opened.log_dir(), log_options)?;
-            writer_end = Some(seams.run_log_writer(writer)?);
-            let directory = log.state(GroupId::directory(settings.world));
-            front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
-            let checkpoints = Checkpoints::open(disk, &opened.checkpoints_dir(), settings.checkpoints)?;
-            let waits = |what: String| source.waits(Some(what));
-            let incarnation = incarnation::incarnation::<S>(&peers, &settings, &mut opened, waits).await?;
-            source.waits(Some("its groups, which are being opened".into()));
-            let registry = Registry::default();
-            let options = NodeOptions {
-                node: settings.node,
-                incarnation,
-                folder: FolderTag(opened.id().salt()),
-                addresses: Arc::new(Book {
-                    members: settings.members.clone(),
-                    realm: settings.realm.clone(),
-                    registry: registry.clone(),
-                }),
-                timings: settings.timings.clone(),
-                limits: settings.limits.clone(),
-            };
-            let node = RaftNode::start(options, &seams.transport(), &security, log.clone())?;
-            raft_slot.set(node.service());
-            let fatal_node = node.clone();
-            let told = fatal_tx.clone();
-            tasks.spawn(async move {
-                let reason = fatal_node.fatal().await;
-                told.send_replace(Some(reason));
-            });
-            let ghosts = GhostPosts::default();
-            let opening = Opening {
-                seams: &seams,
-                settings: &settings,
-                raft: &node,
-                peers: &peers,
-                registry: &registry,
-                checkpoints: &checkpoints,
-                fatal: &fatal_tx,
-                stopping: &stopping,
-                ghosts: ghosts.clone(),
-                clock,
-            };
-            opening.open_groups(served, &opened, &front, &regions, &source, &mut tasks).await?;
-            let scrubber = Scrubber {
-                disk: seams.disk(),
-                log_dir: opened.log_dir(),
-                log,
-                checkpoints: checkpoints.clone(),
-                raft: node.clone(),
-                executor: seams.executor(),
-                found: source.rot_count(),
-            };
-            watchers.spawn(scrubber.run());
-            let neighbours =
-                Neighbours { raft: node.clone(), regions: regions.clone(), peers: peers.clone(), members, posts: ghosts };
-            watchers.spawn(neighbours.run());
-            watchers.spawn(super::handover::make_way(node.clone()));
-            watchers.spawn(super::idle_groups::let_rest(node.clone()));
-            watchers.spawn(super::spread::spread(node.clone(), settings.voters()));
-            watchers.spawn(keep_members(node.clone(), registry.clone()));
-            watchers.spawn(incarnation::stand_down(registry, node.replica(), fatal_tx.clone()));
-            tasks.spawn(incarnation::register::<S>(peers.clone(), settings.clone(), opened.id(), incarnation, fatal_tx.clone()));
-            raft = Some(node);
-            folder = Some(opened);
-        } else {
-            front.knows_its_past(None);
+            let storage = storage.insert(start.open_storage().await?);
+            let incarnation = start.learn_incarnation(storage).await?;
+            let raft = raft.insert(start.start_raft(storage, incarnation)?);
+            start.open_groups(storage, raft, served).await?;
+            start.start_upkeep(storage, raft);
         }
-
-        let mut edge = None;
-        let mut edge_end = None;
-        if let Some(listen) = settings.listen_ws.clone() {
-            let nodes = settings.members.iter().map(|(node, m)| (*node, m.grpc.clone())).collect();
-            let others = settings.members.iter().filter(|(node, _)| **node != settings.node);
-            let options = EdgeOptions {
-                workers: settings.edge_workers,
-                limits: settings.edge_limits.clone(),
-                proxies: settings.proxies.clone(),
-                session: SessionConfig {
-                    edges: settings.members.values().map(|m| m.ws.clone()).collect(),
-                    ..SessionConfig::of_world(&settings.world_name)
-                },
-                interest: settings.interest,
-                tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
-                own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
-                other_edges: others.map(|(node, m)| OtherEdge { node: *node, ws: m.ws.clone() }).collect(),
-                ..EdgeOptions::of_world(&listen, settings.world, &settings.world_name, nodes)
-            };
-            let (bound, workers) =
-                Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
-            edge_end = Some(seams.run_edge(workers)?);
-            source.set_edge(bound.clone());
-            edge = Some(bound);
-        }
+        let (edge, edge_end) = start.start_edge().await?.unzip();
         source.waits(None);
-        let parts = Parts { tasks, watchers, stop_server, edge_end, writer_end, folder };
-        Ok(Self(Arc::new(Inner { settings, source, raft, edge, seams, parts: Mutex::new(Some(parts)), fatal, stopping })))
+        let Start { tasks, watchers, fatal, stopping, .. } = start;
+        let parts = Mutex::new(Some(Parts { tasks, watchers, stop_server, edge_end, storage }));
+        Ok(Self(Arc::new(Inner { settings, source, raft, edge, seams, parts, fatal: fatal.subscribe(), stopping })))
     }
 
     /// Status, cuts and inspection of this node.
@@ -387,7 +147,6 @@ impl<S: Seams> Node<S> {
             end.await;
         }
         parts.watchers.shutdown().await;
-        let mut result = Ok(());
         if let Some(raft) = &self.0.raft {
             self.0.stopping.send_replace(true);
             settle(&raft.groups()).await;
@@ -400,12 +159,11 @@ impl<S: Seams> Node<S> {
         if drained.await.is_err() {
             parts.tasks.shutdown().await;
         }
-        drop(parts.folder);
-        if let Some(reason) = self.0.fatal.borrow().clone() {
-            result = Err(NodeError::Settings(reason));
+        let fault = self.0.fatal.borrow().clone();
+        if let Some(storage) = parts.storage {
+            storage.close().await;
         }
-        drop(parts.writer_end);
-        result
+        fault.map_or(Ok(()), |reason| Err(NodeError::Settings(reason)))
     }
 }
 
@@ -432,27 +190,4 @@ async fn persist_all(groups: Vec<Group>) {
         Err(_) => tracing::warn!(group = %group.id(), "the last checkpoint takes too long"),
     };
     futures::stream::iter(groups).for_each_concurrent(PERSIST_AT_ONCE, persist).await;
-}
-
-fn spawn_server<L>(
-    tasks: &mut JoinSet<()>,
-    listener: L,
-    security: &ClusterSecurity,
-    routes: tonic::service::Routes,
-    stopped: oneshot::Receiver<()>,
-    fatal: watch::Sender<Option<String>>,
-) where
-    L: marchland_proto::net::Listener,
-    L::Stream: tokio::io::AsyncRead + tokio::io::AsyncWrite + marchland_proto::net::Tune + Unpin + Send + 'static,
-{
-    let security = security.clone();
-    tasks.spawn(async move {
-        let stop = async {
-            // Dropped or sent: either way it is time.
-            let _ = stopped.await;
-        };
-        if let Err(error) = serve_cluster(listener, security, routes, stop).await {
-            fatal.send_replace(Some(format!("cluster port failed: {error}")));
-        }
-    });
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::storage::{DirectoryGenesis, Genesis, GroupPlan, Neighbour, RealmGenesis, RealmWorld};
-use marchland_raft::{BoxFuture, Group, RaftNode};
+use marchland_raft::{Group, RaftNode};
 use marchland_region::{GhostPosts, RegionMachineOptions, RegionPort, RegionUnit, RegionsService};
 use marchland_router::{
     Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient, Registry,
@@ -18,17 +18,18 @@ use marchland_router_core::{MapRegion, RegionMap, grid};
 use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::folder::DataFolder;
 use marchland_storage::keyed::KeyedNode;
-use marchland_types::{GroupId, Incarnation, MapEpoch, NodeId, ReplicaId};
+use marchland_types::{GroupId, Incarnation, MapEpoch, ReplicaId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::admin::NodeAdmin;
-use super::assembly::NodeError;
 use super::clocks::NodeClock;
+use super::error::NodeError;
 use super::founding::{Founding, propose_realm_genesis};
 use super::front::Front;
 use super::incarnation;
 use super::keeper::{Keeper, open_with_state};
+use super::members::Members;
 use super::order::busiest_first;
 use super::settings::NodeSettings;
 use crate::seams::Seams;
@@ -38,22 +39,6 @@ use crate::served::AnyServed;
 const OPENED_AT_ONCE: usize = 16;
 /// Vaults of a new world.
 const VAULTS: u32 = 4;
-
-/// Every group of the world is on the same nodes, this one among them: its own replica knows best who leads.
-pub(super) struct Members {
-    raft: RaftNode,
-    list: Vec<(NodeId, String)>,
-}
-
-impl Routes for Members {
-    fn members(&self, _group: GroupId) -> BoxFuture<'_, Vec<(NodeId, String)>> {
-        Box::pin(std::future::ready(self.list.clone()))
-    }
-
-    fn leader(&self, group: GroupId) -> Option<NodeId> {
-        self.raft.group(group)?.status().leader.map(ReplicaId::node)
-    }
-}
 
 /// What is needed to open a node's groups.
 pub(super) struct Opening<'a, S: Seams> {

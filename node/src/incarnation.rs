@@ -36,7 +36,7 @@ use marchland_types::{Incarnation, NodeId, ReplicaId, planted};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::assembly::NodeError;
+use super::error::NodeError;
 use super::settings::NodeSettings;
 use crate::seams::Seams;
 
@@ -128,7 +128,7 @@ pub(super) async fn find_world<S: Seams>(
 
 /// The incarnation of the folder; asks until it is known, and records it. `waits` is told for whom and why, each time that somebody is
 /// missing.
-pub(super) async fn incarnation<S: Seams>(
+pub(super) async fn learn<S: Seams>(
     peers: &Peers<S::Transport>,
     settings: &NodeSettings,
     folder: &mut DataFolder<S::Disk>,

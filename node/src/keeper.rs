@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::groups::Members;
+use super::members::Members;
 use super::pumps::RegionOutbox;
 
 /// How long another replica may take to tell its hash.

@@ -1,7 +1,7 @@
 //! One node: storage, raft groups, regions, directory and edge, put together and taken apart in order.
 //!
 //! ```text
-//! start   data folder → log → cluster port → incarnation → raft → keyed store → groups → edge
+//! start   cluster port → storage (data folder, log, checkpoints) → incarnation → raft → groups → edge
 //! stop    what it leads is handed over, unless all stop → edge (clients are told)
 //!         → groups persisted → raft → cluster port → log → data folder
 //! ```
@@ -13,6 +13,7 @@ mod assembly;
 mod certificates;
 mod clocks;
 pub mod config;
+mod error;
 mod facts;
 mod founding;
 mod front;
@@ -23,6 +24,7 @@ mod idle_groups;
 mod incarnation;
 mod keeper;
 mod logs;
+mod members;
 mod metrics;
 mod neighbours;
 pub mod note;
@@ -42,10 +44,12 @@ mod settings;
 pub mod signals;
 mod site_keys;
 mod spread;
+mod start;
 
 pub use admin::{Metrics, NodeAdmin, Pages};
-pub use assembly::{Node, NodeError};
+pub use assembly::Node;
 pub use clocks::NodeClock;
+pub use error::NodeError;
 pub use handover::HandedOver;
 pub use process::{NodeArgs, ServeAny, main, main_any};
 pub use settings::{Member, NodeSettings};

@@ -87,7 +87,7 @@ pub trait Seams: Clone + Send + Sync + 'static {
     /// Opens the keyed store of a node. Called once in a node's life.
     fn open_keyed(&self, dir: &Path, options: KeyedOptions) -> impl Future<Output = Result<Self::KeyedNode, KeyedError>> + Send;
 
-    /// Runs the log's writer until every handle of the log is dropped. The returned future resolves when it has ended.
+    /// Runs the log's writer until the log is closed. The returned future resolves when it has ended.
     fn run_log_writer(&self, writer: LogWriter<Self::Disk>) -> std::io::Result<WriterEnd>;
 
     /// Runs an edge's loops. The returned future resolves when all have ended.

@@ -17,7 +17,7 @@ use marchland_storage::log::LogOptions;
 use marchland_types::seam::Entropy;
 use marchland_types::{Incarnation, NodeId, ReplicaId, WorldId, text};
 
-use super::assembly::NodeError;
+use super::error::NodeError;
 use crate::config::{GridConfig, KeyedEngineConfig, NodeConfig};
 use crate::seams::SystemEntropy;
 

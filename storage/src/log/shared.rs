@@ -53,8 +53,8 @@ pub(super) struct State {
     pub refused: Option<String>,
     /// The writer is gone.
     pub writer_gone: bool,
-    /// Every handle is gone.
-    pub handles_gone: bool,
+    /// Nothing more is taken: the log was closed, or every handle is gone.
+    pub closed: bool,
 }
 
 /// What the writer has done so far.
@@ -105,6 +105,11 @@ impl Inner {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn close(&self) {
+        self.lock().closed = true;
+        self.ring();
+    }
+
     fn ring(&self) {
         let _ = self.bell.try_send(());
         self.notify.notify_one();
@@ -116,8 +121,7 @@ struct Handle(Arc<Inner>);
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.0.lock().handles_gone = true;
-        self.0.ring();
+        self.0.close();
     }
 }
 
@@ -150,6 +154,11 @@ impl SharedLog {
 
     fn inner(&self) -> &Inner {
         &self.handle.0
+    }
+
+    /// Refuses all further operations, of every clone. The writer finishes what is queued and ends.
+    pub fn close(&self) {
+        self.inner().close();
     }
 
     /// Whether new work should be taken on: ask before proposing, and before accepting entries of a leader. Refuses
@@ -272,7 +281,7 @@ fn check_alive(state: &State) -> Result<(), LogError> {
     if let Some(reason) = &state.poisoned {
         return Err(LogError::Poisoned(reason.clone()));
     }
-    if state.writer_gone {
+    if state.closed || state.writer_gone {
         return Err(LogError::Closed);
     }
     Ok(())

@@ -417,3 +417,16 @@ fn what_stood_behind_a_torn_batch_never_comes_back() {
     }
     assert!(cases > 5, "{cases}");
 }
+
+#[test]
+fn a_closed_log_writes_what_waits_and_ends_though_handles_are_left() {
+    let (disk, group) = (SimDisk::new(1), GroupId(1));
+    let (log, mut writer) = open(&disk);
+    let (waiting, done) = outcome();
+    log.submit(group, LogOp::Vote(Bytes::from_static(b"before")), done);
+    log.close();
+    let late = submit(&log, &mut writer, group, LogOp::Vote(Bytes::from_static(b"after")));
+    assert!(matches!(late, Err(LogError::Closed)), "{late:?}");
+    assert!(matches!(*waiting.lock().unwrap(), Some(Ok(()))));
+    assert!(matches!(drive(&mut writer), Turn::Closed));
+}

@@ -170,7 +170,7 @@ impl<D: Disk> LogWriter<D> {
         let first_bytes = {
             let state = self.shared.lock();
             if state.poisoned.is_some() {
-                return if state.handles_gone { Turn::Closed } else { Turn::Poisoned };
+                return if state.closed { Turn::Closed } else { Turn::Poisoned };
             }
             state.queue.front().map(|queued| queued.bytes)
         };
@@ -221,7 +221,7 @@ impl<D: Disk> LogWriter<D> {
             Ok(tidied) if tidied || operations > 0 || taken.cleaning.more => Turn::Wrote { operations, bytes: batch_bytes },
             Ok(_) => {
                 let state = self.shared.lock();
-                match (state.queue.is_empty(), state.handles_gone) {
+                match (state.queue.is_empty(), state.closed) {
                     // What was refused before is written; the rest has not been looked at.
                     (false, _) => Turn::Wrote { operations, bytes: batch_bytes },
                     (true, true) => Turn::Closed,
@@ -431,7 +431,7 @@ impl<D: Disk> LogWriter<D> {
 
     fn stalled(&self, error: &io::Error) -> Turn {
         let mut state = self.shared.lock();
-        if state.handles_gone {
+        if state.closed {
             return Turn::Closed;
         }
         if state.refused.is_none() {

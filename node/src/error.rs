@@ -1,0 +1,62 @@
+//! Why a node cannot start or go on.
+
+use std::path::PathBuf;
+
+use marchland_raft::{BadOptions, OpenError, ProposeError};
+use marchland_router::OpenDirectoryError;
+use marchland_storage::checkpoint::CheckpointError;
+use marchland_storage::folder::FolderError;
+use marchland_storage::keyed::KeyedError;
+use marchland_storage::log::OpenError as LogOpenError;
+
+/// Why a node cannot start or go on.
+#[derive(Debug, thiserror::Error)]
+pub enum NodeError {
+    /// The data folder is not usable.
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    /// The node was part of a world, and has nothing of it any more.
+    #[error(
+        "data folder {data} is empty, but this node was part of world {world:?}, which no other node that answers knows any more ({heard}). \
+         Is a disk not mounted? Mount it, or restore the folders of all nodes from one copy, and start again. To give that world up and \
+         found a new one: marchland node --config FILE --found-anew, for each node"
+    )]
+    LostWorld {
+        /// The folder.
+        data: PathBuf,
+        /// The world's name.
+        world: String,
+        /// What the other nodes said.
+        heard: String,
+    },
+    /// The raft log is not usable.
+    #[error(transparent)]
+    Log(#[from] LogOpenError),
+    /// The checkpoints are not usable.
+    #[error(transparent)]
+    Checkpoints(#[from] CheckpointError),
+    /// The keyed store is not usable.
+    #[error(transparent)]
+    Keyed(#[from] KeyedError),
+    /// Raft's options contradict each other.
+    #[error(transparent)]
+    Options(#[from] BadOptions),
+    /// A group cannot be opened.
+    #[error(transparent)]
+    Group(#[from] OpenError),
+    /// The directory cannot be opened.
+    #[error(transparent)]
+    Directory(#[from] OpenDirectoryError),
+    /// A group cannot be founded.
+    #[error(transparent)]
+    Founding(#[from] ProposeError),
+    /// A socket or thread is not to be had.
+    #[error("{0}")]
+    Io(#[from] std::io::Error),
+    /// The edge cannot start.
+    #[error(transparent)]
+    Edge(#[from] marchland_edge::EdgeError),
+    /// The configuration names something that does not fit.
+    #[error("{0}")]
+    Settings(String),
+}

@@ -1,0 +1,270 @@
+//! The steps of a node's start. [`crate::Node::start_as`] has their order.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::StreamExt;
+use marchland_admin::AdminService;
+use marchland_edge::{Edge, EdgeOptions, OtherEdge, SessionConfig};
+use marchland_proto::cluster::directory_server::DirectoryServer;
+use marchland_proto::cluster::regions_server::RegionsServer;
+use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
+use marchland_raft::{AddressBook, FolderTag, NodeOptions, RaftNode};
+use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
+use marchland_router::{Peers, Registry, keep_members};
+use marchland_storage::checkpoint::Checkpoints;
+use marchland_storage::folder::{DataFolder, FolderOwner};
+use marchland_storage::log::{LogOptions, SharedLog};
+use marchland_storage::raft_log::RaftLog;
+use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
+use marchland_types::seam::Clock;
+use marchland_types::{GroupId, Incarnation, LogIndex, NodeId};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+
+use super::admin::{NodeAdmin, OPENS_FOLDER};
+use super::clocks::NodeClock;
+use super::error::NodeError;
+use super::front::{Front, FrontRegions, RaftSlot};
+use super::groups::Opening;
+use super::incarnation;
+use super::members::Book;
+use super::neighbours::Neighbours;
+use super::scrubber::Scrubber;
+use super::settings::NodeSettings;
+use crate::seams::{Seams, WriterEnd};
+use crate::served::AnyServed;
+
+/// Where a group's log has its founders. An entry above it is of a leader, whom a majority of them elected.
+const FOUNDERS_AT: LogIndex = LogIndex(0);
+
+/// A node's data folder, locked, with its log and its checkpoints.
+pub(super) struct Storage<S: Seams> {
+    log: SharedLog,
+    writer_end: WriterEnd,
+    checkpoints: Checkpoints<S::Disk>,
+    folder: DataFolder<S::Disk>,
+}
+
+impl<S: Seams> Storage<S> {
+    /// Unlocks the folder when the log's writer has ended: the next process must not recover a log that is still written.
+    pub(super) async fn close(self) {
+        self.log.close();
+        self.writer_end.await;
+        drop(self.folder);
+    }
+}
+
+/// What the steps share.
+pub(super) struct Start<'a, S: Seams> {
+    seams: &'a S,
+    settings: &'a NodeSettings,
+    security: &'a ClusterSecurity,
+    source: &'a Arc<NodeAdmin<S::Clock>>,
+    peers: Peers<S::Transport>,
+    front: Front<S::Keyed, NodeClock<S::Clock>>,
+    raft_slot: RaftSlot,
+    regions: RegionsService,
+    registry: Registry,
+    ghosts: GhostPosts,
+    /// They end when the groups and the port have.
+    pub(super) tasks: JoinSet<()>,
+    /// They never end by themselves.
+    pub(super) watchers: JoinSet<()>,
+    /// Why the node cannot go on.
+    pub(super) fatal: watch::Sender<Option<String>>,
+    pub(super) stopping: watch::Sender<bool>,
+}
+
+impl<'a, S: Seams> Start<'a, S> {
+    pub(super) fn new(
+        seams: &'a S,
+        settings: &'a NodeSettings,
+        security: &'a ClusterSecurity,
+        source: &'a Arc<NodeAdmin<S::Clock>>,
+    ) -> Self {
+        let front = Front::new();
+        if !settings.shard {
+            front.knows_its_past(None);
+        }
+        Self {
+            seams,
+            settings,
+            security,
+            source,
+            peers: Peers::new(seams.transport(), security.clone()),
+            front,
+            raft_slot: RaftSlot::default(),
+            regions: RegionsService::new(RegionsServiceOptions::default()),
+            registry: Registry::default(),
+            ghosts: GhostPosts::default(),
+            tasks: JoinSet::new(),
+            watchers: JoinSet::new(),
+            fatal: watch::Sender::new(None),
+            stopping: watch::Sender::new(false),
+        }
+    }
+
+    fn addresses(&self) -> BTreeMap<NodeId, String> {
+        self.settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect()
+    }
+
+    /// Serves the cluster port until the returned sender is used or dropped.
+    pub(super) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
+        let Self { seams, settings, source, ref front, ref regions, .. } = *self;
+        let clock = source.clock.clone();
+        self.watchers.spawn(clock.clone().compare(self.peers.clone(), settings.node, self.addresses()));
+        let mut routes = tonic::service::Routes::builder();
+        routes.add_service(
+            DirectoryServer::new(front.clone())
+                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
+                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
+        );
+        routes.add_service(
+            RegionsServer::new(FrontRegions::new(regions.clone(), front.clone()))
+                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
+                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
+        );
+        routes.add_service(clock.server());
+        routes.add_service(front.realm().clone().into_server());
+        routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
+        routes.add_service(self.raft_slot.clone().into_server());
+        let listener = seams.transport().listen(&settings.listen_grpc).await?;
+        let (security, fatal, (stop, stopped)) = (self.security.clone(), self.fatal.clone(), oneshot::channel());
+        self.tasks.spawn(async move {
+            let stopped = async { stopped.await.unwrap_or(()) };
+            if let Err(error) = serve_cluster(listener, security, routes.routes(), stopped).await {
+                fatal.send_replace(Some(format!("cluster port failed: {error}")));
+            }
+        });
+        Ok(stop)
+    }
+
+    pub(super) async fn open_storage(&self) -> Result<Storage<S>, NodeError> {
+        let Self { seams, settings, source, peers, front, .. } = self;
+        let disk = seams.disk();
+        // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
+        if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
+            incarnation::find_world::<S>(peers, settings, &disk, |what| source.waits(Some(what))).await?;
+            source.waits(Some(OPENS_FOLDER.into()));
+        }
+        let mut folder = DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
+        if folder.has_lost_log()? {
+            // It has forgotten its votes, so it must not speak as who it was.
+            let aside = folder.start_anew("lost-log", &seams.entropy())?;
+            tracing::error!(aside = %aside.display(), "the raft log is lost: what is left is put aside, and the node rejoins");
+            metrics::counter!("marchland_folders_started_anew_total").increment(1);
+        }
+        let wall = seams.clock();
+        let log_options =
+            LogOptions { salt: folder.id().salt(), wall_clock: Some(Arc::new(move || wall.wall_ms())), ..settings.log.clone() };
+        let (log, writer) = SharedLog::open(disk.clone(), &folder.log_dir(), log_options)?;
+        let writer_end = seams.run_log_writer(writer)?;
+        let directory = log.state(GroupId::directory(settings.world));
+        front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
+        let checkpoints = Checkpoints::open(disk, &folder.checkpoints_dir(), settings.checkpoints)?;
+        Ok(Storage { log, writer_end, checkpoints, folder })
+    }
+
+    pub(super) async fn learn_incarnation(&self, storage: &mut Storage<S>) -> Result<Incarnation, NodeError> {
+        let waits = |what: String| self.source.waits(Some(what));
+        incarnation::learn::<S>(&self.peers, self.settings, &mut storage.folder, waits).await
+    }
+
+    pub(super) fn start_raft(&mut self, storage: &Storage<S>, incarnation: Incarnation) -> Result<RaftNode, NodeError> {
+        let Self { settings, ref registry, .. } = *self;
+        let options = NodeOptions {
+            node: settings.node,
+            incarnation,
+            folder: FolderTag(storage.folder.id().salt()),
+            addresses: Arc::new(Book {
+                members: settings.members.clone(),
+                realm: settings.realm.clone(),
+                registry: registry.clone(),
+            }),
+            timings: settings.timings.clone(),
+            limits: settings.limits.clone(),
+        };
+        let raft = RaftNode::start(options, &self.seams.transport(), self.security, storage.log.clone())?;
+        self.raft_slot.set(raft.service());
+        let (watched, fatal) = (raft.clone(), self.fatal.clone());
+        self.tasks.spawn(async move {
+            fatal.send_replace(Some(watched.fatal().await));
+        });
+        Ok(raft)
+    }
+
+    pub(super) async fn open_groups(
+        &mut self,
+        storage: &Storage<S>,
+        raft: &RaftNode,
+        served: AnyServed<S>,
+    ) -> Result<(), NodeError> {
+        self.source.waits(Some("its groups, which are being opened".into()));
+        let opening = Opening {
+            seams: self.seams,
+            settings: self.settings,
+            raft,
+            peers: &self.peers,
+            registry: &self.registry,
+            checkpoints: &storage.checkpoints,
+            fatal: &self.fatal,
+            stopping: &self.stopping,
+            ghosts: self.ghosts.clone(),
+            clock: self.source.clock.clone(),
+        };
+        opening.open_groups(served, &storage.folder, &self.front, &self.regions, self.source, &mut self.tasks).await
+    }
+
+    /// Starts what looks after the groups for as long as the node runs.
+    pub(super) fn start_upkeep(&mut self, storage: &Storage<S>, raft: &RaftNode) {
+        let members = self.addresses();
+        let Self { seams, settings, source, peers, regions, registry, ghosts, tasks, watchers, fatal, .. } = self;
+        let Storage { log, checkpoints, folder, .. } = storage;
+        let incarnation = raft.replica().incarnation();
+        let scrubber = Scrubber {
+            disk: seams.disk(),
+            log_dir: folder.log_dir(),
+            log: log.clone(),
+            checkpoints: checkpoints.clone(),
+            raft: raft.clone(),
+            executor: seams.executor(),
+            found: source.rot_found(),
+        };
+        watchers.spawn(scrubber.run());
+        let neighbours =
+            Neighbours { raft: raft.clone(), regions: regions.clone(), peers: peers.clone(), members, posts: ghosts.clone() };
+        watchers.spawn(neighbours.run());
+        watchers.spawn(super::handover::make_way(raft.clone()));
+        watchers.spawn(super::idle_groups::let_rest(raft.clone()));
+        watchers.spawn(super::spread::spread(raft.clone(), settings.voters()));
+        watchers.spawn(keep_members(raft.clone(), registry.clone()));
+        watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()));
+        tasks.spawn(incarnation::register::<S>(peers.clone(), settings.clone(), folder.id(), incarnation, fatal.clone()));
+    }
+
+    /// Returns the edge and its end, if this node serves players.
+    pub(super) async fn start_edge(&self) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+        let Self { seams, settings, security, source, .. } = *self;
+        let Some(listen) = &settings.listen_ws else { return Ok(None) };
+        let others = settings.members.iter().filter(|(node, _)| **node != settings.node);
+        let options = EdgeOptions {
+            workers: settings.edge_workers,
+            limits: settings.edge_limits.clone(),
+            proxies: settings.proxies.clone(),
+            session: SessionConfig {
+                edges: settings.members.values().map(|m| m.ws.clone()).collect(),
+                ..SessionConfig::of_world(&settings.world_name)
+            },
+            interest: settings.interest,
+            tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
+            own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
+            other_edges: others.map(|(node, m)| OtherEdge { node: *node, ws: m.ws.clone() }).collect(),
+            ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, self.addresses())
+        };
+        let (edge, workers) = Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
+        let end = seams.run_edge(workers)?;
+        source.set_edge(edge.clone());
+        Ok(Some((edge, end)))
+    }
+}
