@@ -6,7 +6,7 @@ use marchland_raft::{Fit, Group, ProposeError};
 use marchland_region::RulesFacts;
 use marchland_region_core::{RulesId, order_rules};
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, ReplicaId};
+use marchland_types::{GroupId, ReplicaId, point};
 
 use super::admin::NodeAdmin;
 
@@ -55,6 +55,7 @@ impl<C: Clock> NodeAdmin<C> {
             Err(_) if rules.complete => None,
             Err(error) => return refuse(Code::Unavailable, error),
         };
+        point!("rules.before_try");
         match region.clone().try_rules(state).await {
             Ok(()) => ChangeRulesReply::default(),
             Err(reason) => refuse(Code::Refused, reason),
@@ -84,6 +85,7 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
     if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
         return refuse(Code::Unavailable, "no replica waits for other rules, as far as the owner of the region was told");
     }
+    point!("rules.ordered");
     match raft.propose(order_rules(wanted, false).into()).await {
         Ok(_) => ChangeRulesReply::default(),
         Err(ProposeError::NotLeader { leader, .. }) => not_leader(leader),

@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_raft::{Fit, Group};
 use marchland_region_core::{RulesId, order_rules};
+use marchland_types::point;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::port::RulesFacts;
@@ -58,6 +59,7 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
     while machine.ownership().borrow().owner && machine.rules().borrow().awaited == awaits.awaited {
         let fits = group.fits();
         for (heir, _) in fits.iter().filter(|(_, fit)| *fit == Fit::Awaited) {
+            point!("rules.before_hand_over");
             match group.transfer_leadership(*heir).await {
                 Ok(()) => {
                     tracing::info!(group = %group.id(), %heir, took = ?began.elapsed(), "handed over to the build with the new rules");
@@ -83,6 +85,7 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
 }
 
 async fn lift(group: &Group, to: RulesId) {
+    point!("rules.before_activate");
     match group.propose(Bytes::from(order_rules(to, true))).await {
         Ok(_) => tracing::info!(group = %group.id(), rules = %to, "the region goes on"),
         Err(error) => {

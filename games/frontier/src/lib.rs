@@ -7,6 +7,7 @@
 //! - `animals.rs`: what moves by itself, thousands of them in a region, and costs little;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
+//! - `edition.rs`: later versions of the rules, and their migrations;
 //! - `schema/`: what clients send and are told;
 //! - `tests/all/restore_midway.rs`: the test that every game must pass;
 //! - `tests/simulated/`: the game on a failing cluster, with what must always hold of it.
@@ -17,6 +18,7 @@
 mod actions;
 mod animals;
 pub mod components;
+mod edition;
 mod ground;
 pub mod map;
 mod messages;
@@ -27,13 +29,14 @@ mod words;
 
 use bytes::Bytes;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, Ground, Guide, Refusal, Registry,
-    Spawn, Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, Ground, GroupId, Guide, Refusal,
+    Registry, RulesId, Spawn, Timer, World,
 };
 use prost::Message;
 
 pub use crate::animals::{LEASH_M, WALK_M_S};
 use crate::components::{Animal, Hands, Herd, Vein};
+pub use crate::edition::Edition;
 pub use crate::ground::{ANIMALS_MAX, FrontierGround, Land};
 use crate::map::{ContentError, FrontierMap};
 pub use crate::messages::{
@@ -83,8 +86,6 @@ pub const GATHER_REST_MS: u64 = 1000;
 /// Longest saying, in bytes of UTF-8.
 pub const SAY_MAX_BYTES: usize = 200;
 
-/// Raised when the rules change.
-const RULES_VERSION: u64 = 1;
 /// Places that are looked at for one to stand on.
 const PLACES_TRIED: usize = 256;
 /// Looks that a character may have.
@@ -129,7 +130,7 @@ impl Game for Frontier {
     type Ground = FrontierGround;
 
     fn rules_version(&self) -> u64 {
-        RULES_VERSION
+        self.map.edition.0
     }
 
     fn content_hash(&self) -> u64 {
@@ -141,6 +142,7 @@ impl Game for Frontier {
         registry.add::<Hands>();
         registry.add::<Animal>();
         registry.add::<Herd>();
+        self.map.edition.components(registry);
     }
 
     fn actions(&self) -> &'static [ActionName] {
@@ -204,6 +206,15 @@ impl Game for Frontier {
         if entrance == Entrance::First {
             ctx.set(who, Hands { free_at_ms: 0 });
         }
+        self.map.edition.welcome(ctx, who);
+    }
+
+    fn arrived(&self, ctx: &mut Context<'_, Self>, who: EntityId, _from: GroupId) {
+        self.map.edition.welcome(ctx, who);
+    }
+
+    fn upgraded(&self, ctx: &mut Context<'_, Self>, from: RulesId) {
+        self.map.edition.upgraded(ctx, from);
     }
 
     fn command(&self, ctx: &mut Context<'_, Self>, who: EntityId, action: Action<'_>) -> Result<Bytes, Refusal> {
@@ -243,6 +254,7 @@ impl Game for Frontier {
                 return Err(format!("vein {vein} has {} of {} ore", state.left, state.most));
             }
         }
+        self.map.edition.check(world)?;
         animals::check(world, ground)
     }
 }

@@ -11,6 +11,8 @@ pub use marchland_maps::MapError as ContentError;
 use marchland_maps::{Places, TiledMap};
 use marchland_region_core::{TileGround, hash, mix};
 
+use crate::Edition;
+
 const AURORA: &[u8] = include_bytes!("../content/aurora.tmx");
 const TILESET: &[u8] = include_bytes!("../content/frontier.tsx");
 const PLACES: [Places<'_>; 2] = [Places { layer: "ore", needed: false }, Places { layer: "spawn", needed: true }];
@@ -27,6 +29,8 @@ pub struct FrontierMap {
     pub tiles: Arc<[u8]>,
     /// Names of the tiles.
     pub tile_names: Arc<[String]>,
+    /// The rules that it is drawn for: the number in its property `rules_version`, or else the first.
+    pub edition: Edition,
     content_hash: u64,
 }
 
@@ -62,7 +66,9 @@ impl FrontierMap {
 
     fn new(map: TiledMap, content_hash: u64) -> Self {
         let [ore, spawns] = PLACES.map(|places| map.places(places.layer).collect());
+        let version = map.properties.get("rules_version").and_then(|version| version.parse().ok());
         Self {
+            edition: version.map_or(Edition::FIRST, Edition),
             ground: Arc::new(map.ground),
             ore,
             spawns,

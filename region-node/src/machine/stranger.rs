@@ -9,6 +9,7 @@ use bytes::Bytes;
 use marchland_raft::{Applied, BoxFuture, Entry, Fit, Machine as _, MachineFault, Payload, PersistError, Snapshot};
 use marchland_region_core::{Game, Region, RulesId, StateFacts, order_rules, try_rules};
 use marchland_storage::disk::Disk;
+use marchland_types::point;
 use tokio::sync::oneshot;
 
 use super::{About, MemoryBody, RegionMachine, lock, write};
@@ -52,6 +53,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             group = %self.group, state = %rules, build = %RulesId::of(&*self.game), refused,
             "the region has other rules than this build: the replica waits until it has these"
         );
+        point!("rules.left_off");
         let empty = Region::new(self.game.clone());
         self.run(move |replica| replica.leave_off(empty)).await?;
         self.outlets.rules.send_modify(|known| {
@@ -116,6 +118,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// Takes a state with other rules. It is loaded if it waits for this build's, and these can take it over.
     pub(super) async fn install_strange(&self, bytes: Bytes, facts: StateFacts, applied: Applied) -> Result<(), MachineFault> {
         self.write_at_last(|| self.write_as_it_came(bytes.clone(), facts, applied.clone())).await?;
+        point!("rules.state_stored");
         let own = RulesId::of(&*self.game);
         if facts.awaited != Some(own) {
             return self.leave_off(facts.rules, applied, None).await;

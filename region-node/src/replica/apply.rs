@@ -1,40 +1,17 @@
 //! Applies committed entries, and acts on their effects.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{EdgeToRegion, InspectReply, NodeToEdge};
-use marchland_proto::storage::{
-    AdminOrder, ChannelAck, ChannelMessage, DetachOrder, Genesis, RegionEntry, Sleep, TickEntry, region_entry,
-};
-use marchland_raft::{Applied, Entry, Halt, MachineFault, Payload, Role};
-use marchland_region_core::{
-    Applied as CoreApplied, ApplyFault, Doing, ENTRY_FORMAT, Effects, Game, Region, RegionView, RulesId, TakenCut,
-};
-use marchland_types::{
-    CellId, CharacterId, CutNumber, GroupId, LogIndex, NodeId, Position, RegionId, ReplicaId, SecretTag, Term, Tick, planted,
-    point,
-};
+use marchland_raft::{Entry, Halt, MachineFault, Payload};
+use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
+use marchland_types::{Position, point};
 use prost::Message;
-use tokio::sync::{mpsc, oneshot};
 
-use super::publish::Source;
 use super::{NotApplied, Replica};
-use crate::arrivals::{Arrival, Arrivals};
-use crate::backlog::Backlog;
-use crate::divergence::{DivergenceCheck, Suspicion};
-use crate::ghosts::GhostPosts;
-use crate::hub::{Hub, Stamp};
-use crate::orphans::Orphans;
-use crate::outlets::{Outlets, Ownership};
-use crate::pace::{IDLE, Next, TICK, WATCHED};
-use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RulesFacts, SkippedFact};
-use crate::rate::TickRate;
+use crate::divergence::Suspicion;
 use crate::region_time::RegionTime;
-use crate::slot::Fence;
 
 /// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
 const CUTS_KEPT: usize = 4;
@@ -172,6 +149,12 @@ impl<G: Game> Replica<G> {
             self.cuts.pop_front();
         }
         self.tell_deliveries();
+        if let CoreApplied::Barrier = self.effects.applied {
+            point!("rules.barrier");
+        }
+        if let CoreApplied::Activated = self.effects.applied {
+            point!("rules.activated");
+        }
         if let CoreApplied::Asleep = self.effects.applied {
             point!("region.fell_asleep");
         }

@@ -65,7 +65,7 @@ enum What {
     Failover(failover::FailoverArgs),
     /// How long players wait when a region is moved to another node, beside how long they wait without.
     Move(failover::MoveArgs),
-    /// How long players wait when their world gets other content while nodes are killed, beside how long they wait without.
+    /// How long players wait when their world gets other rules while nodes are killed, beside how long they wait without.
     Upgrade(upgrade::UpgradeArgs),
     /// What coming into another region costs a player, beside what it may cost.
     Handoff(handoff::HandoffArgs),

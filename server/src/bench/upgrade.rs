@@ -1,7 +1,7 @@
-//! How long players wait when their world gets other content, beside how long they wait when nothing happens.
+//! How long players wait when their world gets other rules, beside how long they wait when nothing happens.
 //!
-//! Each round the map changes by some trees. One node after the other is replaced, the world gets the new map in between, and at some moment of
-//! that a node is killed: as in `docs/upgrading.md`, with bad luck.
+//! Each round brings the next edition of the demo's rules, with a migration, and a map with other trees. One node after
+//! the other is replaced, as in `docs/upgrading.md`, and a node is killed at some moment after the order.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use clap::Args;
 use frontier::map::FrontierMap;
-use marchland_admin::upgrade::upgrade;
+use marchland_admin::upgrade::{Upgraded, upgrade};
 use marchland_types::NodeId;
 use marchland_types::seam::Entropy;
 use serde_json::json;
@@ -30,7 +30,7 @@ const TREE: [&str; 2] = ["1,1,1,10,1", "1,1,1,1,1"];
 const KILLED_WITHIN_MS: u64 = 1_000;
 /// A node that is asked to go has gone.
 const GONE_WITHIN: Duration = Duration::from_secs(20);
-/// All regions have the new map.
+/// All regions have the new rules.
 const DONE_WITHIN: Duration = Duration::from_secs(60);
 const AGAIN: Duration = Duration::from_millis(200);
 
@@ -41,14 +41,14 @@ pub(super) struct UpgradeArgs {
     /// Players, in four regions.
     #[arg(long, default_value_t = 200)]
     players: usize,
-    /// How often the world gets another map.
+    /// How often the world gets other rules.
     #[arg(long, default_value_t = 5)]
     rounds: u32,
 }
 
 pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
     in_range(args.players, args.rounds)?;
-    let maps = maps(dir)?;
+    let maps = (1..=args.rounds as usize + 1).map(|edition| map(dir, edition)).collect::<anyhow::Result<Vec<_>>>()?;
     let content = format!("{:#018x}", FrontierMap::load(&maps[0])?.content_hash());
     let plan = ClusterPlan { grid: REGIONS, map: Some(OwnMap { file: maps[0].clone(), content }), ..plan("upgrade", dir)? };
     let servers = LocalCluster::start_awaiting_rules(Layout::open(&plan, &SystemEntropy)?)?;
@@ -56,7 +56,7 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {
         let began = Instant::now();
         round.set(round.get() + 1);
-        servers.set_map(&maps[round.get() % maps.len()])?;
+        servers.set_map(&maps[round.get()])?;
         let first = 1 + (round.get() % 3) as u32;
         replace(servers, first).await?;
         let killed = 1 + (SystemEntropy.next_u64() % 3) as u32;
@@ -67,8 +67,8 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
             node.ended().await?;
             anyhow::Ok(node.restart()?)
         };
-        let give = async { timeout(DONE_WITHIN, give(cluster, first)).await.context("not all regions have the new map") };
-        tokio::try_join!(kill, give)?;
+        let ((), upgraded) = tokio::try_join!(kill, give(cluster, first))?;
+        ensure!(upgraded.rules.version == round.get() as u64 + 1, "round {} brought rules {}", round.get(), upgraded.rules);
         for node in (1..=3).filter(|node| *node != first) {
             replace(servers, node).await?;
             servers.until_ready().await?;
@@ -80,8 +80,13 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
 }
 
 /// Gives the order until every region has what the node has: the one that takes it over may be the one that is killed.
-async fn give(cluster: &Cluster, like: u32) {
-    while !upgrade(cluster.admin(), Some(NodeId(like)), |_, _| {}).await.is_ok_and(|upgraded| upgraded.kept.is_empty()) {
+async fn give(cluster: &Cluster, like: u32) -> anyhow::Result<Upgraded> {
+    let began = Instant::now();
+    loop {
+        match upgrade(cluster.admin(), Some(NodeId(like)), |_, _| {}).await {
+            Ok(upgraded) if upgraded.kept.is_empty() => return Ok(upgraded),
+            answer => ensure!(began.elapsed() < DONE_WITHIN, "not all regions have the new rules: {answer:?}"),
+        }
         sleep(AGAIN).await;
     }
 }
@@ -94,15 +99,13 @@ async fn replace(servers: &mut LocalCluster, node: u32) -> anyhow::Result<()> {
     Ok(process.restart()?)
 }
 
-/// The demo map, and the same with less trees.
-fn maps(dir: &Path) -> anyhow::Result<[PathBuf; 2]> {
+/// The demo map for an edition of the rules. Every second one has fewer trees.
+fn map(dir: &Path, edition: usize) -> anyhow::Result<PathBuf> {
     let [(_, drawn), (tileset, tiles)] = FrontierMap::aurora_files();
     std::fs::write(dir.join(tileset), tiles)?;
-    let [tree, none] = TREE;
-    let drawn = std::str::from_utf8(drawn)?;
-    let write = |name: &str, text: &str| {
-        let path = dir.join(name);
-        std::fs::write(&path, text).map(|()| path)
-    };
-    Ok([write("trees.tmx", drawn)?, write("meadow.tmx", &drawn.replace(tree, none))?])
+    let property = format!(r#"<properties><property name="rules_version" type="int" value="{edition}"/>"#);
+    let drawn = std::str::from_utf8(drawn)?.replacen("<properties>", &property, 1).replace(TREE[0], TREE[edition % 2]);
+    let path = dir.join(format!("edition-{edition}.tmx"));
+    std::fs::write(&path, drawn)?;
+    Ok(path)
 }

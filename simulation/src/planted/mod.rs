@@ -65,6 +65,7 @@ pub const ALL: &[Bug] = &[
     bug("sleep-not-in-checkpoint", "asleep", 50, "a replica that restores a checkpoint does not know that its region sleeps"),
     bug("rest-outlives-leader", "asleep", 50, "a group at rest does not wake when its leader's node is gone"),
     bug("realm-issues-twice", "lost-folder", 50, "a new folder is issued its node's newest incarnation, not the next one"),
+    bug("migration-skipped", "upgrade", 50, "new rules take a region over without their migration"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug("hash-map-order", "standard", 50, "a step goes through a hash map, whose order is another one on every replica"),
 ];

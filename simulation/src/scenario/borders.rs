@@ -7,6 +7,7 @@
 use std::f32::consts::TAU;
 use std::time::Duration;
 
+use frontier::map::FrontierMap;
 use frontier::{Drop, Frontier, Gather, Gathered, PickUp, action, kind, open_parameters};
 use marchland_node::config::GridConfig;
 use marchland_types::ItemId;
@@ -14,11 +15,11 @@ use prost::Message;
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 
-use super::stack::{AWAY_MAX, SHARDS, Variation, Weather, run_game};
+use super::stack::{AWAY_MAX, SHARDS, Variation, Weather, installed_edition, run_game};
 use super::standard::{self, BORDER_POINTS};
 use super::{Expected, Scenario};
 use crate::fault::Fault;
-use crate::studio::{Action, Code, Deeds, Moment, Move, Player, Reply, Served, Studio};
+use crate::studio::{Action, Code, Deeds, Moment, Move, Player, RegionInvariant, Reply, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "borders",
@@ -30,10 +31,10 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects,
 };
 
-const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
+pub(super) const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
 /// Side of the world, in metres: from everywhere it is seconds to the next border.
 const SIDE_M: f32 = 96.0;
-const VARIATION: Variation = Variation {
+pub(super) const VARIATION: Variation = Variation {
     edges: 2,
     players: 6,
     strangers: 0,
@@ -62,7 +63,7 @@ fn expects() -> Vec<Expected> {
 }
 
 /// Open land with a corner of four regions in its middle.
-struct Corner;
+pub(super) struct Corner;
 
 impl Studio for Corner {
     const NAME: &'static str = "corner";
@@ -71,7 +72,13 @@ impl Studio for Corner {
     type Player = Wayfarer;
 
     fn served() -> anyhow::Result<Served<Frontier>> {
-        Ok(Served::new(Frontier::new()?, open_parameters(SIDE_M, 24)))
+        let mut map = FrontierMap::aurora()?;
+        map.edition = installed_edition();
+        Ok(Served::new(Frontier::on(map), open_parameters(SIDE_M, 24)))
+    }
+
+    fn invariants() -> Vec<Box<dyn RegionInvariant<Frontier>>> {
+        vec![Box::new(installed_edition())]
     }
 
     fn player(_number: u64) -> Wayfarer {

@@ -14,6 +14,7 @@ mod standard;
 mod strangers;
 mod studio;
 mod thread_leak;
+mod upgrade;
 
 use std::collections::BTreeMap;
 
@@ -73,6 +74,7 @@ pub const ALL: &[Scenario] = &[
     odd_replica::SCENARIO,
     lost_folder::SCENARIO,
     mishaps::SCENARIO,
+    upgrade::SCENARIO,
     strangers::SCENARIO,
     counter::SCENARIO,
     counter::ON_LYING_DISKS,

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order, Refusal,
-    Registry, Spawn, Timer, World,
+    Registry, RulesId, Spawn, Timer, World,
 };
 
 use super::steady_time::SteadyTime;
@@ -79,6 +79,10 @@ impl<G: Game> Game for Watched<G> {
 
     fn genesis(&self, ctx: &mut Context<'_, Self>) {
         self.game.genesis(&mut ctx.lend());
+    }
+
+    fn upgraded(&self, ctx: &mut Context<'_, Self>, from: RulesId) {
+        self.game.upgraded(&mut ctx.lend(), from);
     }
 
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn {

@@ -98,6 +98,13 @@ fn what_lasts_for_minutes_heals_by_itself_and_nodes_say_truly_whether_they_serve
 }
 
 #[test]
+fn an_upgrade_comes_to_its_end_whoever_crashes() {
+    let report = sweep("upgrade", "4");
+    assert_eq!(count(&report, "sometimes", "upgrades"), 4, "{report}");
+    assert!(count(&report, "sometimes", "met rules.activated") >= 16, "{report}");
+}
+
+#[test]
 fn strangers_who_know_all_numbers_of_a_session_are_refused() {
     let report = sweep("strangers", "4");
     assert!(count(&report, "sometimes", "strangers refused") > 100, "{report}");

@@ -5,7 +5,7 @@
 
 use std::convert::Infallible;
 
-use marchland_types::LogIndex;
+use marchland_types::{LogIndex, planted};
 
 use super::Failure;
 use super::presence::free_place;
@@ -33,7 +33,9 @@ impl<G: Game> Region<G> {
         core.asleep_until_ms = None;
         let upgraded = self.handle(effects, Handler::Upgraded, |game, ctx| {
             free_walkers(ctx);
-            game.upgraded(ctx, from);
+            if !planted!("migration-skipped") {
+                game.upgraded(ctx, from);
+            }
             Ok::<_, Infallible>(())
         });
         match upgraded {

@@ -22,6 +22,8 @@ use crate::world::World;
 const JOIN_WITHIN_MS: u64 = 15_000;
 /// Until then the last commands are answered, and every replica has told what it holds.
 const CONCLUDE_WITHIN_MS: u64 = 6_000;
+/// An order that met a fault gives up after 20 s, and is given again. Then two more nodes are replaced.
+const UPGRADE_WITHIN_MS: u64 = 30_000;
 
 /// When a replica's state goes wrong, and whether it is the owner's.
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +62,7 @@ pub(super) fn drive(
         Violation::new("served-at-start", format!("{out} players are not in the world after {JOIN_WITHIN_MS} ms"))
     })?;
 
+    stage.is_loaded.set(true);
     let mut director = Director::new(world, plan);
     let before = match wrong {
         None => Ok(()),
@@ -78,6 +81,9 @@ pub(super) fn drive(
     }
     let before: Vec<u64> = notes.iter().map(|n| n.frames.get()).collect();
     director.run(world, quiet_ms + phases.quiet_ms)?;
+    let unfinished =
+        || Violation::new("upgrade-ends", format!("it has long been quiet, and nodes have {:?}", stage.builds.borrow()));
+    until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
 
     for (notes, before) in notes.iter().zip(before) {
         let Some(client) = notes.client.get() else { continue };

@@ -13,6 +13,7 @@ mod node;
 mod operator;
 mod player;
 mod registers;
+mod rollout;
 mod seams;
 mod stranger;
 mod weather;
@@ -37,6 +38,7 @@ use crate::studio::Studio;
 use crate::trace;
 use crate::world::{NetworkOptions, World};
 
+pub(super) use self::rollout::installed_edition;
 pub(super) use self::weather::Weather;
 
 /// What a scenario on the whole cluster differs in.
@@ -75,6 +77,8 @@ pub(super) struct Variation {
     pub(super) nodes_serve: bool,
     /// A service manager starts again whatever ends, and an operator does what nodes ask for.
     pub(super) is_operated: bool,
+    /// An operator gives the world the next edition of the demo's rules: machine `admin`.
+    pub(super) is_upgraded: bool,
     /// How long the run is.
     pub(super) phases: Phases,
 }
@@ -112,6 +116,7 @@ impl Variation {
         weather: Weather::of_network,
         nodes_serve: false,
         is_operated: false,
+        is_upgraded: false,
         phases: Phases::SHORT,
     };
 
@@ -140,6 +145,8 @@ pub(super) const fn region(number: u32) -> GroupId {
 
 /// After so long a service manager starts a process again that has ended.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
+/// Between the end of an old build and the start of the new one.
+const REPLACE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Runs a scenario on the demo world.
 pub(super) fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: &Variation) -> Result<(), Violation> {
@@ -160,8 +167,13 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     if variation.is_operated {
         world.restart_after(RESTART_PAUSE);
     }
+    let awaits_rules = variation.is_upgraded;
+    if awaits_rules {
+        world.restart_after(REPLACE_PAUSE);
+        rollout::begin_with(frontier::Edition(seed.stream("edition").random_range(1..=3)));
+    }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
-    let plot = move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated };
+    let plot = move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules };
     let stage: Rc<Stage> = Rc::default();
     stage.may_be_odd.set(variation.one_goes_wrong);
     for number in 1..=SHARDS {
@@ -192,6 +204,10 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     if seed.stream("surveyor").random_bool(variation.borders_move) {
         let (stage, random) = (stage.clone(), seed.stream("survey"));
         world.add("admin", move |boot| operator::move_borders_now_and_then(boot, stage.clone(), random.clone()));
+    }
+    if variation.is_upgraded {
+        let (stage, random) = (stage.clone(), seed.stream("rollout"));
+        world.add("admin", move |boot| rollout::roll_out(boot, stage.clone(), random.clone()));
     }
     for name in world.site() {
         let disk = world.hardware(&name).disk;
@@ -232,6 +248,8 @@ fn tell_what_happened(world: &World, stage: &Stage, notes: &[Rc<Notes>], outcome
         ("nodes that went for good", stage.gone.get()),
         ("borders moved", stage.moved.get()),
         ("borders could not be moved", stage.unmoved.get()),
+        ("upgrades", stage.upgrades.get()),
+        ("upgrades ordered again", stage.ordered_again.get()),
         ("verified", stage.verified.get()),
         ("could not be verified", stage.unverified.get()),
     ] {

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use frontier::Edition;
 use marchland_admin::{AdminBackend, AdminToken};
 use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_node::config::GridConfig;
@@ -27,6 +28,7 @@ use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Node
 use super::doors::Doors;
 use super::health::tell_health;
 use super::registers;
+use super::rollout::{Build, installed_edition};
 use super::seams::SimSeams;
 use super::{SHARDS, Weather};
 use crate::fact::{Fact, tell};
@@ -103,6 +105,16 @@ pub(super) struct Stage {
     pub(super) moved: Cell<u64>,
     /// Attempts that came to nothing, or to nobody knows what.
     pub(super) unmoved: Cell<u64>,
+    /// Everyone has joined, and the plan has begun.
+    pub(super) is_loaded: Cell<bool>,
+    /// An upgrade is to come, or under way.
+    pub(super) rolls_out: Cell<bool>,
+    /// By node.
+    pub(super) builds: RefCell<BTreeMap<u32, Build>>,
+    /// Upgrades that came to their end.
+    pub(super) upgrades: Cell<u64>,
+    /// Orders after which some region still had its old rules, or nobody knew.
+    pub(super) ordered_again: Cell<u64>,
 }
 
 /// Signs the players' tokens.
@@ -131,6 +143,8 @@ pub(super) struct Plot {
     pub(super) doors: Doors,
     /// An operator looks after it: what ends as it should may do so.
     pub(super) is_operated: bool,
+    /// As `--await-rules`.
+    pub(super) awaits_rules: bool,
 }
 
 fn settings(node: NodeId, plot: Plot) -> NodeSettings {
@@ -176,7 +190,7 @@ fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         seed,
         grid,
         world_exists: false,
-        awaits_rules: false,
+        awaits_rules: plot.awaits_rules,
         token_key: signer().public_key(),
         accounts: None,
         admin_token: AdminToken::new(ADMIN_TOKEN),
@@ -217,6 +231,7 @@ pub(super) async fn run_shard<S: Studio>(boot: Boot, plot: Plot, stage: Rc<Stage
     let world_exists = stage.members.borrow().contains(&plot.number);
     let settings = NodeSettings { world_exists, ..settings(id, plot) };
     let roles: &[PeerRole] = if plot.doors == Doors::Nodes { &[PeerRole::Shard, PeerRole::Edge] } else { &[PeerRole::Shard] };
+    let edition = installed_edition();
     let started = start::<S>(&boot, settings, roles, &stage).await.inspect_err(|error| {
         if matches!(error, NodeError::LostWorld { .. }) && plot.is_operated {
             stage.world_missed.set(stage.world_missed.get() + 1);
@@ -233,19 +248,22 @@ pub(super) async fn run_shard<S: Studio>(boot: Boot, plot: Plot, stage: Rc<Stage
             }
             anyhow::bail!("{reason}")
         }
-        failed = watch(plot.number, &node, &stage) => failed,
+        replaced = watch(plot.number, edition, &node, &stage) => replaced?,
     }
+    // As on SIGTERM.
+    node.hand_over().await;
+    Ok(node.stop().await?)
 }
 
-/// Tells what the node does, until one of its groups has failed.
-async fn watch(number: u32, node: &Node<SimSeams>, stage: &Stage) -> anyhow::Result<()> {
+/// Tells what the node does, until one of its groups has failed, or another build is installed.
+async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Stage) -> anyhow::Result<()> {
     let admin = node.admin();
     let mut seen: BTreeMap<GroupId, Known> = BTreeMap::new();
     if registers::tell_own(node)? > Incarnation(1) {
         stage.replaced.set(stage.replaced.get() + 1);
     }
     let mut is_checked = false;
-    for look in 0_u32.. {
+    for look in (0_u32..).take_while(|_| installed_edition() == edition) {
         tokio::time::sleep(LOOK_EVERY).await;
         if look.is_multiple_of(LOOKS_AT_FOLDERS) {
             registers::tell_recorded(node).await?;
@@ -268,6 +286,10 @@ async fn watch(number: u32, node: &Node<SimSeams>, stage: &Stage) -> anyhow::Res
             }
         }
         let status = admin.status().await;
+        // Another build encodes the same state otherwise, so only these have hashes that can be compared.
+        let is_run = |region: &GroupStatus| !region.awaits_rules && region.rules == status.rules;
+        let runs_all = status.groups.iter().filter(|group| GroupId(group.group).kind() == Some(GroupKind::Region)).all(is_run);
+        stage.builds.borrow_mut().insert(number, Build { edition, runs_all });
         let holders = status.groups.iter().filter(|g| holds_characters(GroupId(g.group)));
         stage.holders.set(holders.clone().count().max(stage.holders.get()));
         for region in holders {
@@ -298,7 +320,7 @@ async fn watch(number: u32, node: &Node<SimSeams>, stage: &Stage) -> anyhow::Res
             } else {
                 anyhow::ensure!(!region.diverged, "{replica} of {group} has diverged from its owner");
             }
-            if region.tick > known.tick && !stage.may_be_odd.get() {
+            if region.tick > known.tick && is_run(region) && !stage.may_be_odd.get() {
                 let now = admin.inspect(group, CutNumber(0)).await;
                 known.tick = now.tick;
                 let parts = now.components.into_iter().map(|c| (c.name, c.hash)).collect();

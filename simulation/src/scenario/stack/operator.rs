@@ -33,7 +33,7 @@ const CHANGED_WITHIN: Duration = Duration::from_secs(3);
 /// Longest pause between two changes of the map.
 const SURVEY_MAX_MS: u64 = 2_000;
 
-fn connect(boot: &Boot) -> anyhow::Result<AdminCluster> {
+pub(super) fn connect(boot: &Boot) -> anyhow::Result<AdminCluster> {
     let endpoint = AdminEndpoint {
         addresses: (1..=SHARDS).map(|n| format!("n{n}:7100")).collect(),
         security: security(OPERATOR, &[Role::Admin]),

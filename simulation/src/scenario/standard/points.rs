@@ -168,6 +168,20 @@ pub(in crate::scenario) const SLEEP_POINTS: &[CrashPoint] = &[
     after_absence("raft.install", FOLLOWER),
 ];
 
+/// Every step by which a region gets other rules.
+pub(in crate::scenario) const UPGRADE_POINTS: &[CrashPoint] = &[
+    rarely("rules.before_try", NODES),
+    rarely("rules.ordered", OWNER),
+    rarely("rules.barrier", NODES),
+    rarely("raft.install", FOLLOWER),
+    rarely("rules.state_stored", FOLLOWER),
+    rarely("rules.before_hand_over", OWNER),
+    rarely("rules.before_activate", OWNER),
+    rarely("rules.activated", NODES),
+    rarely("rules.left_off", FOLLOWER),
+    rarely("checkpoint.renamed", NODES),
+];
+
 /// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];
@@ -209,8 +223,7 @@ mod tests {
         collect(Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace"), &mut found);
         let standard: BTreeSet<&str> = POINTS.iter().map(|point| point.name).chain(BEFORE).collect();
         assert_eq!(POINTS.len() + BEFORE.len(), standard.len(), "a name is listed twice");
-        let borders = BORDER_POINTS.iter().map(|point| point.name);
-        let sleep = SLEEP_POINTS.iter().map(|point| point.name);
-        assert_eq!(found, standard.into_iter().chain(borders).chain(sleep).map(str::to_owned).collect());
+        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS].into_iter().flatten().map(|point| point.name);
+        assert_eq!(found, standard.into_iter().chain(others).map(str::to_owned).collect());
     }
 }
