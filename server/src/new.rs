@@ -11,12 +11,17 @@ use clap::Args;
 const SOURCES: &str = "MARCHLAND";
 /// The template's own name.
 const TEMPLATE: &str = "meadow";
+/// The Godot addon: in a game's folder, and in `clients` of the sources.
+const ADDON: &str = "godot/addons/marchland";
 
 /// Where each file goes, and what is in it.
 const FILES: &[(&str, &str)] = &[
     ("Cargo.toml", include_str!("../../games/meadow/project.toml")),
     ("README.md", include_str!("../../games/meadow/project-readme.txt")),
     ("content/map.tmx", include_str!("../../games/meadow/content/map.tmx")),
+    ("godot/project.godot", include_str!("../../games/meadow/godot/project.godot")),
+    ("godot/main.gd", include_str!("../../games/meadow/godot/main.gd")),
+    ("godot/main.tscn", include_str!("../../games/meadow/godot/main.tscn")),
     ("src/lib.rs", include_str!("../../games/meadow/src/lib.rs")),
     ("src/main.rs", include_str!("../../games/meadow/src/main.rs")),
     ("src/map.rs", include_str!("../../games/meadow/src/map.rs")),
@@ -29,7 +34,7 @@ const FILES: &[(&str, &str)] = &[
     ("clippy.toml", include_str!("../../clippy.toml")),
     ("rustfmt.toml", include_str!("../../rustfmt.toml")),
     (".cargo/config.toml", include_str!("../../.cargo/config.toml")),
-    (".gitignore", "/target\n/marchland-data\n"),
+    (".gitignore", "/target\n/marchland-data\n/godot/.godot\n"),
 ];
 
 /// Options of `marchland new`.
@@ -63,12 +68,24 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
         std::fs::create_dir_all(path.parent().unwrap_or(&args.folder))?;
         std::fs::write(&path, text_for(text, name, written)).with_context(|| format!("cannot write {}", path.display()))?;
     }
+    let addon = sources.join("clients").join(ADDON);
+    copy_folder(&addon, &args.folder.join(ADDON)).with_context(|| format!("cannot copy {}", addon.display()))?;
     // The versions that Marchland is tested with.
     if let Ok(lock) = std::fs::read(sources.join("Cargo.lock")) {
         std::fs::write(args.folder.join("Cargo.lock"), lock)?;
     }
     let folder = args.folder.display();
     println!("{folder} is a game. Start a world:\n\n  cd {folder}\n  cargo run\n\nIts README.md says what is where.");
+    Ok(())
+}
+
+fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
+    std::fs::create_dir_all(to)?;
+    for entry in from.read_dir()? {
+        let name = entry?.file_name();
+        let (from, to) = (from.join(&name), to.join(&name));
+        if from.is_dir() { copy_folder(&from, &to)? } else { std::fs::write(to, std::fs::read(from)?)? }
+    }
     Ok(())
 }
 
@@ -118,9 +135,10 @@ mod tests {
         for (path, _) in FILES {
             assert!(!read(path).contains(SOURCES) && !read(path).contains("meadow::"), "{path}");
         }
+        assert!(read("godot/addons/marchland/session/world.gd").contains("entities"));
         // Whatever the template has.
         let template = sources.join("games/meadow");
-        for part in ["src", "tests", "content"] {
+        for part in ["src", "tests", "content", "godot"] {
             for file in std::fs::read_dir(template.join(part)).unwrap() {
                 let name = file.unwrap().file_name();
                 assert!(args.folder.join(part).join(&name).is_file(), "{part}/{} is missing in FILES", name.display());

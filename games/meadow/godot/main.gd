@@ -1,0 +1,89 @@
+extends Node2D
+## The game in Godot. Start a world with `cargo run`, and press play.
+
+## The pages of the world's first node.
+const PAGES := "http://127.0.0.1:7201/play/"
+## Numbers of `action` in src/lib.rs.
+const DRAW := 1
+const PURSE := 3
+## By the numbers of `kind` there.
+const COLOURS: Dictionary[int, Color] = {1: Color.STEEL_BLUE, 2: Color.GOLD}
+
+@export var player_name := "Grace"
+
+var _ground := Rect2()
+var _walls: Array[Rect2] = []
+
+@onready var client: MarchlandClient = $MarchlandClient
+@onready var camera: Camera2D = $Camera2D
+@onready var http: HTTPRequest = $HTTPRequest
+@onready var status: Label = $Hud/Status
+
+
+func _ready() -> void:
+	client.session_ended.connect(func(_code: int, reason: String) -> void: _say(reason))
+	var map := await _fetch("map.json")
+	if map.is_empty():
+		_say("No world answers at %s. Start one: cargo run" % PAGES)
+		return
+	_read_map(map)
+	if await client.enter(_ask_for_token, player_name) == OK:
+		_act(PURSE)
+
+
+func _process(_delta: float) -> void:
+	client.walk = Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down")
+	camera.position = client.position
+	if Input.is_action_just_pressed("ui_accept"):
+		_act(DRAW)
+	queue_redraw()
+
+
+func _draw() -> void:
+	draw_rect(_ground, Color.DARK_SEA_GREEN)
+	for wall in _walls:
+		draw_rect(wall, Color.DARK_OLIVE_GREEN)
+	for entity: MarchlandEntity in client.world.entities.values():
+		var place := Vector2(entity.position.x, entity.position.z) * client.units_per_metre
+		var colour: Color = COLOURS.get(entity.kind, Color.TOMATO)
+		draw_circle(place, 8.0, colour)
+		draw_string(ThemeDB.fallback_font, place + Vector2(-16, -12), entity.name)
+	draw_circle(client.position, 8.0, Color.WHITE)
+
+
+## Both actions answer with the gold in the purse.
+func _act(action: int) -> void:
+	var reply := await client.act(action)
+	_say("Gold: %d" % reply.body.decode_u32(0) if reply.is_ok() else reply.reason())
+
+
+func _say(text: String) -> void:
+	print(text)
+	status.text = text + "\nArrow keys walk. Space draws gold from a well."
+
+
+func _read_map(map: Dictionary) -> void:
+	var width: int = map["width"]
+	var height: int = map["height"]
+	var tile_m: float = map["tile_m"]
+	var tile := Vector2.ONE * tile_m * client.units_per_metre
+	_ground = Rect2(Vector2.ZERO, Vector2(width, height) * tile)
+	for row in height:
+		for column in width:
+			if map["solid"][row * width + column]:
+				_walls.append(Rect2(Vector2(column, row) * tile, tile))
+
+
+## For development. Real players get their tokens from your own site.
+func _ask_for_token() -> String:
+	var page := await _fetch("token?name=" + player_name.uri_encode())
+	return page.get("token", "")
+
+
+## Empty if the node does not answer.
+func _fetch(page: String) -> Dictionary:
+	if http.request(PAGES + page) != OK:
+		return {}
+	var answer: Array = await http.request_completed
+	var body: PackedByteArray = answer[3]
+	return JSON.parse_string(body.get_string_from_utf8()) if answer[1] == 200 else {}
