@@ -79,6 +79,6 @@ fn shown(message: &NodeToEdge) {
         }
         view.apply(batch);
         view.check();
-        drop(OwnState::iter(&batch.own).map(Iterator::count));
+        std::hint::black_box(OwnState::iter(&batch.own).map_or(0, Iterator::count));
     }
 }

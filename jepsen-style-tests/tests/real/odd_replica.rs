@@ -61,7 +61,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.until("the leader says that nobody knows", async || Ok(cluster.said(odd)?.contains(NOBODY_KNOWS))).await?;
     cluster.start_node(3)?;
     rebuilt(&cluster, odd, if odd == 2 { 2 } else { 1 }).await?;
-    let led = cluster.said(odd)?.contains("an odd replica gave up leadership");
+    let led = cluster.said(odd)?.contains("a diverged replica gave up leadership");
     ensure!(led, "node {odd} did not give up leadership by itself:\n{}", cluster.last_words());
     load.healed();
     load.until_acknowledged(4 * PLAYERS).await?;

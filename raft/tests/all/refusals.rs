@@ -11,10 +11,10 @@ use marchland_proto::net::{ClusterClient, ClusterSecurity, PeerIdentity, Role as
 use marchland_raft::{AddressBook, FolderTag, Standing};
 use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, Term, WorldId};
 
-const UNKNOWN_GROUP: u32 = 1;
-const OTHER_REPLICA: u32 = 2;
-const FORBIDDEN: u32 = 4;
-const MALFORMED: u32 = 6;
+const UNKNOWN_GROUP: i32 = 1;
+const OTHER_REPLICA: i32 = 2;
+const FORBIDDEN: i32 = 4;
+const MALFORMED: i32 = 6;
 
 fn client(cluster: &Cluster, who: PeerIdentity) -> RaftTransportClient<tonic::transport::Channel> {
     let address = cluster.book.address(NodeId(1)).unwrap();
@@ -65,7 +65,7 @@ where
     }
 }
 
-fn code(body: &Body) -> u32 {
+fn code(body: &Body) -> i32 {
     match body {
         Body::Error(error) => error.code,
         other => panic!("not refused: {other:?}"),

@@ -3,10 +3,11 @@
 use marchland_proto::client::{
     Action, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, client_message, hello::How, input::What,
 };
-use marchland_proto::cluster::StoredReply;
+use marchland_proto::cluster::{AttachAnswer, SessionBatch, SessionEnd, StoredReply};
+use marchland_proto::records::OwnState;
 use marchland_proto::storage::{SignInAnswer, stored_input};
 use marchland_types::limits::{ACTION_MAX_BYTES, INPUTS_PER_MESSAGE_MAX, TYPED_NAME_MAX_BYTES, UNACKED_COMMANDS_MAX};
-use marchland_types::{RegionId, WorldId};
+use marchland_types::{CharacterId, RegionId, WorldId};
 use proptest::prelude::*;
 
 use super::*;
