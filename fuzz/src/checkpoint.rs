@@ -1,6 +1,8 @@
 //! States of regions, as checkpoints and peers have them. Checksums are put right first: they keep out what rots, not what is wrong.
 
-use crate::region::{STATE, decode, judge};
+use marchland_region_core::InvariantViolation;
+
+use crate::region::{STATE, decode, restores};
 
 /// Before the first section: "MLRG", format, number of sections.
 const HEAD_BYTES: usize = 10;
@@ -15,7 +17,10 @@ pub(crate) fn run(data: &[u8]) {
     let mut state = data.to_vec();
     put_right(&mut state);
     if let Some(region) = decode(&state) {
-        judge(&region);
+        // What a component's numbers mean is the game's matter. Only the checksums, forged here, protect that.
+        let checked = region.check();
+        assert!(matches!(checked, Ok(()) | Err(InvariantViolation::Game(_))), "{checked:?}");
+        restores(&region);
     }
 }
 

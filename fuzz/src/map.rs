@@ -5,10 +5,10 @@ use std::path::Path;
 
 use marchland_maps::TiledMap;
 
-const TILES: &str = r#"<tileset tilecount="2"><tile id="1" type="rock"><properties><property name="solid" type="bool" value="true"/>
+const TILES: &str = r#"<tileset><tile id="0"/><tile id="1" type="rock"><properties><property name="solid" type="bool" value="true"/>
 </properties></tile></tileset>"#;
 const NAMED_TILES: &str = r#"<tileset firstgid="1" source="t.tsx"/>"#;
-const OWN_TILES: &str = r#"<tileset firstgid="1" tilecount="2"/>"#;
+const OWN_TILES: &str = r#"<tileset firstgid="1" tilecount="2"><image/></tileset>"#;
 /// Two tiles, in every way in which Tiled stores them.
 const DATA: [&str; 6] = [
     r#"<data encoding="csv">1,2</data>"#,
@@ -19,13 +19,13 @@ const DATA: [&str; 6] = [
     r#"<data encoding="base64" compression="zstd">KLUv/SAIQQAAAQAAAAIAAAA=</data>"#,
 ];
 const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
-const OBJECTS: &str = r#"<properties><property name="tile_m" type="float" value="2"/></properties>
-<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
+const OBJECTS: &str =
+    r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
 
 fn map(infinite: u8, before: &str, data: &str) -> String {
     format!(
         r#"<map orientation="orthogonal" width="2" height="1" tilewidth="8" tileheight="8" infinite="{infinite}">{before}
-<layer width="2" height="1" offsetx="0">{data}</layer></map>"#
+<properties><property name="tile_m" value="2"/></properties><layer width="2" height="1" offsetx="0">{data}</layer></map>"#
     )
 }
 

@@ -63,6 +63,10 @@ pub(crate) fn apply(region: &mut Region<Frontier>, mut tick: TickEntry) {
 /// Everything holds that always does, and the state can be restored.
 pub(crate) fn judge(region: &Region<Frontier>) {
     region.check().expect("a sound state");
+    restores(region);
+}
+
+pub(crate) fn restores(region: &Region<Frontier>) {
     let copy = decode(&region.view().encode()).expect("a state that can be read");
     assert_eq!(copy.state_hash(), region.state_hash());
 }

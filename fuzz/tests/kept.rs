@@ -1,4 +1,4 @@
-//! Runs each target on its seeds, and on the inputs in `kept/`: each of these once showed a defect.
+//! Runs each target on its seeds, and on the inputs in `kept/`: each of these once made its target fail.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ fn every_target_takes_its_seeds_and_is_known_to_the_script() {
 }
 
 #[test]
-fn inputs_that_showed_a_defect_show_none() {
+fn inputs_that_once_failed_pass() {
     for folder in Path::new(env!("CARGO_MANIFEST_DIR")).join("kept").read_dir().unwrap().map(Result::unwrap) {
         let target = TARGETS.iter().find(|target| folder.file_name() == target.name).expect("a target's name");
         for input in folder.path().read_dir().unwrap().map(Result::unwrap) {
