@@ -7,7 +7,6 @@ use futures::StreamExt;
 use marchland_edge::{Edge, EdgeStats};
 use marchland_proto::net::ClusterSecurity;
 use marchland_raft::{Group, RaftNode};
-use marchland_storage::raft_log::RaftLog;
 use marchland_types::GroupKind;
 use tokio::sync::{Mutex, oneshot, watch};
 use tokio::task::JoinSet;

@@ -12,7 +12,7 @@ use marchland_raft::{Group, RaftNode};
 use marchland_region::{GhostPosts, RegionMachineOptions, RegionPort, RegionUnit, RegionsService};
 use marchland_router::{
     Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient, Registry,
-    Routes, Vault, keep_realm_told,
+    Vault, keep_realm_told,
 };
 use marchland_router_core::{MapRegion, RegionMap, grid};
 use marchland_storage::checkpoint::Checkpoints;

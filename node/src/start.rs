@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures::StreamExt;
 use marchland_admin::AdminService;
 use marchland_edge::{Edge, EdgeOptions, OtherEdge, SessionConfig};
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::cluster::regions_server::RegionsServer;
 use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
-use marchland_raft::{AddressBook, FolderTag, NodeOptions, RaftNode};
+use marchland_raft::{FolderTag, NodeOptions, RaftNode};
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
 use marchland_router::{Peers, Registry, keep_members};
 use marchland_storage::checkpoint::Checkpoints;

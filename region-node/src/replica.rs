@@ -18,7 +18,6 @@ use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
 use marchland_region_core::{Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
 use marchland_types::{CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
-use prost::Message;
 use tokio::sync::oneshot;
 
 use crate::arrivals::Arrivals;

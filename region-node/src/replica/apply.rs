@@ -7,7 +7,6 @@ use bytes::Bytes;
 use marchland_raft::{Entry, Halt, MachineFault, Payload};
 use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
 use marchland_types::{Position, point};
-use prost::Message;
 
 use super::{NotApplied, Replica};
 use crate::divergence::Suspicion;
