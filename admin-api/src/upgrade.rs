@@ -86,6 +86,9 @@ pub enum UpgradeError {
     /// No node answers, or none has a region.
     #[error("no node that answers has a region")]
     NoRegions,
+    /// No replica that answers has applied anything of a region, so its rules may be any.
+    #[error("no node that answers knows the rules of {0} yet: give the order again when the nodes are ready")]
+    NotStarted(GroupId),
     /// There is nothing new.
     #[error(
         "no node that answers has newer rules than the world, which has rules {0}: start the new build on one of the nodes with \
@@ -140,14 +143,19 @@ impl Look {
         let mut regions: BTreeMap<GroupId, (bool, u64, Option<Rules>)> = BTreeMap::new();
         for (_, replica) in self.replicas() {
             let known = (!replica.awaits_rules, replica.applied_index, replica.rules.as_ref().map(Rules::from));
-            let best = regions.entry(GroupId(replica.group)).or_insert(known);
-            *best = known.max(*best);
+            let best = regions.entry(GroupId(replica.group)).or_default();
+            if replica.rules.is_some() {
+                *best = known.max(*best);
+            }
         }
         regions.into_iter().map(|(group, (_, _, rules))| (group, rules)).collect()
     }
 
     /// The rules that are meant.
     fn wanted(&self, regions: &BTreeMap<GroupId, Option<Rules>>, like: Option<NodeId>) -> Result<Rules, UpgradeError> {
+        if let Some((group, _)) = regions.iter().find(|(_, rules)| rules.is_none()) {
+            return Err(UpgradeError::NotStarted(*group));
+        }
         if let Some(like) = like {
             let node = self.said().find(|node| node.node == like.0).and_then(|node| node.rules.as_ref());
             return node.map(Rules::from).ok_or(UpgradeError::NoSuchNode(like));
@@ -326,6 +334,15 @@ mod tests {
         assert_eq!(wanted(vec![node(1, 1, &[2, 2]), node(3, 2, &[2, 2])], None), Err(UpgradeError::NothingNew(rules(2))));
         assert_eq!(wanted(vec![node(1, 1, &[2, 1]), node(3, 2, &[2, 1])], None), Ok(rules(2)));
         assert_eq!(wanted(vec![node(1, 1, &[])], None), Err(UpgradeError::NoRegions));
+    }
+
+    #[test]
+    fn a_region_whose_rules_nobody_knows_is_not_taken_for_upgraded() {
+        let mut restarted = node(1, 1, &[2, 1]);
+        restarted.as_mut().unwrap().groups[1].rules = None;
+        let second = GroupId::region(WorldId(1), RegionId(2));
+        assert_eq!(wanted(vec![restarted.clone()], Some(1)), Err(UpgradeError::NotStarted(second)));
+        assert_eq!(Look(vec![restarted, node(2, 2, &[2, 1])]).regions()[&second], Some(rules(1)));
     }
 
     #[test]

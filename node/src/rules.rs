@@ -80,6 +80,9 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
         return refuse(Code::Unavailable, "the region waits for other rules at the moment");
     }
     if rules.waits && !rules.complete {
+        if !raft.heirs().is_empty() {
+            return refuse(Code::Unavailable, "its leader cannot run the region, and is about to hand it to a node that can");
+        }
         return refuse(Code::Refused, UNFINISHED);
     }
     if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {

@@ -27,11 +27,14 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     while !is_led(&cluster).await {
         sleep(LOOK_AGAIN).await;
     }
-    let upgraded = match upgrade(cluster.admin(), Some(first), |_, _| {}).await {
-        Ok(upgraded) => upgraded,
-        // It is being made.
-        Err(UpgradeError::NoRegions) => return Ok(()),
-        Err(error) => return Err(error.into()),
+    let upgraded = loop {
+        match upgrade(cluster.admin(), Some(first), |_, _| {}).await {
+            Ok(upgraded) => break upgraded,
+            Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
+            // It is being made.
+            Err(UpgradeError::NoRegions) => return Ok(()),
+            Err(error) => return Err(error.into()),
+        }
     };
     if let Some(kept) = upgraded.kept.first() {
         bail!("{}: {}", kept.group, kept.reason);
