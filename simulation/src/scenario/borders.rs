@@ -31,7 +31,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects,
 };
 
-pub(super) const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
+const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
 /// Side of the world, in metres: from everywhere it is seconds to the next border.
 const SIDE_M: f32 = 96.0;
 pub(super) const VARIATION: Variation = Variation {

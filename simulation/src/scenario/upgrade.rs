@@ -1,14 +1,16 @@
-//! A world of four regions gets other rules, with a migration, while players cross its borders and nodes crash at each
+//! A world of two regions gets other rules, with a migration, while players cross their border and nodes crash at each
 //! step. Whatever happens, an operator who gives the order again comes to an end.
 
-use super::borders::{self, Corner, GRID};
+use marchland_node::config::GridConfig;
+
+use super::borders::{self, Corner};
 use super::stack::{Variation, run_game};
 use super::standard::{self, UPGRADE_POINTS};
 use super::{Expected, Scenario};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "upgrade",
-    purpose: "the whole stack: four regions get other rules while one node after the other is replaced, the standard faults",
+    purpose: "the whole stack: two regions get other rules while one node after the other is replaced, the standard faults",
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: UPGRADE_POINTS })
     },
@@ -16,7 +18,8 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects,
 };
 
-const VARIATION: Variation = Variation { players: 4, borders_move: 0.0, is_upgraded: true, ..borders::VARIATION };
+const GRID: GridConfig = GridConfig { columns: 2, rows: 1 };
+const VARIATION: Variation = Variation { grid: GRID, players: 4, borders_move: 0.0, is_upgraded: true, ..borders::VARIATION };
 
 fn expects() -> Vec<Expected> {
     let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };

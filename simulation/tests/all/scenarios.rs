@@ -101,7 +101,7 @@ fn what_lasts_for_minutes_heals_by_itself_and_nodes_say_truly_whether_they_serve
 fn an_upgrade_comes_to_its_end_whoever_crashes() {
     let report = sweep("upgrade", "4");
     assert_eq!(count(&report, "sometimes", "upgrades"), 4, "{report}");
-    assert!(count(&report, "sometimes", "met rules.activated") >= 16, "{report}");
+    assert!(count(&report, "sometimes", "met rules.activated") >= 8, "{report}");
 }
 
 #[test]

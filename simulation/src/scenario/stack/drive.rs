@@ -24,6 +24,8 @@ const JOIN_WITHIN_MS: u64 = 15_000;
 const CONCLUDE_WITHIN_MS: u64 = 6_000;
 /// An order that met a fault gives up after 20 s, and is given again. Then two more nodes are replaced.
 const UPGRADE_WITHIN_MS: u64 = 30_000;
+/// The node that was replaced last may still be sent a snapshot, which would take it past the last cut.
+const CATCH_UP_MS: u64 = 2_000;
 
 /// When a replica's state goes wrong, and whether it is the owner's.
 #[derive(Clone, Copy, Debug)]
@@ -80,10 +82,10 @@ pub(super) fn drive(
         quiet_ms = director.elapsed_ms(world);
     }
     let before: Vec<u64> = notes.iter().map(|n| n.frames.get()).collect();
-    director.run(world, quiet_ms + phases.quiet_ms)?;
     let unfinished =
         || Violation::new("upgrade-ends", format!("it has long been quiet, and nodes have {:?}", stage.builds.borrow()));
     until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
+    director.run(world, (quiet_ms + phases.quiet_ms).max(director.elapsed_ms(world) + CATCH_UP_MS))?;
 
     for (notes, before) in notes.iter().zip(before) {
         let Some(client) = notes.client.get() else { continue };
