@@ -1,4 +1,4 @@
-//! What a node tells about itself: the trait that the server implements for pages and the admin service.
+//! The trait through which a node reports its state. The server implements it for the pages and the admin service.
 //!
 //! Object-safe, so that pages and services need no type parameter for the whole node. Every answer must come in bounded
 //! time: callers give up after [`crate::http::RESPOND_WITHIN`] (pages) or their own deadline (gRPC).

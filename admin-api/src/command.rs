@@ -1,7 +1,7 @@
 //! `marchland verify` and `marchland admin`: arguments, tables, JSON.
 //!
-//! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that is
-//! not sound, and a cluster that is not healthy, are failures of the command.
+//! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that
+//! is not sound, and a cluster that is not healthy, are failures of the command.
 
 use std::fmt::Write as _;
 use std::io::Write;

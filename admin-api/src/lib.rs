@@ -1,6 +1,8 @@
-//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the command line's side of both.
+//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the command line's side of
+//! both.
 //!
-//! - [`AdminBackend`]: what a node can tell about itself. The server implements it; everything here is built on it alone.
+//! - [`AdminBackend`]: what a node can tell about itself. The server implements it; everything here is built on it
+//!   alone.
 //! - [`AdminService`]: the gRPC service. Callers prove the role `admin` by certificate and carry the token.
 //! - [`http`]: health, metrics, dashboard and the browser client. GET only, bounded, tells nothing secret.
 //! - [`health`]: whether a node serves its players, and whether a world is well. Pure.
@@ -11,8 +13,8 @@
 //! - [`upgrade`]: other rules for a world that runs.
 //! - [`map`]: which ground each region has, and how borders are moved.
 //!
-//! Nothing in this crate changes a region: cuts, and orders to skip an entry, are all that it asks its group to commit. Who owns a region
-//! is changed by the group itself, which is asked to; what ground it has, by the directory.
+//! This crate never changes a region directly. It asks a region's group to commit only cuts and orders to skip an
+//! entry. On request, the group itself changes the region's owner, and the directory changes its ground.
 
 mod backend;
 pub mod client;

@@ -1,8 +1,8 @@
 //! `marchland admin map`: which ground each region of a world has, and how borders between them are moved.
 //!
-//! The directory keeps the map. An order to change it is given to whoever leads the directory, again until its outcome is known; then
-//! every region is told, and the answer waits until all of them go by the new map. A region that cannot be told yet does so later: the
-//! change stands.
+//! The directory stores the map. A change is sent to the directory's leader and retried until its outcome is known.
+//! Every region is then notified, and the command waits until all use the new map. An unreachable region adopts it
+//! later; the change is not rolled back.
 //!
 //! A world keeps its regions and its ground. What changes is which of them has which part of it.
 

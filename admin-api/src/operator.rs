@@ -1,4 +1,4 @@
-//! Somebody who operates the cluster: the name for the audit, and what the certificate permits.
+//! An operator of the cluster: the name for the audit log, and the permissions of the certificate.
 
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! `marchland admin region move`: another node owns a region from then on.
 //!
-//! The region stands still for the moment that it takes to hand it over, not for an election; players keep their connections. The order
-//! may be given again: a region that is already where it is wanted stays there.
+//! The region stands still for the moment that it takes to hand it over, not for an election; players keep their
+//! connections. The order may be given again: a region that is already where it is wanted stays there.
 
 use marchland_proto::codes::Code;
 use marchland_types::{GroupId, NodeId, RegionId, ReplicaId};

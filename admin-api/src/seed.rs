@@ -1,7 +1,7 @@
 //! `marchland admin character seed`: many characters at once, dormant in their vaults, for tests of size.
 //!
-//! The directory names them first, a thousand at a time, for it gives out ids; then every vault makes those that are its own. Each part may
-//! be given again, and is, until it is done: a leader that changes meanwhile costs a repetition.
+//! The directory issues ids, so it registers the characters first, a thousand at a time. Each vault then creates its
+//! share. Every step is idempotent and is retried until it succeeds, so a leader change only costs a retry.
 
 use futures::future::try_join_all;
 use marchland_proto::cluster::{SeedCharactersReply, SeedCharactersRequest};

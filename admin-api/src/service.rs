@@ -1,8 +1,9 @@
 //! The admin service of a node: gRPC over the cluster's mutual TLS.
 //!
-//! A caller needs both a certificate with the role `admin` or `viewer` and the token: neither a node's certificate nor a stolen token
-//! alone opens it. Viewers only look; whatever changes something is for the role `admin`, and leaves a line in the log with the operator's
-//! name (`audit: …`). What is asked for is bounded by the backend; a refused call says what was missing.
+//! A caller needs both a certificate with the role `admin` or `viewer` and the token: neither a node's certificate nor
+//! a stolen token alone opens it. Viewers only look; whatever changes something is for the role `admin`, and leaves a
+//! line in the log with the operator's name (`audit: …`). What is asked for is bounded by the backend; a refused call
+//! says what was missing.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! `marchland admin region skip-entry`: has a region that halts at an entry go on without it.
 //!
-//! The order is given to the node that leads the region's group, wherever that is. It is given once: when no answer comes, it may or may not
-//! be committed, and the caller is told to look.
+//! The order is given to the node that leads the region's group, wherever that is. It is given once: when no answer
+//! comes, it may or may not be committed, and the caller is told to look.
 
 use marchland_proto::cluster::SkipEntryRequest;
 use marchland_proto::codes::Code;

@@ -1,4 +1,4 @@
-//! `marchland admin world upgrade`: other rules and other content for a world that runs.
+//! `marchland admin world upgrade`: changes the rules and content of a running world.
 //!
 //! ```text
 //! look    which rules have the regions, and which have the builds of the nodes?   refused in words if that cannot work

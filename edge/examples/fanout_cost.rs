@@ -2,9 +2,10 @@
 //!
 //! `cargo run --release -p marchland-edge --example fanout_cost -- 500`
 //!
-//! CPU time of the edge's own thread by `/proc`, per delivered frame; owner and players run on other threads of the same
-//! process. Players send one command at 10 Hz each. Resident memory is of the whole process and says little; the crowd
-//! measurement of the server has that. Baseline: the same thread sends as many bytes over bare tungstenite sockets.
+//! CPU time of the edge's own thread by `/proc`, per delivered frame; owner and players run on other threads of the
+//! same process. Players send one command at 10 Hz each. Resident memory is of the whole process and says little; the
+//! crowd measurement of the server has that. Baseline: the same thread sends as many bytes over bare tungstenite
+//! sockets.
 
 #[path = "../tests/all/support/mod.rs"]
 #[allow(dead_code, reason = "the tests use all of it")]

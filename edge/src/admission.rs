@@ -1,9 +1,9 @@
-//! How many connections there may be, in all and from one address. Asked before anything is read from a socket.
+//! Limits the number of connections, in total and per address. The check runs before anything is read from a socket.
 //!
-//! Who has said `Hello` keeps the place until the connection ends. Until then a connection costs its client nothing,
-//! so it only has a place as long as nobody else needs it: whoever comes to a full house takes that of the address
-//! with the most such connections. So one address cannot keep others out by being silent, and many players behind one
-//! address need no limit of their own.
+//! A connection that has sent `Hello` keeps its slot until it closes. Before `Hello`, a connection costs its client
+//! nothing, so it can be evicted. When the edge is full, a new connection takes a slot from the address with the most
+//! such connections. One address therefore cannot lock others out with silent connections, and many players behind one
+//! address need no separate limit.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};

@@ -7,8 +7,9 @@
 //!                                            └ one message, [`LEAD`] before T1
 //! ```
 //!
-//! They would be taken no sooner if they left sooner, and each message costs both ends as much as a hundred inputs in it. An owner that
-//! says nothing of its next tick, or has been silent for a few, is sent them after [`GATHER`].
+//! Sending inputs earlier would not get them applied earlier, and each message costs both ends as much as a hundred
+//! inputs in it. If the owner does not announce its next tick, or has been silent for a few ticks, inputs are sent
+//! after [`GATHER`].
 
 use std::time::Duration;
 

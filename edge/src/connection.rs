@@ -1,7 +1,7 @@
-//! One player's connection: from its place to its end.
+//! One player's connection, from admission to close.
 //!
-//! The reader is a task of its own that sleeps until the client says something. Writing is done by whoever has something,
-//! at once or not at all: [`Conn::is_writable`] first finishes what the socket took only in part.
+//! The reader is a separate task that sleeps until the client sends data. Any code with output writes it directly, at
+//! once or not at all. [`Conn::is_writable`] first finishes any partial write.
 
 use std::cell::RefCell;
 use std::future::poll_fn;

@@ -1,10 +1,9 @@
 //! Asks the world's directory: sign-in, and where a character is.
 //!
-//! Few ask at a time, the others wait in line ([`crate::line`]). Any node is asked; one that does not lead names the
-//! leader. A call whose outcome is unknown is made again with the same
-//! request id until the deadline, which answers the same. The map is kept, so that resuming needs no directory as long as the
-//! world has one region; it is asked for again when somebody names a region that is not on it, or goes by
-//! a newer one.
+//! Only a few calls run at a time; the others queue ([`crate::line`]). A call may go to any node, and a follower names
+//! the leader. A call with an unknown outcome is retried until the deadline with the same request id, which yields the
+//! same answer. The map is cached, so a resume needs no directory in a world of one region. The map is fetched again
+//! when a message names an unknown region or a newer map.
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The end of a player's connection: every client can read why, and a `Close` is answered.
 //!
-//! Some clients lose a message that arrives just before the close, Godot's for one. So a client that was told why is
-//! left to close by itself, and only one that does not is sent the close.
+//! Some clients, such as Godot's, lose a message that arrives just before the close. After sending the reason, the edge
+//! therefore waits for the client to close. It sends the close itself only if the client does not.
 
 use std::future::poll_fn;
 use std::pin::Pin;

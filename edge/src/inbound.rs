@@ -1,7 +1,7 @@
-//! What a player's socket brings, with the frames counted that carry no whole message.
+//! Reads a player's socket and counts the WebSocket frames that carry no complete message.
 //!
-//! The WebSocket layer puts fragments together by itself and says nothing of them, so a client could send empty ones
-//! without end and never be over any rate. Here nothing more is read until its session was told of those that came.
+//! The WebSocket layer reassembles fragments without reporting them, so a client could send endless empty fragments and
+//! never hit a rate limit. Reading therefore pauses until the session has been told of the fragments received.
 
 use std::io;
 use std::pin::Pin;

@@ -1,8 +1,8 @@
-//! Who may ask the directory now, and who waits for that.
+//! The queue that limits concurrent calls to the directory.
 //!
-//! After a restart everybody comes at once. Asked by all of them at a time, a directory would answer nobody in time;
-//! so few calls are under way, and the others wait here: those that go on with a session before those that begin one,
-//! and each of these in the order in which they came.
+//! After a restart all players connect at once, and a directory that got all their calls would answer none in time. So
+//! only a few calls are in flight, and the rest wait here. Resumed sessions go before new ones. Each kind is served in
+//! order of arrival.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;

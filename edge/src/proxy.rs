@@ -1,7 +1,7 @@
-//! Proxies before an edge, and for whom they speak.
+//! Finds a client's address when a proxy is in front of the edge.
 //!
-//! Behind a proxy all players have its address, and a limit for each address would be one for all of them. What a proxy
-//! says of its client is believed if the configuration names the proxy. Nobody else is believed.
+//! All players behind a proxy share its address, and so would share one per-address limit. The edge trusts a forwarded
+//! client address only from a proxy that the configuration names.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

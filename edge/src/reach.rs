@@ -1,8 +1,8 @@
 //! Finds out when this edge is cut off from all other nodes, so that its clients are sent to another edge.
 //!
-//! While a region is silent, every node is asked who owns it. A node that is there answers at once, so whoever hears nobody but the node
-//! that it shares a process with is cut off from the world: its clients are better served by another edge, and are told so. An
-//! election is not taken for that, for the nodes that hold it answer.
+//! While a region is silent, the edge asks every node for its owner. A reachable node answers at once. An edge that
+//! hears only from the node in its own process is cut off, and tells its clients to use another edge. An election does
+//! not trigger this, because nodes still answer during one.
 //!
 //! Pure: time and answers go in.
 

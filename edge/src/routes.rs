@@ -1,8 +1,8 @@
 //! Which node is believed to own a region, and where to ask next.
 //!
-//! Pure: time and answers go in, the node to speak to comes out. An owner that is silent for half a second (longer when its
-//! time is dilated) is asked elsewhere; a follower that names the leader is believed, but no more often than every few
-//! milliseconds, because two nodes may name each other while an election runs.
+//! Pure: it takes the time and the responses, and returns the node to contact. If an owner is silent for half a second
+//! (longer when its time is dilated), another node is asked. A follower's leader hint is followed at most once every
+//! few milliseconds, because two nodes may name each other during an election.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;

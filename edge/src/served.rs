@@ -1,4 +1,4 @@
-//! Whether the clients of this edge hear the owners of their regions, as its handle tells.
+//! Tracks whether this edge's clients hear from the owners of their regions. The edge's handle reports it.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;

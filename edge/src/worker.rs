@@ -1,7 +1,7 @@
 //! One loop of an edge: its tables, its start and its end.
 //!
-//! Everything here runs on one thread. The tables are borrowed only within a call and never across an `await`; effects of
-//! sessions are gathered while they are borrowed and performed after.
+//! Everything here runs on one thread. The tables are borrowed only within a call and never across an `await`; effects
+//! of sessions are gathered while they are borrowed and performed after.
 
 mod effects;
 mod owners;

@@ -1,4 +1,4 @@
-//! When the certificates end that a node uses.
+//! The expiry times of a node's certificates.
 
 use std::path::Path;
 

@@ -1,9 +1,10 @@
-//! The clocks of a world's nodes: each asks the others every two seconds what time it is, and they agree ([`agreement`]).
+//! The clocks of a world's nodes: each asks the others every two seconds what time it is, and they agree
+//! ([`agreement`]).
 //!
-//! Region time, sign-in tokens and everything else that a node decides by the time go by the agreed one, so a node whose own clock is wrong
-//! does no harm. It says so in its log. By how much it is wrong is told by [`NodeClock::offset_ms`], to be had from
-//! [`NodeAdmin::clock_offset_ms`](super::NodeAdmin::clock_offset_ms). Who does not answer is told of, too: nobody else asks all nodes all the
-//! time.
+//! Region time, sign-in tokens and all other time-based decisions use the agreed time, so a node with a wrong clock
+//! does no harm. Such a node logs the fact. Its offset is [`NodeClock::offset_ms`], available through
+//! [`NodeAdmin::clock_offset_ms`](super::NodeAdmin::clock_offset_ms). This module also reports nodes that do not
+//! answer, because no other polls all nodes continuously.
 
 mod agreement;
 

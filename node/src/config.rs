@@ -1,8 +1,8 @@
 //! The configuration of a node, `node.toml`. It is checked as a whole before anything is opened.
 //!
-//! Nothing in here reaches a region's `step`: what the simulation may know is region state. Unknown keys are errors, and
-//! relations between values are checked by [`NodeConfig::validate`], so that a node that starts has a configuration that
-//! makes sense.
+//! Nothing in here reaches a region's `step`: what the simulation may know is region state. Unknown keys are errors,
+//! and relations between values are checked by [`NodeConfig::validate`], so that a node that starts has a configuration
+//! that makes sense.
 
 mod accounts;
 mod flaws;

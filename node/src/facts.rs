@@ -1,4 +1,4 @@
-//! What this node knows of its own health, for the judge.
+//! Collects this node's facts for the health checks.
 
 use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
 use marchland_raft::{Group, Role, Standing};

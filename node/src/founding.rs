@@ -1,8 +1,8 @@
 //! The groups of a new world are initialised, each after its members are recorded.
 //!
-//! The directory's plan is recorded in the realm, and those of vaults and regions are recorded in the directory. A group that was
-//! initialised before anybody else knows of it could be initialised again by nodes that were told otherwise: two groups under one
-//! id.
+//! The directory's plan is recorded in the realm, and those of vaults and regions are recorded in the directory. A
+//! group that was initialised before anybody else knows of it could be initialised again by nodes that were told
+//! otherwise: two groups under one id.
 //!
 //! ```text
 //! realm      initialised ─▶ led ─▶ genesis          its own plan is in its genesis
@@ -10,11 +10,11 @@
 //! vaults, regions                                    waits for ─▶ genesis applied here ─▶ initialised
 //! ```
 //!
-//! Of n members, the (k mod n)-th initialises vault or region k, and so leads it at first: were all to do so at once, their votes would
-//! be split. The others take its turn when nothing comes of it.
+//! Of n members, the (k mod n)-th initialises vault or region k and becomes its first leader. If all did so at once,
+//! the vote would split. The others step in if that member does not succeed.
 //!
-//! Only groups that are pristine wait, and only on nodes with the first incarnation. A world that exists asks nobody: it goes on
-//! while the realm is away.
+//! Only pristine groups wait, and only on nodes with the first incarnation. An existing world waits for nothing, and
+//! keeps running while the realm is down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,9 +1,9 @@
 //! The services of the cluster port, which answer before the groups behind them are open.
 //!
-//! A node that starts for the first time asks the others who it is ([`super::incarnation`]), and they may be asking it: so the
-//! cluster port answers from the start. Raft is not there yet then, and the directory says "unborn" until this replica has
-//! applied the world's first entry, unless its log shows that the world was made before this start. Before its log is open it
-//! says nothing of the world at all.
+//! On its first start a node asks the others for its incarnation ([`super::incarnation`]), and they may be asking it
+//! too. The cluster port therefore answers from the start, before raft runs. The directory service answers "unborn"
+//! until this replica has applied the world's first entry, unless its log shows that the world was founded before this
+//! start. Until the log is open, the service makes no statement about the world.
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};

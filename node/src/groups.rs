@@ -1,4 +1,5 @@
-//! Opens a node's groups: the realm's if it hosts that, the directory's, those of the vaults, and one for every region of the world.
+//! Opens a node's groups: the realm's if it hosts that, the directory's, those of the vaults, and one for every region
+//! of the world.
 //!
 //! All regions share the game, its parameters and the ground that these describe; each knows the map around itself.
 

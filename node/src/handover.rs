@@ -1,7 +1,7 @@
 //! Leaves a node's groups to other nodes before it stops, so that nobody waits for an election.
 //!
-//! Only a replica that answers and has caught up is asked; where none is, the group stays, and its members elect another leader when this
-//! node is gone. Nothing here is needed for safety.
+//! Only a replica that answers and has caught up is asked; where none is, the group stays, and its members elect
+//! another leader when this node is gone. Nothing here is needed for safety.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! What the system says of this process and its disk. Read by a thread of its own: a disk that hangs must not keep anybody from an answer.
+//! Operating system statistics for this process and its disk. A separate thread reads them, so a hung disk cannot block
+//! a response.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Lets the groups of realm, directories and vaults rest when nothing is written to them.
 //!
-//! Whatever is wanted of such a group wakes it, a read included: nobody has to know that it rests.
+//! Any request wakes such a group, even a read, so callers need not know that it rests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

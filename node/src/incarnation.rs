@@ -1,8 +1,9 @@
-//! Who this node is: the incarnation of its data folder.
+//! Determines the node's identity: the incarnation of its data folder.
 //!
-//! A replica that forgot its votes must not speak for the one that cast them, so a folder's incarnation is issued by the
-//! world's directory and bound to the folder's random id. Before there is a directory, the founding nodes agree on the
-//! first incarnation without it: a node takes it only when every other member says that it has never seen the world made.
+//! A replica that forgot its votes must not speak for the one that cast them, so a folder's incarnation is issued by
+//! the world's directory and bound to the folder's random id. Before there is a directory, the founding nodes agree on
+//! the first incarnation without it: a node takes it only when every other member says that it has never seen the world
+//! made.
 //!
 //! ```text
 //! folder has an incarnation               → that one
@@ -13,8 +14,8 @@
 //!   was part of the world before          → never the first: there was a world
 //! ```
 //!
-//! A node whose folder is empty though it was part of the world looks for that world before it makes anything there. If no other node shows
-//! that it knows it, the disks are missing, not the world, and the node ends.
+//! A former member of the world whose folder is empty looks for that world before it creates anything in the folder. If
+//! no other node knows the world, the node concludes that the disks are missing, and exits.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Keeps a region's replica in service: runs what an owner runs, finds out when its state is not the majority's, and has it rebuilt.
+//! Keeps a region's replica in service: runs what an owner runs, finds out when its state is not the majority's, and
+//! has it rebuilt.
 //!
 //! ```text
 //! another replica has another hash ─▶ ask all for theirs ─▶ sound: nothing    open: once more, later
@@ -6,8 +7,9 @@
 //!                                                               ─▶ state of a replica of the majority ─▶ opened again
 //! ```
 //!
-//! Log and vote are kept: only the state was wrong, and what it was is put aside, never deleted. A replica that diverges again
-//! and again is rebuilt less and less often: its machine or its build is broken, and that needs a person.
+//! Log and vote are kept: only the state was wrong, and what it was is put aside, never deleted. A replica that
+//! diverges again and again is rebuilt less and less often: its machine or its build is broken, and that needs a
+//! person.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -6,7 +6,8 @@
 //!         → groups persisted → raft → cluster port → log → data folder
 //! ```
 //!
-//! [`Node`] is generic over its [`seams::Seams`]; what production adds (threads, HTTP, signals) is in `process.rs` and `pages.rs`.
+//! [`Node`] is generic over its [`seams::Seams`]; what production adds (threads, HTTP, signals) is in `process.rs` and
+//! `pages.rs`.
 
 mod admin;
 mod assembly;

@@ -1,4 +1,4 @@
-//! Where a process says what happens: lines on standard error.
+//! Logging to standard error.
 
 use std::io::IsTerminal;
 

@@ -1,4 +1,4 @@
-//! Where the other nodes are, as raft and the pumps of channels ask for it.
+//! The addresses of the other nodes, for raft and the channel pumps.
 
 use std::collections::BTreeMap;
 

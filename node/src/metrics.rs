@@ -1,9 +1,9 @@
 //! Every metric of a node: its name, its help text, and its value from the start.
 //!
-//! A counter that appears with its first event is of no use to an alert, which looks for a change. So all of them are there from the start
-//! with 0, for each group and code that they can have.
+//! A counter that appears with its first event is of no use to an alert, which looks for a change. So all of them are
+//! there from the start with 0, for each group and code that they can have.
 //!
-//! What is counted is counted where it happens. What is *so* at the moment is set here, when somebody asks.
+//! Counters are incremented where the event happens. Gauges are set here, when the metrics are requested.
 
 use marchland_admin::MetricNames;
 use marchland_admin::health::facts::{NodeFacts, ReplicaState, Seen};

@@ -1,7 +1,8 @@
-//! Regions show each other what stands near their borders: from this node's owners to those of their neighbours.
+//! Sends ghosts (copies of entities near a border) from this node's owners to the owners of neighbouring regions.
 //!
-//! Outside of the channels: nothing waits for an answer, nothing is sent again. What is lost or late is stood in for by the next showing, a
-//! tenth of a second later. One message goes to each node at a time, with what all regions here show to all regions there.
+//! Ghosts bypass the channels: nothing waits for an answer and nothing is resent. The next batch replaces a lost or
+//! late one a tenth of a second later. One message goes to each node at a time, with the ghosts from all regions here
+//! for all regions there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,8 +1,8 @@
-//! The note that a node has been part of a world, kept away from its data.
+//! A marker file, outside the data folder, which records that a node has been part of a world.
 //!
-//! A data folder that is empty looks like that of a new node. When the disks of all nodes are not mounted, all of them look new, and would
-//! agree that there is no world yet. So each leaves a note beside its configuration, `node.world` for `node.toml`: whoever has one founds no
-//! world of that number, but looks for the one that there was.
+//! An empty data folder looks like a new node's. If no node had its disk mounted, all would look new and agree that no
+//! world exists yet. So each node writes a note beside its configuration: `node.world` for `node.toml`. A node with a
+//! note never founds a world of that number, and looks for the existing one instead.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,7 @@
-//! How many files the process may have open, sockets included, and who gets them.
+//! The process's limit on file descriptors, sockets included, and how they are divided.
 //!
-//! Players come in any number, and each takes a descriptor. Raft and storage must find one whenever they need it, or
-//! the world stands still: so a part of them is kept back, and the edge never takes it, whatever the configuration
-//! says.
+//! Any number of players may connect, and each takes a descriptor. The world stalls if raft or storage cannot get one.
+//! Some descriptors are therefore reserved, and the edge never uses them, whatever the configuration says.
 
 use std::io;
 

@@ -1,7 +1,8 @@
-//! In which order a node opens its regions: groups elect in that order after a restart, so it is the one in which players are served again.
+//! Chooses the order in which a node opens its regions. After a restart, groups elect leaders and serve players again
+//! in that order.
 //!
-//! The log tells which regions were busy, before any of them is restored: whoever slept when the world went down wrote so last, and where
-//! many players are, ticks are long.
+//! The log shows which regions were busy before any is restored. The last entry of a sleeping region says that it fell
+//! asleep, and a region with many players has large tick entries.
 
 use std::cmp::Reverse;
 

@@ -1,8 +1,9 @@
 //! Keeps a busy loop from being woken for every packet.
 //!
-//! An edge's loop serves hundreds of players, each of whom sends ten small messages a second at a moment of its own. To be woken for
-//! each costs more than the message, above all on a virtual machine. As network cards do with their interrupts, a loop that
-//! is woken again and again looks at its sockets only every few milliseconds; one that has little to do is woken at once.
+//! An edge's loop serves hundreds of players, each of whom sends ten small messages a second at a moment of its own. To
+//! be woken for each costs more than the message, above all on a virtual machine. As network cards do with their
+//! interrupts, a loop that is woken again and again looks at its sockets only every few milliseconds; one that has
+//! little to do is woken at once.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The HTTP port of a node: served from its first moment to its last.
 //!
-//! On a thread of its own, because opening large stores keeps the node's runtime busy for as long as it takes, and whoever watches the node
-//! is to hear what it does meanwhile.
+//! It runs on its own thread. Opening large stores blocks the node's runtime, and monitoring must still see what the
+//! node is doing.
 
 use std::net::TcpListener;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Certificates and secrets that are replaced while the node runs: when their files have changed, or at SIGHUP.
 //!
-//! Files that belong together are taken together. What cannot be used is told, and the node goes on with what it has. People replace one file
-//! after the other, so a certificate without its key is looked at again before anything is said.
+//! Related files are reloaded together. If they are unusable, the node reports that and keeps the current ones.
+//! Operators replace files one at a time, so a certificate without its key is checked again before it is reported.
 
 use std::io;
 use std::path::PathBuf;

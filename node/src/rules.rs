@@ -1,4 +1,5 @@
-//! Other rules for a region, as operators order them: tried by a node that has them, then waited for by the region's owner.
+//! Handles an operator's order to upgrade a region's rules. A node with the new rules tries them first, then the
+//! region's owner waits for them.
 
 use marchland_proto::cluster::{self, ChangeRulesReply, ChangeRulesRequest};
 use marchland_proto::codes::Code;

@@ -1,8 +1,9 @@
-//! Reads checkpoints and finished segments of the log again, slowly, in the background: rot is found while there are others to repair it
-//! from.
+//! Reads checkpoints and finished segments of the log again, slowly, in the background: rot is found while there are
+//! others to repair it from.
 //!
 //! - A rotten checkpoint is put aside, and the group's state is made durable anew.
-//! - A rotten segment that raft may still need: what lives in it is in memory, and is written anew; the segment becomes journal.
+//! - A rotten segment that raft may still need: what lives in it is in memory, and is written anew; the segment becomes
+//!   journal.
 //! - A rotten journal is reported: replay will miss that part.
 //!
 //! What cannot be read for another reason is not called rot, and looked at again in the next round.

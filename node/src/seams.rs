@@ -1,7 +1,7 @@
-//! The seams of a node, and what stands in them in production.
+//! The seams of a node, and their production implementations.
 //!
-//! The node's code is generic over one [`Seams`] type; `main` chooses [`Production`], the simulator its own. There is no
-//! `cfg` anywhere: what is tested is what runs.
+//! The node's code is generic over one [`Seams`] type; `main` chooses [`Production`], the simulator its own. There is
+//! no `cfg` anywhere: what is tested is what runs.
 
 use std::future::Future;
 use std::path::Path;

@@ -1,8 +1,8 @@
 //! A game as a server runs it.
 //!
-//! The server knows a game by its [`Game`] implementation and nothing else. What a new world of it is made from, an operator
-//! chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/simulate-your-game.md` shows a whole server
-//! of one's own.
+//! The server knows a game by its [`Game`] implementation and nothing else. What a new world of it is made from, an
+//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/simulate-your-game.md`
+//! shows a whole server of one's own.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! The public keys of the studio's site: read from a file, or fetched from the address where the site publishes them.
 //!
-//! What was fetched last is kept beside the node's configuration, `node.jwks` for `node.toml`, and counts until something newer comes: a site
-//! that is down keeps nobody out whose token is good, not even after a restart. An answer that is no set of keys changes nothing.
+//! The last fetched keys are cached beside the node's configuration (`node.jwks` for `node.toml`) and stay valid until
+//! newer ones arrive. Valid tokens therefore work while the site is down, even after a restart. A response that is not
+//! a key set is ignored.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,9 @@
 //! Spreads the leadership of a world's regions evenly over its nodes.
 //!
-//! Of n nodes, region k prefers the (k mod n)-th. A leader that is another one hands over when the preferred one answers and has caught
-//! up: after the world is made, and when a node comes back after a failure. It does not when it was itself handed the region by a replica
-//! that lives on: an operator wanted that, or a disk that fills. One such wish holds for as long as the leadership.
+//! Of n nodes, region k prefers the (k mod n)-th. Any other leader hands over once the preferred node answers and has
+//! caught up. This happens after the world is founded and when a failed node returns. A leader keeps a region that it
+//! was handed by a replica that is still running, because an operator or a filling disk caused that transfer. The
+//! exception lasts as long as that leadership.
 //!
 //! Nothing here is needed for safety. A world of one region has nothing to spread.
 

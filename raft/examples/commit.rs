@@ -1,5 +1,5 @@
-//! Commit latency of three nodes in this process, on a real disk and over mutual TLS, beside a bare `fdatasync` of the same
-//! folder: `commit [DIR [GROUPS [PAUSE_MS [SECONDS]]]]`.
+//! Commit latency of three nodes in this process, on a real disk and over mutual TLS, beside a bare `fdatasync` of the
+//! same folder: `commit [DIR [GROUPS [PAUSE_MS [SECONDS]]]]`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The small interface that the rest of the workspace sees of raft.
 //!
 //! Nothing here names the raft library. A group is a [`Machine`] that applies committed entries in order, and a
-//! [`crate::Group`] handle that proposes them. What a state machine reports as [`Machine::restored`] is what is durable in its own store:
-//! raft replays everything above it from the log.
+//! [`crate::Group`] handle that proposes them. What a state machine reports as [`Machine::restored`] is what is durable
+//! in its own store: raft replays everything above it from the log.
 
 use std::future::Future;
 use std::pin::Pin;

@@ -1,8 +1,9 @@
 //! Two replicas speak only if each has the data folder that the other one expects.
 //!
-//! Node and incarnation name a replica within one world. When a world is founded anew while the data of the old one is away, both have
-//! replicas of the same names, and their logs would be mixed as soon as one of the old folders returns. A folder's random id tells them apart:
-//! every call names the caller's folder, and the one that it expects of the receiver. Whoever knows better refuses.
+//! Node and incarnation identify a replica within one world. If a world is founded again while the old data is missing,
+//! both worlds have replicas with the same ids. Their logs would mix as soon as an old folder returned. A folder's
+//! random id tells them apart: every call names the caller's folder and the folder expected of the receiver. A node
+//! that sees a mismatch refuses.
 //!
 //! ```text
 //! caller    marchland-folders: own-expected     0 for what is not known

@@ -7,11 +7,11 @@
 //! committed                  44            42 is stood in for, then 43 and 44 are applied
 //! ```
 //!
-//! An order counts when it is committed, and from then on it counts for ever: who meets entry 42 with the order in its
-//! committed log stands in for it without trying. So does a replica that restores an older state and replays; who
-//! received a later state has it in there. Until then, or until a replica that could apply the entry gives its state
-//! ([`crate::rescue`]), the call that applies waits, and with it everything that needs the state: nothing is applied
-//! past an entry that was neither applied nor skipped.
+//! A skip order takes effect when it is committed, and is permanent. A replica that reaches entry 42 with the order in
+//! its committed log applies a substitute without trying the entry. So does a replica that restores an older state and
+//! replays. A later state from a peer already includes the skip. The apply call, and everything that needs the state,
+//! waits until the order is committed or a replica that could apply the entry supplies its state ([`crate::rescue`]).
+//! Nothing is applied past an entry that was neither applied nor skipped.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};

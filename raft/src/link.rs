@@ -1,11 +1,12 @@
-//! One multiplexed connection to a peer: requests of all groups go out in batches over one stream, answers come back over it.
+//! One multiplexed connection to a peer: requests of all groups go out in batches over one stream, answers come back
+//! over it.
 //!
-//! A link connects when it is first used. While the peer cannot be reached, requests fail at once instead of waiting: raft
-//! must not take silence for a vote. Requests keep the order in which they were handed over; answers find theirs by number.
-//! The queue is bounded, and so are the requests that wait for an answer.
+//! A link connects when it is first used. While the peer cannot be reached, requests fail at once instead of waiting:
+//! raft must not take silence for a vote. Requests keep the order in which they were handed over; answers find theirs
+//! by number. The queue is bounded, and so are the requests that wait for an answer.
 //!
-//! A request that may wait does so for the next append of its group, and then is not sent at all: whoever takes the append
-//! has heard all that the other one had to say. See [`Haste`].
+//! A request that is not urgent waits for its group's next append and is then dropped, because the append carries the
+//! same information. See [`Haste`].
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

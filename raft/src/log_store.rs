@@ -1,8 +1,8 @@
 //! One group's part of the node's shared log, as the raft library wants it.
 //!
-//! Operations are numbered as they are submitted; [`LogProgress`] knows which of them are durable. A checkpoint waits for
-//! everything that was submitted before it ([`LogProgress::synced`]): raft applies entries that its own disk does not have
-//! yet, and a checkpoint must never be ahead of the log that it allows to purge.
+//! Operations are numbered as they are submitted; [`LogProgress`] knows which of them are durable. A checkpoint waits
+//! for everything that was submitted before it ([`LogProgress::synced`]): raft applies entries that its own disk does
+//! not have yet, and a checkpoint must never be ahead of the log that it allows to purge.
 //!
 //! A poisoned log is the end of the node: it is reported to [`crate::RaftNode::fatal`] once, and nothing is retried.
 

@@ -1,7 +1,8 @@
 //! The raft library's network, over [`crate::link`] and [`crate::snapshots`].
 //!
 //! Three connections for each ordered pair of nodes: appends of all groups; heartbeats, pre-votes, votes and transfers;
-//! snapshots. Appends are pipelined: the next is sent before the one before it is answered, answers are yielded in order.
+//! snapshots. Appends are pipelined: the next is sent before the one before it is answered, answers are yielded in
+//! order.
 
 use std::collections::BTreeMap;
 use std::future::Future;

@@ -1,15 +1,15 @@
 //! Pauses the heartbeats of a leader that has lost its majority, so that its followers can elect one that is heard.
 //!
-//! A leader whose followers hear it and whom it does not hear would otherwise keep them from an election for as long as that lasts. So it
-//! sends heartbeats only half of the time once its lease has run out:
+//! A leader that can send to its followers but cannot receive from them would otherwise prevent an election for as long
+//! as the fault lasts. So once its lease has expired, it sends heartbeats only half of the time:
 //!
 //! ```text
 //!  last answer of a majority       lease out
 //!   ├────────── sends ─────────────┼── still ──┼── sends ──┼── still ──┼─ …
 //! ```
 //!
-//! The raft library does the same by its own clock, which cannot be told that a group was at rest: after a night it would keep still
-//! first. Here a group that wakes begins anew.
+//! The raft library does the same, but its clock cannot be told that a group was at rest. After a long rest it would
+//! begin with a pause. Here the cycle restarts when a group wakes.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

@@ -1,11 +1,13 @@
-//! When a replica last had a sign that its group has a majority.
+//! Tracks when a replica last had evidence that its group has a quorum.
 //!
-//! A follower has one whenever its leader's appends come, a leader whenever a majority answers. A group at rest has one as long as it
-//! rests: it wakes when a member's node goes. What raft itself says, "this replica leads", does not do: a follower whose leader is cut off
-//! names it until it can ask for votes, and a leader without followers leads on.
+//! For a follower the evidence is an append from its leader. For a leader it is a response from a majority. A group at
+//! rest counts as having a quorum, because it wakes when a member's node goes down. Raft's own view of the leader is
+//! not enough: a follower names a cut-off leader until it can ask for votes, and a leader without followers stays
+//! leader.
 //!
-//! A replica whose disk hangs cannot save a vote, and the library takes nothing in until it is saved. So leaders are heard before the library
-//! hears them: the group has one, and goes on, though this replica does not.
+//! A replica with a hung disk cannot save a vote, and the library processes no input until it is saved. A leader's
+//! messages are therefore noted before they reach the library: the group has a leader and makes progress, even though
+//! this replica does not.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;

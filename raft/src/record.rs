@@ -6,7 +6,8 @@
 //! membership  format u8 = 1 · RaftMembership with the id of its entry      Applied::membership
 //! ```
 //!
-//! The upper half of an entry's first byte is the format. What cannot be read is refused: never guessed at, never a panic.
+//! The upper half of an entry's first byte is the format. What cannot be read is refused: never guessed at, never a
+//! panic.
 
 use std::collections::BTreeSet;
 

@@ -8,8 +8,9 @@
 //!   change voters 1.1 2.1 3.2     joint: a majority of the old *and* of the new voters commits it
 //! ```
 //!
-//! The step depends on the state alone, so whoever leads goes on where the last leader stopped, and doing a step twice changes
-//! nothing. One replica of a group is replaced at a time. A change that the live members could not commit is not begun.
+//! The step depends on the state alone, so whoever leads goes on where the last leader stopped, and doing a step twice
+//! changes nothing. One replica of a group is replaced at a time. A change that the live members could not commit is
+//! not begun.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,4 @@
-//! Help for a replica that stands still alone: it cannot apply an entry which others have applied, so it is given a
-//! state of theirs.
+//! Recovers a replica that cannot apply an entry which its peers have applied, by installing a peer's state.
 //!
 //! ```text
 //! log       … 41  42  43  44 …
@@ -7,9 +6,9 @@
 //! a peer    … 41  42  43  44      its state is fetched, installed, and 45 is the next entry that is applied here
 //! ```
 //!
-//! A replica that leads hands over first: nobody would hear of what it passes over. When every other member says that
-//! it cannot apply the entry either, the entry is at fault, and nobody's state helps: a group that [halts](crate::halt)
-//! waits for an order, and a machine that failed stops.
+//! A leader hands over first, because the effects of the entries that it passes over would never be published. If no
+//! other member can apply the entry either, the entry is at fault and no peer's state helps. A group that
+//! [halts](crate::halt) then waits for an order, and a machine that failed stops.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

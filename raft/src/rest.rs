@@ -1,4 +1,4 @@
-//! Groups at rest: no ticks, no heartbeats, no election timers, as long as nobody wants anything of them.
+//! Groups at rest: an idle group has no ticks, heartbeats or election timers until it gets a request.
 //!
 //! ```text
 //!            all is applied everywhere: Rest, and every voter that can be reached agrees
@@ -7,11 +7,13 @@
 //!     └──── a proposal, an entry, a vote, a peer that went or came back, a member that says so ──┘
 //! ```
 //!
-//! While any group is at rest, its node exchanges pulses with the nodes of the group's other members: one for each ordered pair of nodes,
-//! however many groups they stand for. When a peer's pulse stops, or begins again, all groups wake that have it as a member, and raft
-//! sees to the rest. Nothing here is needed for safety: a group that wakes for nothing, or on one node alone, has an election at worst.
+//! While any group is at rest, its node exchanges pulses with the nodes of the group's other members: one for each
+//! ordered pair of nodes, however many groups they stand for. When a peer's pulse stops, or begins again, all groups
+//! wake that have it as a member, and raft sees to the rest. Nothing here is needed for safety: a group that wakes for
+//! nothing, or on one node alone, has an election at worst.
 //!
-//! A follower that wakes does not vote at once. Its leader may only have been quiet, and is heard before the follower's timer runs down.
+//! A follower that wakes does not vote at once. Its leader may only have been quiet, and is heard before the follower's
+//! timer runs down.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};

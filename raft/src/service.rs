@@ -1,8 +1,8 @@
 //! The receiving side: requests of peers, checked and handed to their groups.
 //!
-//! Every batch is checked for sender and receiver, every envelope for group, role and world. Requests of a stream are first
-//! polled in the order in which they came, so that the requests of a group reach it in order, while a slow group does not
-//! hold up the others. When too many are under way, the stream is not read.
+//! Every batch is checked for sender and receiver, every envelope for group, role and world. Requests of a stream are
+//! first polled in the order in which they came, so that the requests of a group reach it in order, while a slow group
+//! does not hold up the others. When too many are under way, the stream is not read.
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Followers' progress and disk space, which they report with every append that they answer.
 //!
-//! A member whose log is complete and whose state is far behind is no hot standby: if it came to lead, it would first apply what it missed.
-//! Whoever proposes can therefore ask how far behind the majority is, and propose less.
+//! A member whose log is complete and whose state is far behind is no hot standby: if it came to lead, it would first
+//! apply what it missed. Whoever proposes can therefore ask how far behind the majority is, and propose less.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

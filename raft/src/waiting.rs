@@ -1,4 +1,4 @@
-//! A replica whose build cannot go on from the state that it has: another version of a state machine wrote it.
+//! Handles a replica whose build cannot use its stored state, because another version of the state machine wrote it.
 //!
 //! ```text
 //! log       … 41  42  43  44  45  46 …     is kept, and what is committed is passed over
@@ -6,12 +6,12 @@
 //! here      … 41              44  45  46   its state is taken, and 45 is the next entry that is applied here
 //! ```
 //!
-//! The replica votes and acknowledges entries, so the group can do without the nodes that run the older build, one at a time. It asks its
-//! peers for a state that it can go on from, seldom, and at once when a command was appended that may lead to one. One that leads hands
-//! over to whoever can apply.
+//! The replica still votes and acknowledges entries, so nodes with the older build can be taken down one at a time. It
+//! asks its peers for a usable state at long intervals, and at once after a command is appended that may produce one.
+//! If it leads, it hands over to a replica that can apply entries.
 //!
-//! What waits is bounded: when the log above its old state becomes long, the replica takes a newer state that it cannot use either, so that
-//! the log below can go.
+//! The backlog is bounded. When the log above its old state grows long, the replica installs a newer state, even an
+//! unusable one, so that the log below can be purged.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Raft's messages on the wire, and back. Whatever a peer sent is checked here: absent fields, unknown outcomes, gaps and
-//! unreadable entries are refused as malformed, before the library sees them.
+//! Raft's messages on the wire, and back. Whatever a peer sent is checked here: absent fields, unknown outcomes, gaps
+//! and unreadable entries are refused as malformed, before the library sees them.
 
 use bytes::Bytes;
 use marchland_proto::cluster::raft_envelope::Body;

@@ -1,4 +1,4 @@
-//! What edges sent and the region's worker has not looked at yet.
+//! Buffers messages from edges until the region's worker reads them.
 //!
 //! An owner takes it all with its next tick, so the worker is not woken for each of hundreds of messages a second: what
 //! is said between two ticks counts from the same tick anyway. Order is that of arrival, over all edges.

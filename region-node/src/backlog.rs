@@ -1,8 +1,8 @@
 //! What came in for a region and waits for its next tick.
 //!
-//! Bounded by count: readers of edge streams stop reading while a region's backlog is long, so pressure goes back to the
-//! edges through the streams' flow control instead of into memory. Nothing that was taken is dropped while this replica
-//! owns the region: dropping an input would leave a gap in its session's numbers.
+//! Bounded by count: readers of edge streams stop reading while a region's backlog is long, so pressure goes back to
+//! the edges through the streams' flow control instead of into memory. Nothing that was taken is dropped while this
+//! replica owns the region: dropping an input would leave a gap in its session's numbers.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

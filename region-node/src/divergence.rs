@@ -1,8 +1,8 @@
 //! Finds out whether this replica's state is that of the majority.
 //!
-//! Every tick's entry names the owner's hash after an earlier tick. A replica that has another one cannot know whose is wrong, so it
-//! asks all of them for theirs after that very tick, and the majority of the voters decides. Whoever is asked and has another hash
-//! asks in turn: so an owner learns that it has diverged.
+//! Every tick entry carries the owner's state hash after an earlier tick. A replica with a different hash cannot know
+//! which is wrong. It asks all replicas for their hash after that tick, and the majority of voters decides. A replica
+//! that is asked and has a different hash starts the same check. That is how an owner learns that it has diverged.
 //!
 //! ```text
 //! own hash is that of more than half of the voters     sound: the others find out about themselves
@@ -10,7 +10,8 @@
 //! neither                                               open: too few are there, or all differ; nobody may judge
 //! ```
 //!
-//! A replica that was just restored remembers no hashes: it accuses nobody, and nobody it, until it has lived through a tick.
+//! A freshly restored replica has no hashes. It neither reports divergence nor is suspected of it until it has applied
+//! a tick.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

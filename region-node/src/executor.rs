@@ -1,8 +1,9 @@
 //! Where regions run: worker threads fed by crossbeam channels, or inline in the simulator.
 //!
-//! A region is pinned to one worker by its group id, so its jobs run one after the other in the order of their submission
-//! and its state never moves between cores. A worker whose job takes long is replaced by a fresh one, which goes on with the jobs that
-//! wait; when it does not end at all, the thread is left behind at the lowest priority, for a thread cannot be ended from outside. Work that may take long without the region's state (encoding and writing a
+//! A region is pinned to one worker by its group id, so its jobs run one after the other in the order of their
+//! submission and its state never moves between cores. A worker whose job takes long is replaced by a fresh one, which
+//! goes on with the jobs that wait; when it does not end at all, the thread is left behind at the lowest priority, for
+//! a thread cannot be ended from outside. Work that may take long without the region's state (encoding and writing a
 //! checkpoint) goes to a background worker, so that it never delays a tick.
 
 use std::collections::BTreeMap;

@@ -1,15 +1,15 @@
 //! The edges that watch a region, and what each tick has for them.
 //!
-//! Every changed entity is encoded once, every cell's part is built once and shared by all edges (its bytes are reference
-//! counted), and an edge gets one batch a tick. The cost of an owner therefore does not grow with the number of players
-//! who watch, only with the number of edge streams.
+//! Every changed entity is encoded once, every cell's part is built once and shared by all edges (its bytes are
+//! reference counted), and an edge gets one batch a tick. The cost of an owner therefore does not grow with the number
+//! of players who watch, only with the number of edge streams.
 //!
-//! An edge whose stream is full misses batches. It is then owed a full view, which it gets with the first batch that fits;
-//! nothing waits for it in memory. Replies are not lost by that: they are region state, and a full view carries all that
-//! are kept.
+//! An edge whose stream is full misses batches. It is then owed a full view, which it gets with the first batch that
+//! fits; nothing waits for it in memory. Replies are not lost by that: they are region state, and a full view carries
+//! all that are kept.
 //!
-//! An edge in wrong hands is told of the players of others no more than their neighbours see: it speaks for the sessions
-//! whose secret it has (`proofs`), and hears of hidden things what its own clients may see (`hidden`).
+//! A compromised edge learns no more about other edges' players than nearby players can see. It acts only for sessions
+//! whose secret it has (`proofs`), and receives only the hidden entities that its own clients may see (`hidden`).
 
 mod guests;
 mod hidden;

@@ -1,6 +1,8 @@
-//! A build that is not the region's: it has other rules or another map, or is older than what wrote the state.
+//! A mismatch between build and region: the build has other rules or another map, or is older than the one that wrote
+//! the state.
 //!
-//! That is nobody's damage. The region stays as it is, for a build that fits, and the node says what it has and what would fit.
+//! A mismatch is not corruption. The region is left unchanged for a matching build, and the node reports what it has
+//! and what is needed.
 
 use std::fmt;
 

@@ -1,11 +1,12 @@
 //! Detaches sessions whose edge died without detaching them.
 //!
-//! An edge that stops, or whose client leaves, detaches its sessions. One that dies does not, and a new owner does not know
-//! which edges the old one served. So the owner looks, every second of the region's time, which attached sessions no edge follows; those that
-//! stay so for the grace period are detached in its name, and their characters linger and leave as usual.
+//! An edge that stops, or whose client leaves, detaches its sessions. One that dies does not, and a new owner does not
+//! know which edges the old one served. So the owner looks, every second of the region's time, which attached sessions
+//! no edge follows; those that stay so for the grace period are detached in its name, and their characters linger and
+//! leave as usual.
 //!
-//! The region's time counts and not the clock's: while nothing is committed, no edge can attach anybody, however long that lasts. And each
-//! attach has the whole grace for itself: what was without an edge before may have been served meanwhile.
+//! The grace period is in region time, not wall-clock time, because no edge can attach a session while nothing commits.
+//! Each attach gets a full grace period, because a session that had no edge earlier may have been served since.
 
 use std::collections::BTreeMap;
 

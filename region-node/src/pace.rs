@@ -1,11 +1,11 @@
-//! How fast a region ticks: with players, at full rate; when it is only watched, four times a second; when nobody wants anything of it,
-//! not at all.
+//! A region's tick rate: full with players, four ticks a second when it is only watched, and none when it is idle.
 //!
-//! Falling asleep is an entry of the log, so every replica agrees, and whoever owns the region next finds it asleep. Any demand wakes it:
-//! an edge that wants to see something, a message, an order, a neighbour that shows something, a timer that runs down.
+//! Falling asleep is an entry of the log, so every replica agrees, and whoever owns the region next finds it asleep.
+//! Any demand wakes it: an edge that wants to see something, a message, an order, a neighbour that shows something, a
+//! timer that runs down.
 //!
-//! Regions tick together, on every node: what they send, to disk, to each other and to edges, then goes in few writes and wakes
-//! whoever waits for it once. Many of them do not fit into one moment, so there are a few of these slots:
+//! Regions tick at the same moment on every node. Their output to disk, to each other and to edges then takes few
+//! writes and wakes each receiver once. One moment cannot hold many regions, so there are a few time slots:
 //!
 //! ```text
 //! wall clock  0         12        25        37        50 ms
@@ -13,8 +13,8 @@
 //!                                                     128 to 159, and so on
 //! ```
 //!
-//! A region that was woken, or whose tick came late, comes back to its slot by a millisecond a tick. Nothing depends on that, nor
-//! on clocks that agree: where they do not, the same work is done in more pieces.
+//! A region that was woken, or whose tick came late, comes back to its slot by a millisecond a tick. Nothing depends on
+//! that, nor on clocks that agree: where they do not, the same work is done in more pieces.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! What an owner proposes as region time.
 //!
-//! Region time passes with the ticks: each adds its length, so time runs as slowly as they come ([`crate::rate`]). The clock of the world
-//! ([`marchland_types::seam::Clock::agreed_ms`]) only corrects it:
+//! Region time passes with the ticks: each adds its length, so time runs as slowly as they come ([`crate::rate`]). The
+//! clock of the world ([`marchland_types::seam::Clock::agreed_ms`]) only corrects it:
 //!
 //! ```text
 //! behind by up to 250 ms   a few percent faster. What ticks are late now and then is made up for at once, as long as that is seldom
@@ -10,10 +10,10 @@
 //! ahead                    a few percent slower: time never goes back
 //! ```
 //!
-//! An owner that does not know the clock of the world yet just goes on from where region time is.
+//! An owner that does not know the world's clock yet continues from the current region time.
 //!
-//! Clients are told that clock ([`RegionTime::told_ms`]), and region time only where it is ahead: how they smooth movement rests on a time
-//! that passes like theirs, at any rate of ticks and in every region.
+//! Clients are sent the world's clock ([`RegionTime::told_ms`]), or region time if that is ahead. To smooth movement
+//! they need a time that advances like their own, at any tick rate and in every region.
 
 use marchland_types::limits::{TICK_MS, TICKS_IN_FLIGHT};
 

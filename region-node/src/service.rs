@@ -1,7 +1,7 @@
 //! The gRPC service that edges and other groups' owners call.
 //!
-//! One stream per (edge worker, node), for every region of the node. Reading from a stream pauses while a region's backlog
-//! is long, so pressure goes back to the edge; batches towards the edge never wait (see [`crate::hub`]).
+//! One stream per (edge worker, node), for every region of the node. Reading from a stream pauses while a region's
+//! backlog is long, so pressure goes back to the edge; batches towards the edge never wait (see [`crate::hub`]).
 
 use std::collections::BTreeMap;
 use std::pin::Pin;

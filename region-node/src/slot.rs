@@ -1,8 +1,8 @@
 //! Holds a region's replica, and replaces one whose rules do not return.
 //!
-//! A thread that loops never gives its replica back. So nobody waits for it without an end: the replica is *abandoned*, and another takes its
-//! place with the same channels to the outside. What the abandoned one does later reaches nobody, because it must pass the [`Fence`]
-//! before it tells anyone anything.
+//! A thread in an endless loop never releases its replica, so the wait for it is limited. The replica is then
+//! *abandoned*, and a new one takes over its channels to the outside. The abandoned replica has no further effect,
+//! because all its output must pass the [`Fence`].
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -5,8 +5,8 @@
 //! new build   waits ── takes the state, tries it ─┴─ owns it ── activate(new) ── ticks
 //! ```
 //!
-//! It is done without a person, by each region for itself. Players keep their connections; what they sent meanwhile is sent again by
-//! their edges.
+//! Each region switches independently, without an operator. Players keep their connections, and their edges resend the
+//! inputs sent meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Waits for a region to apply entries, and notices when a rule does not return.
 //!
-//! Time is counted in beats of its own, not by a clock: a process that was stopped for a minute has not looped for a minute, and a node
-//! without a processor to spare counts more slowly. Nothing here touches the state; what to do about a rule that does not return is for
-//! the caller to decide, and in the end for an operator.
+//! The watchdog counts its own beats instead of reading a clock. So a process that was suspended for a minute is not
+//! taken to have looped, and a node short of CPU counts more slowly. The watchdog never touches the state. The caller,
+//! and finally an operator, decides what to do about a stuck rule.
 
 use std::time::Duration;
 

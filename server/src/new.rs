@@ -1,4 +1,5 @@
-//! `marchland new`: a game of one's own, as a project outside of this repository that builds, runs and is tested as it stands.
+//! `marchland new`: a game of one's own, as a project outside of this repository that builds, runs and is tested as it
+//! stands.
 //!
 //! What is written is the game in `games/meadow`, which is built and tested with everything else.
 

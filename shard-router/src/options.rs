@@ -1,4 +1,4 @@
-//! How fast things go and how much they may hold.
+//! Options: timings and size limits.
 
 use marchland_types::limits::{CHANNEL_MESSAGE_MAX_BYTES, JOIN_DEADLINE_MS, LOG_ENTRY_MAX_BYTES};
 

@@ -1,9 +1,11 @@
-//! What very many records cost in each engine of the keyed store: memory, disk, time, and how soon it opens after a kill.
+//! What very many records cost in each engine of the keyed store: memory, disk, time, and how soon it opens after a
+//! kill.
 //!
 //! `cargo run --release -p marchland-storage --example bench_keyed -- DIR redb 1000000`
 //!
-//! A character is four records, as the directory and a vault keep them: two whose keys ascend (its entry, and its record in the vault) and
-//! two whose keys come in any order (its name and its account). The process that writes them is killed, and the store opened again.
+//! A character is four records, as the directory and a vault keep them: two whose keys ascend (its entry, and its
+//! record in the vault) and two whose keys come in any order (its name and its account). The process that writes them
+//! is killed, and the store opened again.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};

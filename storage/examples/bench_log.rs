@@ -1,4 +1,5 @@
-//! Prints the raft log's throughput beside the raw limit: `cargo run --release -p marchland-storage --example bench_log -- DIR`.
+//! Prints the raft log's throughput beside the raw limit:
+//! `cargo run --release -p marchland-storage --example bench_log -- DIR`.
 
 use std::time::Duration;
 

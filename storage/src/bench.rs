@@ -1,7 +1,8 @@
 //! The raft log beside the raw limit of the disk, measured in the same run.
 //!
-//! Raw: the payloads of one batch written to a preallocated file, one `fdatasync`, again. Log: one append for each of as many groups, all
-//! waited for, again. The two take turns in slices, so that whatever else the machine does falls on both.
+//! Raw: the payloads of one batch written to a preallocated file, one `fdatasync`, again. Log: one append for each of
+//! as many groups, all waited for, again. The two take turns in slices, so that whatever else the machine does falls on
+//! both.
 
 use std::io;
 use std::path::Path;

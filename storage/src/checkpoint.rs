@@ -1,10 +1,11 @@
 //! Checkpoints: the state of a group at one position of its log, as plain files.
 //!
-//! A file is written under a temporary name, synced, renamed, and its folder synced: a name stands for a whole, checked file. A damaged
-//! one is reported with file and offset and never guessed at; the caller takes an older one only if its log still reaches
-//! back that far, which is why the log is purged up to the older of the two that are kept.
+//! A file is written under a temporary name, synced, renamed, and its folder synced: a name stands for a whole, checked
+//! file. A damaged one is reported with file and offset and never guessed at; the caller takes an older one only if its
+//! log still reaches back that far, which is why the log is purged up to the older of the two that are kept.
 //!
-//! Everything here blocks for as long as the disk takes. Writing a large state belongs on a worker, not on the path of a tick.
+//! Everything here blocks for as long as the disk takes. Writing a large state belongs on a worker, not on the path of
+//! a tick.
 //!
 //! ```text
 //! file   magic[8] version:u32 header_bytes:u32 header_crc:u32, header, then chunks

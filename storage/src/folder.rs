@@ -1,11 +1,11 @@
 //! [`DataFolder`]: the folder of one node, and who it belongs to.
 //!
-//! The file `node` says which format the folder has, which node it belongs to, a random id that was drawn when it was made, and
-//! the incarnation that was issued for that id. A node whose folder was lost or replaced therefore never speaks for the one that
-//! cast its votes. The folder is locked for as long as the [`DataFolder`] lives.
+//! The file `node` says which format the folder has, which node it belongs to, a random id that was drawn when it was
+//! made, and the incarnation that was issued for that id. A node whose folder was lost or replaced therefore never
+//! speaks for the one that cast its votes. The folder is locked for as long as the [`DataFolder`] lives.
 //!
-//! A folder can be started anew: what it held is put aside, and it becomes another folder of the same node, which knows that there
-//! was one before.
+//! A folder can be started anew: what it held is put aside, and it becomes another folder of the same node, which knows
+//! that there was one before.
 //!
 //! It refuses a folder of another node, of a newer build, in use, nearly full, or that holds anything else.
 

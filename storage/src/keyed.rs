@@ -1,8 +1,8 @@
 //! The [`KeyedStore`] seam: an ordered map on disk, for state machines that do not live in memory.
 //!
-//! Off the acknowledgement path: a write is applied at once and becomes durable at the next [`KeyedStore::persist`]. Every
-//! batch is atomic and survives whole or not at all; after a crash the store is some whole-batch prefix at or after the
-//! last persist. The applied raft index travels in the batch that it belongs to.
+//! Off the acknowledgement path: a write is applied at once and becomes durable at the next [`KeyedStore::persist`].
+//! Every batch is atomic and survives whole or not at all; after a crash the store is some whole-batch prefix at or
+//! after the last persist. The applied raft index travels in the batch that it belongs to.
 
 mod disk_store;
 mod durable;

@@ -9,9 +9,9 @@
 //! | states that outgrow memory | [`keyed::KeyedNode`], [`keyed::KeyedStore`] | [`keyed::DiskKeyedNode`] over redb or sled, [`keyed::SimKeyedNode`] |
 //! | who the folder belongs to | – | [`folder::DataFolder`], on any disk |
 //!
-//! What always holds: nothing is reported as durable before the disk has said so, and nothing that was read at a start
-//! is reported before it has been synced again. What the system refuses for now (no room, no descriptor) is tried until
-//! it is taken, written anew each time; after any other failed write or sync nothing more is written until a restart.
+//! Invariants: nothing is reported as durable before the disk has said so, and nothing that was read at a start is
+//! reported before it has been synced again. What the system refuses for now (no room, no descriptor) is tried until it
+//! is taken, written anew each time; after any other failed write or sync nothing more is written until a restart.
 //! Whatever is on disk carries a format version and a checksum; damage is refused with file and offset, never repaired
 //! by guessing.
 

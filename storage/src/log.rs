@@ -4,13 +4,13 @@
 //! submit ─▶ memory (at once) ─▶ queue ─▶ LogWriter::turn: one write, one fdatasync, every callback
 //! ```
 //!
-//! What always holds:
+//! Invariants:
 //! - A callback says "durable" only after `fdatasync` returned for everything before it.
-//! - A sector that was synced is never written again: batches start on sector boundaries, so a torn write damages nothing
-//!   but itself.
-//! - Every batch says up to where the log was synced when it was written. On recovery, damage below the highest such end is rot
-//!   and the log refuses to open, naming file and offset; damage at or above it is the torn tail of a write that nobody was
-//!   told of, and is cut off.
+//! - A sector that was synced is never written again: batches start on sector boundaries, so a torn write damages
+//!   nothing but itself.
+//! - Every batch says up to where the log was synced when it was written. On recovery, damage below the highest such
+//!   end is rot and the log refuses to open, naming file and offset; damage at or above it is the torn tail of a write
+//!   that nobody was told of, and is cut off.
 //! - Recovery writes the tail anew and syncs it before it reports anything: what the page cache shows after a kill, or
 //!   after a failed sync, may not be on the disk.
 //! - After a failed write or sync nothing is written any more (the log is poisoned) until a restart has recovered it.

@@ -1,4 +1,4 @@
-//! [`Patience`]: waits, on a thread that may block, until the system takes what it refuses for now.
+//! [`Patience`]: waits out transient system errors, on a thread that may block.
 
 use std::io;
 use std::sync::Arc;

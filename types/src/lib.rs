@@ -1,8 +1,8 @@
 //! Ids, units and limits that every other crate shares.
 //!
-//! This crate depends on nothing: newtypes for whatever could be mixed up, the limits of the system in one place with the relations
-//! between them proved at compile time, the two seams that need no library ([`seam::Clock`], [`point!`]; [`planted!`] is for its
-//! tests), and how text files are read ([`text`]).
+//! This crate depends on nothing: newtypes for whatever could be mixed up, the limits of the system in one place with
+//! the relations between them proved at compile time, the two seams that need no library ([`seam::Clock`], [`point!`];
+//! [`planted!`] is for its tests), and how text files are read ([`text`]).
 
 pub mod ids;
 pub mod limits;

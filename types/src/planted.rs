@@ -1,8 +1,9 @@
 //! Planted bugs: mistakes that somebody could have made, each a line in the code, which the simulation must find.
 //!
-//! `planted!("vote-not-synced")` is `false`, and costs nothing, unless the feature `planted` is on, which only the simulation turns on
-//! and never the released binary. With it, the bug of that name is in force where a simulator has [`install`]ed it. Like
-//! the hook of [`crate::point!`], what is installed is the thread's: a simulation is one thread per seed.
+//! `planted!("vote-not-synced")` is `false`, and costs nothing, unless the feature `planted` is on, which only the
+//! simulation turns on and never the released binary. With it, the bug of that name is in force where a simulator has
+//! [`install`]ed it. Like the hook of [`crate::point!`], what is installed is the thread's: a simulation is one thread
+//! per seed.
 
 /// Whether the bug of this name is planted: `false` outside the simulation.
 #[macro_export]

@@ -1,7 +1,7 @@
 //! Crash points: named places in the code at which a simulator may cut the power, delay or yield.
 //!
-//! `point!("log.written")` compiles to nothing unless the feature `points` is on, which only the simulation turns on. The
-//! hook runs on the thread that met the point; a simulation is one thread per seed, so the hook is thread-local.
+//! `point!("log.written")` compiles to nothing unless the feature `points` is on, which only the simulation turns on.
+//! The hook runs on the thread that met the point; a simulation is one thread per seed, so the hook is thread-local.
 
 /// Marks a crash point. The name is `part.moment`, for example `"log.written"` or `"region.proposed"`.
 #[macro_export]

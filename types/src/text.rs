@@ -1,8 +1,8 @@
-//! Files that a person edits, as editors and shells save them.
+//! Reads hand-edited text files, as editors and shells save them.
 //!
-//! Some programs put a byte order mark before the text: it is skipped. PowerShell's `>` and an old Notepad write UTF-16: such a file is
-//! refused by that name, since what a parser says of its bytes helps nobody. Whoever reads a file that a person may have saved, reads it
-//! through here.
+//! A leading byte order mark is skipped. PowerShell's `>` and an old Notepad write UTF-16. Such a file is refused with
+//! an error that names the encoding, because a parser's error would not help. All code reads hand-edited files through
+//! this module.
 
 use std::io;
 use std::path::Path;

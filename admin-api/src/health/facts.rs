@@ -1,4 +1,4 @@
-//! What is known of a node, as its judge takes it: from the node itself, or from what it said over the wire.
+//! The input of the health checks: facts about a node, collected locally or from its status response.
 
 use std::time::Duration;
 

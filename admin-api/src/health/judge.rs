@@ -1,4 +1,4 @@
-//! One node, by what it knows of itself.
+//! Checks the health of one node, from its own facts.
 
 use std::time::Duration;
 

@@ -1,12 +1,13 @@
-//! Whether a node serves its players, and whether a world is well: one judge for `/readyz`, `marchland admin health`, the page of a node
-//! and `up`.
+//! Whether a node serves its players, and whether a world is well: one judge for `/readyz`, `marchland admin health`,
+//! the page of a node and `up`.
 //!
 //! Pure: [`facts`] go in, [`Finding`]s come out, each with its cause and its remedy in words.
 //!
 //! - [`judge_node`]: what one node knows of itself.
 //! - [`judge_world`]: what all nodes said, and which of them said nothing.
 //!
-//! **Invariant:** a fact that nobody knows leads to no finding. It is an `Option`, or [`facts::Seen::Unknown`], and never a zero.
+//! **Invariant:** a fact that nobody knows leads to no finding. It is an `Option`, or [`facts::Seen::Unknown`], and
+//! never a zero.
 
 pub mod facts;
 mod finding;

@@ -1,4 +1,4 @@
-//! All nodes of a cluster, by what each said, and by who said nothing.
+//! Checks the health of a cluster, from the nodes' reports and the list of nodes that did not answer.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,9 @@
 //! The pages of a node: health, metrics, dashboard, browser client.
 //!
-//! GET only. Nothing here changes anything or tells a secret, but for `/play/token`, which answers in development clusters
-//! alone. The page of one node asks the others for their status by itself, so that no node asks another on a stranger's
-//! behalf; pages from elsewhere can read an answer only if they are members of the cluster, or named by the configuration.
+//! Only GET is served. No page changes anything or reveals a secret, except `/play/token`, which answers only in
+//! development clusters. The browser fetches the other nodes' status itself, so no node calls another on behalf of an
+//! unknown client. A page of another origin can read a response only if that origin is a cluster member or is
+//! configured.
 
 mod pages;
 mod serve;

@@ -8,7 +8,7 @@
 //! one more                    takes the room of the one that has waited longest
 //! ```
 //!
-//! So a load balancer learns how the node is, whoever else holds the port.
+//! A load balancer therefore gets its health check answered even when other clients fill the port.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;

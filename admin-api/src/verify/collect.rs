@@ -5,11 +5,11 @@
 //! owner of each group  ──> the highest cut so far; then one cut above it, with one number everywhere
 //! every replica        ──> its state at the cut, asked again while it has not come so far
 //! ```
-//! Owners change and nodes restart meanwhile: an attempt that fails for such a reason is made anew until the time is over. A loss is
-//! looked at once more, at another cut: what is lost stays lost.
+//! Owners change and nodes restart meanwhile: an attempt that fails for such a reason is made anew until the time is
+//! over. A loss is looked at once more, at another cut: what is lost stays lost.
 //!
-//! Regions must answer. Vaults and the directory are looked at where they show their state; so is the realm, if the nodes that were asked
-//! are all of its hosts.
+//! Regions must answer. Vaults and the directory are looked at where they show their state; so is the realm, if the
+//! nodes that were asked are all of its hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

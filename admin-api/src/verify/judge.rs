@@ -1,8 +1,8 @@
 //! The verdict on what replicas answered. Pure.
 //!
-//! Within a group, whatever most replicas say is taken for its state; a replica that says anything else is divergent. Items
-//! and characters are then counted over the whole world. What is on its way from one group to another is present, too: it is in a
-//! message of the sender's outbox that the receiver, at the same cut, has not taken.
+//! A group's state is the one that most of its replicas report. Any other replica is divergent. Items and characters
+//! are then counted over the whole world. Those in transit count as present: they are in a message in the sender's
+//! outbox that the receiver has not accepted at the same cut.
 //!
 //! ```text
 //! missing     = minted − destroyed − distinct items present     (when positive)
@@ -10,7 +10,7 @@
 //! duplicated  = items present more than once
 //! ```
 //!
-//! A directory's characters are not present in it: they are those that must be somewhere.
+//! The characters in a directory do not count as present. They are the list of those that must exist somewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
-//! Whether a world is whole: replicas agree, no item is missing or doubled, nobody is in two places.
+//! Checks a world's consistency: replicas agree, no item is missing or duplicated, no character is in two places.
 //!
-//! Everything is compared at one cut, so the answer is exact while the world runs. A replica that does not answer makes the
-//! whole an error: what was not looked at is never called sound.
+//! Everything is compared at one cut, so the answer is exact while the world runs. A replica that does not answer makes
+//! the whole an error: what was not looked at is never called sound.
 
 mod collect;
 mod judge;

@@ -1,10 +1,10 @@
-//! What a client's frame costs, in microseconds per client and tick, in the crowd workload: a square with 40 others within
-//! 50 m, 5 m/s, the 32 nearest shown, all clients on one edge.
+//! What a client's frame costs, in microseconds per client and tick, in the crowd workload: a square with 40 others
+//! within 50 m, 5 m/s, the 32 nearest shown, all clients on one edge.
 //!
 //! `cargo run --release -p marchland-edge-core --example frame_cost`
 //!
-//! `baseline` copies the same number of bytes out of a prepared buffer. Nothing here is durable and nothing is sent. Each figure is
-//! the median over ticks, so that a busy machine disturbs it little.
+//! `baseline` copies the same number of bytes out of a prepared buffer. Nothing here is durable and nothing is sent.
+//! Each figure is the median over ticks, so that a busy machine disturbs it little.
 
 use std::time::{Duration, Instant};
 

@@ -1,11 +1,13 @@
 //! The bytes of one client's frame, written straight into a buffer.
 //!
-//! A frame is made from tables that the tick has filled already; what did not change costs nothing. Records are deltas only if
-//! this client was sent the tick before; else absolute, so that a frame after a skipped one is complete by itself. Making a
-//! frame *is* sending it: the caller must have found the socket writable, and must close the connection if it then fails.
+//! A frame is made from tables that the tick has filled already; what did not change costs nothing. Records are deltas
+//! only if this client was sent the tick before; else absolute, so that a frame after a skipped one is complete by
+//! itself. Making a frame *is* sending it: the caller must have found the socket writable, and must close the
+//! connection if it then fails.
 //!
-//! A frame is a tick of the client's own region, with the newest that is known of the others that it sees. Deltas are only in
-//! frames that follow upon another of the same region, whichever region's entity they are of: a client need not know whose it is.
+//! A frame holds one tick of the client's own region, plus the latest known state of the other regions in view. Deltas
+//! appear only in a frame that follows another frame of the same region. This holds for entities of any region, so a
+//! client need not know which region has an entity.
 
 use bytes::BytesMut;
 use marchland_proto::records::{MotionRun, OwnState, put_i24};

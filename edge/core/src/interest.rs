@@ -1,14 +1,15 @@
 //! Which entities one client is shown.
 //!
-//! Up to `visible_max` of the nearest within the radius, weighted by the game's priorities, with what the game pinned for the
-//! session before all others. Picked anew a few times a second, staggered over clients; who is shown already counts as nearer
-//! by the hysteresis, so that two at the same distance do not take turns. Interest is a view: nothing here reaches `step`.
+//! A client sees up to `visible_max` of the nearest entities within the radius, weighted by the game's priorities.
+//! Entities that the game pinned for the session come first. The set is recomputed a few times a second, staggered over
+//! clients. A visible entity counts as nearer by the hysteresis, so two at the same distance do not alternate. Interest
+//! is only a view: it never affects `step`.
 //!
 //! A client sees entities of all regions that may hold any near it, its own region's first (`Part`).
 //!
-//! What always holds: an alias names one entity from its `Enter` to its `leave`, whichever region has it, and is not given anew
-//! in the frame in which it was freed; hidden entities are shown to entitled characters alone, and nobody to themselves; of two
-//! regions that both show an entity, the one with the higher move number counts.
+//! Invariants: an alias names one entity from its `Enter` to its `leave`, whichever region has it, and is not given
+//! anew in the frame in which it was freed; hidden entities are shown to entitled characters alone, and nobody to
+//! themselves; of two regions that both show an entity, the one with the higher move number counts.
 
 mod cells;
 mod crossing;

@@ -1,7 +1,7 @@
 //! The world's regions on its ground: which of them may hold what is near a place.
 //!
-//! What always holds: a region's rectangle is the ground for which it is responsible; what it holds may stand up to
-//! [`AUTHORITY_MAX_M`] outside of it, for authority is not ground. A map that is older than the known one changes nothing.
+//! A region is responsible for the ground in its rectangle. Its authority reaches further: its entities may stand up to
+//! [`AUTHORITY_MAX_M`] outside. A map older than the current one is ignored.
 
 use std::collections::BTreeMap;
 

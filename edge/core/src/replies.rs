@@ -1,7 +1,7 @@
 //! Numbered replies and events on their way to one client: each once, in order, none skipped.
 //!
-//! The region keeps them until the client acknowledges them, so this queue may refuse: what it does not take is asked for
-//! again with an attach.
+//! The region keeps them until the client acknowledges them, so this queue may refuse: what it does not take is asked
+//! for again with an attach.
 
 use std::collections::VecDeque;
 

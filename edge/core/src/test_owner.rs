@@ -1,4 +1,4 @@
-//! For tests: an owner of a small world whose every tick is remembered, and a client that believes frames alone.
+//! For tests: an owner of a small world that records every tick, and a client that builds its state from frames alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Collects what goes to one region's owner until it is sent.
 //!
-//! One message for all clients of a loop, just before the owner's next tick. Bounded: when the way is blocked for so long
-//! that [`INPUTS_HELD_MAX_BYTES`] of inputs gathered, later ones are dropped, and [`Uplink::overflowed`] says that every session
-//! must give again what it still holds; sessions are bounded themselves.
+//! One message for all clients of a loop, just before the owner's next tick. Bounded: when the way is blocked for so
+//! long that [`INPUTS_HELD_MAX_BYTES`] of inputs gathered, later ones are dropped, and [`Uplink::overflowed`] says that
+//! every session must give again what it still holds; sessions are bounded themselves.
 
 use marchland_proto::cluster::EdgeToRegion;
 use marchland_proto::storage::{AttachOrder, DetachOrder, SessionInputs, stored_input::What};

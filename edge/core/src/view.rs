@@ -1,10 +1,10 @@
 //! What an edge knows of one region: entities by the owner's slots, ordered by cells of ground.
 //!
-//! The owner's batches go in through [`RegionView::apply`]; viewers keep cells subscribed through [`RegionView::retain`] and
-//! [`RegionView::release`]. What always holds: only entities of subscribed cells are kept; a batch that is not newer than what
-//! is known changes nothing; an entity that left and another one that took its slot never look alike (`generation`); of an entity that
-//! went to another region it is known for a while that it did.
-//! It refuses slots and cells beyond its bounds, whatever the owner says.
+//! The owner's batches go in through [`RegionView::apply`]; viewers keep cells subscribed through
+//! [`RegionView::retain`] and [`RegionView::release`]. Invariants: only entities of subscribed cells are kept; a batch
+//! that is not newer than what is known changes nothing; an entity that left and another one that took its slot never
+//! look alike (`generation`); of an entity that went to another region it is known for a while that it did. It refuses
+//! slots and cells beyond its bounds, whatever the owner says.
 
 mod asked;
 

@@ -1,7 +1,7 @@
 //! All regions that an edge's loop follows, in one table.
 //!
-//! What always holds: a region has one view; a [`ViewId`] is good from [`Views::open`] until [`Views::close`], which refuses as long
-//! as somebody follows the view.
+//! Invariants: a region has one view; a [`ViewId`] is good from [`Views::open`] until [`Views::close`], which refuses
+//! as long as somebody follows the view.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};

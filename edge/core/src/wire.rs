@@ -1,8 +1,8 @@
 //! Writing protobuf by hand, byte for byte what prost would write.
 //!
-//! One frame per client and tick is the hottest thing that an edge does; building a tree of messages first would cost more
-//! than filling the bytes. What always holds: default values are left out, lengths are minimal, so that the tests can compare
-//! with prost for equality.
+//! One frame per client and tick is the hottest thing that an edge does; building a tree of messages first would cost
+//! more than filling the bytes. Invariants: default values are left out, lengths are minimal, so that the tests can
+//! compare with prost for equality.
 
 /// Appends a base-128 integer.
 #[inline]

@@ -1,9 +1,9 @@
 //! A headless player: the other end of the protocol, for bots, load tests, the simulator and checkers.
 //!
-//! Cheap enough that one process runs a thousand: frames are decoded by hand into a table by alias ([`PlayerView`]), and
-//! nothing runs in the background. What it does by itself: it numbers inputs, keeps them until they are applied, takes each reply
-//! once and acknowledges it, and knows what [`PlayerClient::resume_key`] needs. When to send what, and when to come back after
-//! a lost socket, is the caller's.
+//! Cheap enough that one process runs a thousand: frames are decoded by hand into a table by alias ([`PlayerView`]),
+//! and nothing runs in the background. What it does by itself: it numbers inputs, keeps them until they are applied,
+//! takes each reply once and acknowledges it, and knows what [`PlayerClient::resume_key`] needs. When to send what, and
+//! when to come back after a lost socket, is the caller's.
 
 mod decode;
 mod view;

@@ -1,8 +1,8 @@
 //! The world as one player was shown it.
 //!
-//! What always holds after [`PlayerView::apply`]: positions are the owner's of the newest frame's tick, to the quantum; each
-//! reply was taken once. It notes what must never happen (a frame that goes back, a delta without its tick before) as
-//! [`PlayerView::faults`], for checkers.
+//! What always holds after [`PlayerView::apply`]: positions are the owner's of the newest frame's tick, to the quantum;
+//! each reply was taken once. It notes what must never happen (a frame that goes back, a delta without its tick before)
+//! as [`PlayerView::faults`], for checkers.
 
 use std::fmt;
 

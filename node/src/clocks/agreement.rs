@@ -1,11 +1,11 @@
-//! Which time it is, as the nodes of a world agree: the middle one of their clocks.
+//! Computes a world's agreed time: the median of its nodes' clocks.
 //!
-//! One clock of three that is wrong by an hour changes nothing. Where an even number is known there are two in the middle, and anything
-//! between them may be right: then the time goes on as it was agreed before, and begins, if nothing was, with the earlier of the two. What
-//! is too early is made up for later; time does not go back.
+//! One clock of three that is wrong by an hour has no effect. With an even number of clocks, any time between the
+//! middle two may be right. The previously agreed time then continues. If there is none, the earlier of the two is
+//! used, because time can catch up later but does not go back.
 //!
-//! Clocks are compared with this node's monotonic time, which nobody sets. So a clock that is set, this node's own one included, is one
-//! that is wrong until the others follow.
+//! Clocks are compared with this node's monotonic time, which cannot be set. A clock that is set, even this node's own,
+//! therefore counts as wrong until the others follow.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

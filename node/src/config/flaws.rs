@@ -1,4 +1,4 @@
-//! What is wrong with the files that a configuration names: what the node, or its peers, would refuse.
+//! Checks the files that a configuration names for problems that the node or its peers would reject.
 //!
 //! [`NodeConfig::validate`] judges the file by itself; this looks at what its paths lead to, and changes nothing.
 

@@ -1,4 +1,4 @@
-//! Where the realm lives.
+//! Configuration of the realm's hosts.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The authority of a cluster that has none of its own yet, and the certificates that it signs.
+//! A certificate authority for clusters that have none yet, and the certificates that it signs.
 
 use std::time::Duration;
 

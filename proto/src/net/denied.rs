@@ -1,6 +1,7 @@
-//! Certificates that are refused before their time has ended: of a machine that was stolen, of an operator who has left.
+//! The deny list: certificates revoked before they expire, such as those of a stolen machine or a former operator.
 //!
-//! They are listed in a text file, which every node reads. A line denies one certificate, or those that a node had until some day:
+//! They are listed in a text file, which every node reads. A line denies one certificate, or those that a node had
+//! until some day:
 //!
 //! ```text
 //! # the machine was stolen
@@ -8,7 +9,7 @@
 //! serial 5f3a09…
 //! ```
 //!
-//! What stands behind a `#` is for people.
+//! A `#` starts a comment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,7 +1,7 @@
-//! What peers would refuse of a node's certificates, found before they do.
+//! Checks a node's certificates in advance for flaws that peers would reject.
 //!
-//! The same library judges here that judges at a handshake, so that what is called sound is taken. Each flaw names its file and what to
-//! do about it.
+//! The check uses the same library as the handshake, so a certificate that passes here is accepted there. Each flaw
+//! names its file and a remedy.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,9 +1,10 @@
 //! Byte streams between processes, who is at the other end, and gRPC over both.
 //!
 //! [`Transport`] is a seam: tokio's TCP in production, a simulated network in the simulator, under the very same tonic
-//! and tungstenite. [`ClusterSecurity`] puts mutual TLS on top and turns the peer's certificate into a [`PeerIdentity`],
-//! which every cluster service finds in its request's extensions and checks for role and world. No stream that could not
-//! prove an identity of this cluster ever reaches a service, and none is used whose other end is not the [`Callee`].
+//! and tungstenite. [`ClusterSecurity`] puts mutual TLS on top and turns the peer's certificate into a
+//! [`PeerIdentity`], which every cluster service finds in its request's extensions and checks for role and world. No
+//! stream that could not prove an identity of this cluster ever reaches a service, and none is used whose other end is
+//! not the [`Callee`].
 
 mod accept;
 mod authority;

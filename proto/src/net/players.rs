@@ -1,4 +1,5 @@
-//! TLS for players (`wss`), with a certificate that their browsers trust and that can be replaced while they are served.
+//! TLS for players (`wss`), with a certificate that their browsers trust and that can be replaced while they are
+//! served.
 
 use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock};

@@ -1,8 +1,9 @@
 //! Mutual TLS within the cluster.
 //!
-//! Both ends present a certificate of one of the cluster's authorities; both read the peer's [`PeerIdentity`] out of it and refuse another
-//! cluster's. Whoever calls also says [whom](Callee): another node at that address is refused. The simulated form carries the same
-//! identities over plain streams, so that the code above sees no difference; no configuration of the released binary can select it.
+//! Both ends present a certificate of one of the cluster's authorities; both read the peer's [`PeerIdentity`] out of it
+//! and refuse another cluster's. Whoever calls also says [whom](Callee): another node at that address is refused. The
+//! simulated form carries the same identities over plain streams, so that the code above sees no difference; no
+//! configuration of the released binary can select it.
 
 use std::fmt;
 use std::path::PathBuf;

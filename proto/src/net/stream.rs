@@ -1,4 +1,4 @@
-//! A stream of the cluster: secured or, in the simulator, announced.
+//! A stream within the cluster. It uses TLS, except in the simulator, where peers just announce their identity.
 
 use std::future::Future;
 use std::io;

@@ -1,7 +1,7 @@
-//! Whom a process believes: at a handshake, and for as long as a connection is open.
+//! Decides which peers a process trusts, at the handshake and while a connection is open.
 //!
-//! Authorities and the list of denied certificates can be replaced while connections are open. Each of those is looked at again then: one
-//! that would not be made any more is ended.
+//! The authorities and the deny list can be replaced at run time. Every open connection is then checked again, and
+//! closed if it would no longer be accepted.
 
 use std::sync::Arc;
 

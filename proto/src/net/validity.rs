@@ -1,4 +1,4 @@
-//! From when until when certificates count.
+//! The validity periods of certificates.
 
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;

@@ -1,7 +1,7 @@
 //! What a tick costs: many characters that walk all the time and send inputs at 10 Hz, phases spread.
 //!
-//! `cargo run --release -p marchland-region-core --example walkers [COUNT] [TICKS]` prints microseconds per tick, with the
-//! baseline beside them: decoding the entries alone. Each replica pays this twenty times a second.
+//! `cargo run --release -p marchland-region-core --example walkers [COUNT] [TICKS]` prints microseconds per tick, with
+//! the baseline beside them: decoding the entries alone. Each replica pays this twenty times a second.
 
 #![allow(clippy::disallowed_methods, reason = "measures with the machine's clock")]
 

@@ -1,6 +1,6 @@
 //! Both ends of the ordered channels between groups: what was taken from whom, and what waits for whom.
 //!
-//! What always holds: a message is taken at last + 1 only, and stays in the outbox until its receiver acknowledged it; an
+//! Invariants: a message is taken at last + 1 only, and stays in the outbox until its receiver acknowledged it; an
 //! outbox never exceeds [`CHANNEL_MESSAGES_MAX`], whoever posts is refused before.
 
 use std::collections::{BTreeMap, VecDeque};

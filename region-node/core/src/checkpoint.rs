@@ -4,9 +4,9 @@
 //! "MLRG" · format u16 · sections u32 · then each:  tag u64 · version u16 · length u64 · crc32 u32 · bytes
 //! ```
 //!
-//! The checksum covers tag, version and length too. Components are sections of their own, tagged by the component, and kept
-//! when nobody knows them. Everything else must be
-//! known: a state that lacks a part is no state. Decoding never panics and never allocates for lengths that are not there.
+//! The checksum covers tag, version and length too. Components are sections of their own, tagged by the component, and
+//! kept when nobody knows them. Everything else must be known: a state that lacks a part is no state. Decoding never
+//! panics and never allocates for lengths that are not there.
 
 use std::sync::Arc;
 

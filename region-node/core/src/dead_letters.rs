@@ -1,7 +1,8 @@
 //! Failures of the rules that the state remembers: messages and orders that were set aside, and entries that were
 //! skipped.
 //!
-//! Bounded: what is set aside is kept to be looked at, so the newest is kept and the oldest goes, counted. Every replica has the same.
+//! Dead letters are kept for inspection, and their number is bounded: the oldest are dropped and counted. Every replica
+//! has the same ones.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

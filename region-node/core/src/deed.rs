@@ -1,7 +1,7 @@
 //! Records what the handlers of an entry did, so that a replay can tell who got an item by which command.
 //!
-//! Asked for by [`crate::Region::trace`], and only then kept. Not part of the state and of no influence on it: a region that is traced
-//! comes to the same state, to the bit.
+//! Asked for by [`crate::Region::trace`], and only then kept. Not part of the state and of no influence on it: a region
+//! that is traced comes to the same state, to the bit.
 
 use bytes::Bytes;
 use marchland_types::{CharacterId, CommandSeq, EntityId, ItemId};

@@ -1,4 +1,4 @@
-//! What an entry did, as far as the world outside is concerned. The owner performs it; every other replica drops it.
+//! The external effects of an entry. The owner performs them; every other replica drops them.
 //!
 //! All of it is durable already: an entry is applied only when it is committed.
 

@@ -1,7 +1,8 @@
-//! What neighbours show: copies of what stands near the common border, read only.
+//! Ghosts: read-only copies of a neighbour's entities near the common border.
 //!
-//! Ghosts come at 10 Hz as inputs of ticks, so that every replica sees the same. The newest batch of a neighbour replaces the one before;
-//! one that is silent for [`NEIGHBOUR_SILENT_MS`] shows nothing any more, and nothing is handed to it.
+//! Ghosts come at 10 Hz as inputs of ticks, so that every replica sees the same. The newest batch of a neighbour
+//! replaces the one before; one that is silent for [`NEIGHBOUR_SILENT_MS`] shows nothing any more, and nothing is
+//! handed to it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
-//! What a game tells of itself, so that it can be tried in a browser before it has a client of its own.
+//! A game's description of itself, which lets it be tried in a browser before it has its own client.
 //!
-//! The page `/play` shows any game by its [`Guide`]: how kinds of entities look, which buttons there are, and how to read what the game
-//! says. Bodies are read field by field, as [`Writer`](crate::Writer) writes them. Clients of a game's own need none of this.
+//! The page `/play` shows any game by its [`Guide`]: how kinds of entities look, which buttons there are, and how to
+//! read what the game says. Bodies are read field by field, as [`Writer`](crate::Writer) writes them. Clients of a
+//! game's own need none of this.
 
 use crate::game::ActionName;
 

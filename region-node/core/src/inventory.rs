@@ -1,7 +1,7 @@
 //! Unique items: each is in exactly one inventory, and the ledger explains how many there are.
 //!
-//! Every entity can hold items. One that lies on the ground is held by an entity that stands for it, so there is no second
-//! kind of place where an item might be lost or doubled.
+//! Every entity can hold items. One that lies on the ground is held by an entity that stands for it, so there is no
+//! second kind of place where an item might be lost or doubled.
 
 use bytes::Bytes;
 use marchland_types::ItemId;

@@ -1,12 +1,12 @@
 //! The simulation of one region: a pure, deterministic function from log entries to state and effects.
 //!
 //! A region is a raft group whose state machine is the world itself. Every replica gives the same committed entries to
-//! [`Region::apply`] and comes to the same state, to the bit; the owner alone performs the [`Effects`]. A studio's rules are
-//! a [`Game`] that acts through a [`Context`].
+//! [`Region::apply`] and comes to the same state, to the bit; the owner alone performs the [`Effects`]. A studio's
+//! rules are a [`Game`] that acts through a [`Context`].
 //!
-//! What is deliberately absent: threads, clocks, entropy, files, sockets, and the platform's mathematics. Time is the tick's
-//! number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated is in an order
-//! that the state alone decides.
+//! What is deliberately absent: threads, clocks, entropy, files, sockets, and the platform's mathematics. Time is the
+//! tick's number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated
+//! is in an order that the state alone decides.
 
 mod channel;
 mod checkpoint;

@@ -1,6 +1,6 @@
 //! One replica's region: entries of the log go in, effects come out.
 //!
-//! What always holds: the state after an entry is a function of the entries up to it and of the game, to the bit, whether the
+//! Invariants: the state after an entry is a function of the entries up to it and of the game, to the bit, whether the
 //! replica lived through all of them or restored a checkpoint in between. An entry that is refused changes nothing.
 
 use std::collections::VecDeque;

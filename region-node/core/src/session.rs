@@ -1,7 +1,7 @@
 //! A character's session: who may speak for it, what it was answered, and the movement that it has asked for.
 //!
-//! What always holds: `applied_seq` counts every input once, in order; replies are numbered without gaps from the oldest
-//! kept to `last_reply_seq`, and never exceed their bounds; a session that is not attached takes no input.
+//! Invariants: `applied_seq` counts every input once, in order; replies are numbered without gaps from the oldest kept
+//! to `last_reply_seq`, and never exceed their bounds; a session that is not attached takes no input.
 
 use std::collections::VecDeque;
 

@@ -1,6 +1,7 @@
-//! Where characters went that left this region, and under which move number. Kept until the directory knows.
+//! Stubs record where a departed character went, and its move number. A stub is kept until the directory knows of the
+//! move.
 //!
-//! As long as a stub is there, whoever asks here for the character is sent on.
+//! While the stub exists, requests for the character are redirected.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Dense tables of rows by slot, in chunks that a view shares until they are written.
 //!
-//! What always holds after [`Table::settle`]: the sum equals the wrapping sum of the hashes of all rows, so equal tables
-//! have equal sums whatever order they were written in. Iteration goes by ascending slot, which is a function of the
-//! content alone.
+//! What always holds after [`Table::settle`]: the sum equals the wrapping sum of the hashes of all rows, so equal
+//! tables have equal sums whatever order they were written in. Iteration goes by ascending slot, which is a function of
+//! the content alone.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! A character that has never been in the world, as one record for many: for making many at once.
+//! A template record of a character that has never been in the world, for creating characters in bulk.
 
 use std::sync::Arc;
 

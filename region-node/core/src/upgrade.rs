@@ -1,12 +1,12 @@
-//! Other rules for a region that is there: how they are named and ordered, and how they are tried on a copy before anything changes.
+//! Upgrades of an existing region's rules: how they are named and ordered, and how they are first tried on a copy.
 //!
 //! ```text
 //! log      … tick  tick  barrier(new)  tick  tick  activate(new)  tick …
 //! rules    … old   old   old           –     –     new            new        ticks under the barrier have no effect
 //! ```
 //!
-//! A build with the old rules applies everything up to `activate`, one with the new rules everything from the barrier on. `activate(old)`
-//! lifts the barrier as well: the region then goes on as it was.
+//! A build with the old rules applies everything up to `activate`, one with the new rules everything from the barrier
+//! on. `activate(old)` lifts the barrier as well: the region then goes on as it was.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

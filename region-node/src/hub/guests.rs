@@ -1,7 +1,8 @@
-//! Whose clients play next door: a character near a border sees what stands behind it, hidden things as well.
+//! Tracks which edges have clients in neighbouring regions. A character near a border sees across it, hidden entities
+//! included.
 //!
-//! Neighbours say it with their ghosts, ten times a second. Nobody else is asked: an edge that said by itself whom it
-//! serves could say it of everybody.
+//! Neighbouring regions report this with their ghosts, ten times a second. They are the only source, because an edge
+//! could claim to serve any player.
 
 use std::collections::{BTreeMap, BTreeSet};
 

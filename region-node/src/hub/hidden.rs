@@ -1,10 +1,11 @@
-//! What not everybody may see, and which edges are shown it.
+//! Decides which edges receive hidden entities, which only a limited audience may see.
 //!
-//! A cell's part is built once and goes to every edge that follows the cell, so nothing in it has an audience. What has one goes to
-//! the edges that have a client of that audience, in this region or in one next to it, each time as a whole record: there is little of it.
+//! A cell's part is built once for all edges that follow the cell, so it holds nothing hidden. A hidden entity goes to
+//! the edges that have a client in its audience, in this region or an adjacent one. Such entities are few, so each is
+//! always sent as a whole record.
 //!
-//! What always holds: an edge without such a client is sent no word about it, not even that it moved or left. If it was shown something
-//! until then, it is told that this left.
+//! Invariant: an edge without such a client receives nothing about the entity, not even that it moved or left. An edge
+//! that could see the entity until then is told that it left.
 
 use std::collections::{BTreeMap, BTreeSet};
 

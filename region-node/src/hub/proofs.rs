@@ -1,8 +1,8 @@
-//! For which sessions an edge may speak.
+//! Tracks the sessions for which an edge is authorised.
 //!
-//! An edge says by itself whose clients it serves. One that is in wrong hands could say so of every player of its worlds. So it
-//! is believed for a session only after it has shown the hash of that session's secret, which it has from the client; and it
-//! is compared with the secret that the session has at the moment, each time.
+//! An edge declares which clients it serves, and a compromised one could claim every player of its worlds. So an edge
+//! is trusted with a session only after it presents the hash of the session's secret, which it gets from the client.
+//! The hash is checked against the session's current secret on every use.
 
 use std::collections::BTreeMap;
 

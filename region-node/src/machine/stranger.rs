@@ -1,7 +1,7 @@
-//! States that have other rules than this build.
+//! Handles states that were written under other rules than this build's.
 //!
-//! Such a state is kept on disk as it came: what this build would write of it, the build whose rules it has might not read. It is
-//! loaded only when the region waits for this very build, and after that was tried on a copy.
+//! Such a state is stored exactly as received. If this build re-encoded it, the build with the matching rules might be
+//! unable to read it. It is loaded only when the region waits for this build, and only after a trial on a copy.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! The baseline of `crowd`: a bare tokio-tungstenite server that sends frames of the same size at the same rate, without a
-//! world, without interest, without durability but for one `fdatasync` a tick.
+//! The baseline of `crowd`: a bare tokio-tungstenite server that sends frames of the same size at the same rate,
+//! without a world, without interest, without durability but for one `fdatasync` a tick.
 
 use std::io::Write;
 use std::path::PathBuf;

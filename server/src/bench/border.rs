@@ -1,7 +1,7 @@
 //! What borders cost: the crowd of `crowd` on the corner where four regions meet, beside the same crowd in one region.
 //!
-//! Everything but the number of regions is the same: players, their square, how they walk, how their frames are judged, processors. Both
-//! are measured in the same run, in turns, and who goes first changes with every round.
+//! Everything but the number of regions is the same: players, their square, how they walk, how their frames are judged,
+//! processors. Both are measured in the same run, in turns, and who goes first changes with every round.
 
 use std::path::Path;
 

@@ -1,8 +1,9 @@
-//! What characters cost that are logged out: memory and disk of the nodes, and the time of a log-in among very many of them, beside a
-//! log-in when there are none.
+//! Measures the cost of logged-out characters: the nodes' memory and disk, and the log-in time with very many of them.
+//! The baseline is a log-in with none.
 //!
-//! They are made by the command's own code. Log-ins are timed from the connection to `Welcome`, each of a character that has slept until
-//! then; between two of them the character leaves again. A name that another account holds must be refused.
+//! They are made by the command's own code. Log-ins are timed from the connection to `Welcome`, each of a character
+//! that has slept until then; between two of them the character leaves again. A name that another account holds must be
+//! refused.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

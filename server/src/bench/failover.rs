@@ -1,7 +1,8 @@
-//! How long players wait when the owner of their region is taken away, and when the region is moved, beside how long they wait when nothing
-//! happens.
+//! How long players wait when the owner of their region is taken away, and when the region is moved, beside how long
+//! they wait when nothing happens.
 //!
-//! What counts is each player's longest gap between two frames, in each round: with a fault, and in as much time without one before it.
+//! What counts is each player's longest gap between two frames, in each round: with a fault, and in as much time
+//! without one before it.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,11 +1,11 @@
-//! What it costs a player to come into another region: the gap between the last frame of the one and the first frame of the next, beside
-//! what it may cost: two ticks, one commit, and the way from a tick to the client, as they are in the same cluster at the same time.
+//! Measures a player's handoff: the gap between the old region's last frame and the new region's first. The budget is
+//! two ticks, one commit and the latency from tick to client, measured in the same cluster at the same time.
 //!
-//! Commits are timed from outside, by cuts: an entry of the region's log like a tick, and the call to its owner with it. At the end
-//! everything must be there once, by what players were told and by `verify`.
+//! Commits are timed from outside, by cuts: an entry of the region's log like a tick, and the call to its owner with
+//! it. At the end everything must be there once, by what players were told and by `verify`.
 //!
-//! With `--kill-every` a node is killed again and again meanwhile, the next one each time, and the world is verified between two kills.
-//! It fails if anybody saw nothing for longer than a few failovers take.
+//! With `--kill-every` a node is killed again and again meanwhile, the next one each time, and the world is verified
+//! between two kills. It fails if anybody saw nothing for longer than a few failovers take.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,8 +1,9 @@
-//! What a world costs in which hardly anybody is: processor time and memory of many sleeping regions, how long one takes to wake, and how
-//! long the nodes take to come back, beside the same with a single region.
+//! Measures a nearly empty world: processor time and memory of many sleeping regions, the time to wake one, and the
+//! nodes' restart time. The baseline is a world of one region.
 //!
-//! A region wakes for whoever enters it for the first time: what is timed is from the connection to the first frame, and only of
-//! regions that said that they slept just before. A single region never sleeps, so the same beside it is the log-in alone.
+//! A region wakes when its first player enters. The time runs from the connection to the first frame, and counts only
+//! for regions that reported being asleep just before. A single region never sleeps, so the baseline is the log-in
+//! alone.
 
 use std::collections::BTreeSet;
 use std::path::Path;

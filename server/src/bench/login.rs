@@ -1,8 +1,7 @@
-//! How long players wait who all log in at once, as after a restart, beside a log-in when nobody else comes.
+//! Measures the wait when all players log in at once, as after a restart. The baseline is a single log-in.
 //!
-//! Each has a token, connects, and does what the protocol says when it is refused: it comes back when it was told to.
-//! Whoever is in stays, and reads its frames, until everybody is. Players who were there before are watched all the
-//! while.
+//! Each player has a token and connects. If refused, it retries at the time it was given, as the protocol says.
+//! Admitted players keep reading frames until all are in. Players who were already connected are monitored throughout.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,9 +1,10 @@
-//! What animals cost that move by themselves: one region with thousands of them and a few hundred players, beside the same players on the
-//! same ground without any.
+//! Measures the cost of NPCs: one region with thousands of moving animals and a few hundred players. The baseline is
+//! the same players on the same ground without animals.
 //!
-//! The square is so large that about 40 others, nearly all of them animals, lie within 50 m of a player. The players are those of `crowd`:
-//! they walk alike, and their frames are judged alike, so what they were shown of the animals was right. What counts is the processor
-//! time of the node that owns the region for one of its ticks. It is one of three nodes, and serves a third of the players as well.
+//! The square is so large that about 40 others, nearly all of them animals, lie within 50 m of a player. The players
+//! are those of `crowd`: they walk alike, and their frames are judged alike, so what they were shown of the animals was
+//! right. What counts is the processor time of the node that owns the region for one of its ticks. It is one of three
+//! nodes, and serves a third of the players as well.
 
 use std::path::Path;
 

@@ -1,13 +1,15 @@
-//! What a region costs in which a few players are: many regions with one to five players each, and the processor time of all server processes
-//! for one tick of one of them: its three replicas, and the edges that show it.
+//! Measures the cost of sparsely populated regions, using many regions with one to five players each. The result is the
+//! processor time of all server processes per tick of one region, including its three replicas and the edges that show
+//! it.
 //!
 //! Nothing is pinned: so many regions need more than one processor, and what is counted is time on whichever.
 //!
-//! Beside it, in the same run, a world of very few such regions: what a node costs for itself is shared by few ticks there, and what grows
-//! with the number of regions does not show.
+//! The baseline, in the same run, is a world of very few such regions. There a node's fixed cost is shared by few
+//! ticks, and costs that grow with the number of regions do not show.
 //!
-//! Newcomers go round over all regions. Characters who never come are made in between, so that the first fifth of the regions has one player
-//! each, the second one two, and the last one five. They walk about and may cross borders; how many are where in the end is told.
+//! New characters are placed in the regions round-robin. Unused characters are created in between, so that the first
+//! fifth of the regions has one player each, the second two, and the last five. Players walk about and may cross
+//! borders. Their final distribution is reported.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,8 +1,9 @@
-//! What it costs a region's owner that a crowd is spread over more edges: the same players on one, two and three of them.
+//! Measures the cost to a region's owner of spreading the same players over one, two and three edges.
 //!
-//! The owner's cost is the processor time of its process without the threads that serve players' sockets, so that an edge in the same
-//! process does not count: simulation, log, replication, and the streams to edges. One edge is one of a node that does not own the region, two
-//! are those of both such nodes, and the third is the owner's. The judge's observer is a stream more in each case.
+//! The owner's cost is the processor time of its process without the threads that serve players' sockets, so that an
+//! edge in the same process does not count: simulation, log, replication, and the streams to edges. One edge is one of
+//! a node that does not own the region, two are those of both such nodes, and the third is the owner's. The judge's
+//! observer is a stream more in each case.
 
 use std::path::Path;
 

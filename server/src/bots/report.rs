@@ -1,4 +1,4 @@
-//! What all players together counted: live, and as a report.
+//! The counters of all bots together, live and as a report.
 
 use std::collections::BTreeMap;
 use std::fmt;

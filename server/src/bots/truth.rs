@@ -1,8 +1,8 @@
 //! Remembers what a bot was told, and finds what contradicts it.
 //!
-//! A player that was told that its input is applied, or that was given an item, may rely on it for ever: through crashes,
-//! other edges, other regions and restarts. Whatever it is told later is held against that. Ticks and region times are of one region:
-//! those of the next one may be lower.
+//! A player that was told that its input is applied, or that was given an item, may rely on it for ever: through
+//! crashes, other edges, other regions and restarts. Whatever it is told later is held against that. Ticks and region
+//! times are of one region: those of the next one may be lower.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The nearest way over a border, by the world's map as nodes' pages give it out.
 //!
-//! Ground is looked at in tiles; a way leads from one to the next of four neighbours, over free ones. Its end lies in another region, far
-//! enough behind the border to be handed to that.
+//! Ground is looked at in tiles; a way leads from one to the next of four neighbours, over free ones. Its end lies in
+//! another region, far enough behind the border to be handed to that.
 
 use std::collections::VecDeque;
 

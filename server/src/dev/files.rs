@@ -1,4 +1,4 @@
-//! Files that are looked at again and again, to find out when one was saved.
+//! Polls files to detect when one is saved.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,12 +1,13 @@
-//! `marchland dev`: the game in a folder runs, and a change of it is in the running world some seconds after it is saved.
+//! `marchland dev`: the game in a folder runs, and a change of it is in the running world some seconds after it is
+//! saved.
 //!
 //! ```text
 //! save ─▶ cargo build ─▶ it compiles ─▶ the server stops, and the new one takes its world over ─▶ players resume by themselves
 //!                    └─▶ it does not ─▶ the world goes on as it is
 //! ```
 //!
-//! The world has one node: it stops and starts within a second, and no replica ever has other rules than another. Rules that cannot take the world
-//! over change nothing, and the server before them goes on.
+//! The world has one node: it stops and starts within a second, and no replica ever has other rules than another. Rules
+//! that cannot take the world over change nothing, and the server before them goes on.
 
 mod files;
 mod project;

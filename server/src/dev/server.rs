@@ -1,4 +1,5 @@
-//! The game's server: `up`, with one node, from a copy of the program. The copy stays when cargo writes the next one, and is there to go back to.
+//! The game's server: `up`, with one node, from a copy of the program. The copy stays when cargo writes the next one,
+//! and is there to go back to.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,8 +1,9 @@
-//! Re-runs the entries of a region's log through the code that the cluster ran, and compares every hash that was recorded.
+//! Re-runs the entries of a region's log through the code that the cluster ran, and compares every hash that was
+//! recorded.
 //!
-//! A tick's hash stands in a later entry, so a tick is reported when that entry was met. Hashes of checkpoints that are passed are
-//! compared as well. After the first difference nothing more is reported; the replay goes on to the next checkpoint, for only there the
-//! parts of the state can be compared one by one.
+//! A tick's hash stands in a later entry, so a tick is reported when that entry was met. Hashes of checkpoints that are
+//! passed are compared as well. After the first difference nothing more is reported; the replay goes on to the next
+//! checkpoint, for only there the parts of the state can be compared one by one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;

@@ -1,4 +1,4 @@
-//! What of a replay is printed.
+//! Selects the parts of a replay to print.
 
 use std::str::FromStr;
 

@@ -1,8 +1,9 @@
 //! `marchland replay`: re-runs a part of a region's log, exactly as it ran, out of a node's data folder.
 //!
-//! It begins with a checkpoint, applies the committed entries behind it by the very code that the cluster runs, and compares every
-//! state hash that the cluster recorded. Nothing in the folder is changed, and its node may run meanwhile. What it refuses: rules or content
-//! that this build does not have, gaps, damage where it would have to read, and to call anything exact that is not.
+//! It begins with a checkpoint, applies the committed entries behind it by the very code that the cluster runs, and
+//! compares every state hash that the cluster recorded. Nothing in the folder is changed, and its node may run
+//! meanwhile. What it refuses: rules or content that this build does not have, gaps, damage where it would have to
+//! read, and to call anything exact that is not.
 
 mod engine;
 mod filter;

@@ -1,4 +1,5 @@
-//! The forms in which a replay is printed: lines for people, one JSON document for scripts. Both are written as the replay goes.
+//! The forms in which a replay is printed: lines for people, one JSON document for scripts. Both are written as the
+//! replay goes.
 
 use std::io::Write;
 

@@ -1,7 +1,7 @@
-//! A cluster's folder and ports are `up`'s alone before it writes anything.
+//! Gives `up` exclusive use of a cluster's folder and ports before it writes anything.
 //!
-//! The folder has a lock, which `up` holds for as long as it runs. Its nodes may run without an `up`: started by hand, or still stopping after
-//! an `up` that was killed. So their own folders are looked at as well.
+//! The folder has a lock, which `up` holds for as long as it runs. Its nodes may run without an `up`: started by hand,
+//! or still stopping after an `up` that was killed. So their own folders are looked at as well.
 
 use std::fmt;
 use std::io;

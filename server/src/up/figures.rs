@@ -1,5 +1,5 @@
-//! What `up` shows while the cluster runs: one line, renewed in place on a terminal, a line every five seconds elsewhere. A region that
-//! halts, and a replica that fails, are told once, with the reason.
+//! What `up` shows while the cluster runs: one line, renewed in place on a terminal, a line every five seconds
+//! elsewhere. A region that halts, and a replica that fails, are told once, with the reason.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;

@@ -10,8 +10,8 @@
 //! DATA/node-K/players.{pem,key}  what players are shown, with --tls
 //! ```
 //!
-//! Every world has as many nodes as the others, and shares none. Nodes are numbered over all worlds: the first ones are the first world's,
-//! and host the realm of all.
+//! Every world has as many nodes as the others, and shares none. Nodes are numbered over all worlds: the first ones are
+//! the first world's, and host the realm of all.
 
 use std::fmt::Write as _;
 use std::fs::Permissions;

@@ -1,7 +1,7 @@
 //! `marchland up`: a whole cluster on one machine, as real processes.
 //!
-//! Makes (or takes up) a data folder, starts a process per node, waits until every region has an owner, writes the ready
-//! file, shows figures, restarts nodes that die, and stops everything cleanly on Ctrl-C.
+//! Makes (or takes up) a data folder, starts a process per node, waits until every region has an owner, writes the
+//! ready file, shows figures, restarts nodes that die, and stops everything cleanly on Ctrl-C.
 
 mod children;
 mod claim;

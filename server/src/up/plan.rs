@@ -1,7 +1,8 @@
-//! What `up` is asked for, and what comes of it on a folder that holds a cluster already.
+//! The options of `up`, and how they combine with a cluster that already exists in the folder.
 //!
-//! A cluster's shape is fixed when it is made. An option that is left out comes from the folder; one that says otherwise is refused, for it
-//! would have no effect. Ports and TLS are no part of the shape and may change, and an upgrade may bring another map.
+//! A cluster's shape is fixed when it is made. An option that is left out comes from the folder; one that says
+//! otherwise is refused, for it would have no effect. Ports and TLS are no part of the shape and may change, and an
+//! upgrade may bring another map.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

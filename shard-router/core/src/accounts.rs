@@ -1,4 +1,4 @@
-//! What an account may be called, and how many characters it may have.
+//! The rules for account names, and the limit on characters per account.
 
 pub use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 

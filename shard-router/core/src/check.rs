@@ -1,4 +1,5 @@
-//! What always holds of the state of a directory, a vault or the realm, checked over all of it: in tests and in simulation.
+//! What always holds of the state of a directory, a vault or the realm, checked over all of it: in tests and in
+//! simulation.
 
 use std::collections::{BTreeMap, BTreeSet};
 

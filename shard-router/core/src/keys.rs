@@ -1,7 +1,8 @@
 //! The keys of a keyed group's records.
 //!
-//! The first byte is the key type's ordinal, which is on disk and never reused. Numbers follow big-endian, so that records
-//! of a type lie in the order of their numbers; at most one text per key, at its end. Every key has one spelling.
+//! The first byte is the key type's ordinal, which is on disk and never reused. Numbers follow big-endian, so that
+//! records of a type lie in the order of their numbers; at most one text per key, at its end. Every key has one
+//! spelling.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, WorldId};

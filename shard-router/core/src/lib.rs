@@ -1,9 +1,11 @@
-//! The keyed groups: a world's directory (who is called what, where every character is, and who may enter) and its vaults
-//! (characters that are logged out), and the realm of the whole deployment (its worlds, and the incarnations of its nodes).
+//! The keyed groups: a world's directory (who is called what, where every character is, and who may enter) and its
+//! vaults (characters that are logged out), and the realm of the whole deployment (its worlds, and the incarnations of
+//! its nodes).
 //!
-//! Pure: no clock, entropy, files or tasks. The state is a set of keyed records ([`Key`]), far too many for memory, so a
-//! transition reads them through [`Read`] and gives back the writes. A record that is not at hand stops the transition with
-//! [`NotApplied::Missing`]; the caller fetches it and runs the transition again, which is the same computation with more known:
+//! Pure: no clock, entropy, files or tasks. The state is a set of keyed records ([`Key`]), far too many for memory, so
+//! a transition reads them through [`Read`] and gives back the writes. A record that is not at hand stops the
+//! transition with [`NotApplied::Missing`]; the caller fetches it and runs the transition again, which is the same
+//! computation with more known:
 //!
 //! ```text
 //! caller                                    apply
@@ -12,18 +14,19 @@
 //!   entry, {… name, account}  ───────────▶  …                          ─▶ Transition { writes, answer, posted }
 //! ```
 //!
-//! What always holds of a directory ([`check`]): a folded name belongs to one character and a character to one account; session epochs
-//! and move numbers only grow; a channel's unacknowledged messages are consecutive and within their bound; a retried order
-//! gives the same answer; the state hash is the sum over the records.
+//! What always holds of a directory ([`check`]): a folded name belongs to one character and a character to one account;
+//! session epochs and move numbers only grow; a channel's unacknowledged messages are consecutive and within their
+//! bound; a retried order gives the same answer; the state hash is the sum over the records.
 //!
-//! And of a vault ([`check_vault`]): a character that is kept has no stub; a record that came in is kept, set aside, or in a
-//! channel to a region.
+//! And of a vault ([`check_vault`]): a character that is kept has no stub; a record that came in is kept, set aside, or
+//! in a channel to a region.
 //!
-//! And of the realm ([`check_realm`]): no incarnation of a node belongs to two folders; a node belongs to one world, and each world
-//! has a name of its own and the plan of its directory.
+//! And of the realm ([`check_realm`]): no incarnation of a node belongs to two folders; a node belongs to one world,
+//! and each world has a name of its own and the plan of its directory.
 //!
-//! [`apply`], [`apply_vault`] and [`apply_realm`] take committed entries alone. What comes from peers and clients is checked before it is proposed, and again
-//! here: an order that cannot be carried out is answered with a code and changes nothing.
+//! [`apply`], [`apply_vault`] and [`apply_realm`] take committed entries alone. What comes from peers and clients is
+//! checked before it is proposed, and again here: an order that cannot be carried out is answered with a code and
+//! changes nothing.
 
 mod accounts;
 mod check;

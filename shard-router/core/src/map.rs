@@ -1,8 +1,8 @@
 //! The region map: which region holds a position.
 //!
-//! Regions are columns of ground over half-open rectangles, `min ≤ v < max` on both axes, so that a position on a border
-//! belongs to exactly one of them. Rectangles of one map never overlap. Looking up, and checking a map, stay quick with
-//! thousands of regions.
+//! Regions are columns of ground over half-open rectangles, `min ≤ v < max` on both axes, so that a position on a
+//! border belongs to exactly one of them. Rectangles of one map never overlap. Looking up, and checking a map, stay
+//! quick with thousands of regions.
 
 mod buckets;
 mod cover;

@@ -1,8 +1,10 @@
-//! A directory, two vaults and three regions, connected by channels that deliver late, again and in any order among each other.
+//! A directory, two vaults and three regions, connected by channels that deliver late, again and in any order among
+//! each other.
 //!
-//! The regions are a model: characters that stand in them, go to another one, or log out, at any moment. Whatever happens,
-//! once everything is delivered each character is in one place, the directory knows it, no stub is left, and the newest
-//! session has reached its character. And at every cut, each character and item is in one place or on its way.
+//! The regions are a model: characters that stand in them, go to another one, or log out, at any moment. Whatever
+//! happens, once everything is delivered each character is in one place, the directory knows it, no stub is left, and
+//! the newest session has reached its character. And at every cut, each character and item is in one place or on its
+//! way.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,12 +1,14 @@
 //! What a character may be called, and which names count as the same.
 //!
-//! A name is shown in Unicode's composed form (NFC) and compared in that form of its full case folding, so that neither the keyboard nor the
-//! case decides who holds it: `José` with a combining accent, `한` in its three letters, `ΝΙΚΟΣ` and `νικος`.
+//! A name is shown in Unicode's composed form (NFC) and compared in that form of its full case folding, so that neither
+//! the keyboard nor the case decides who holds it: `José` with a combining accent, `한` in its three letters, `ΝΙΚΟΣ`
+//! and `νικος`.
 //!
-//! The rules lean on Unicode tables, which change with their crates. So they are applied once, before an order is proposed; the order
-//! carries the folded name, and replicas only compare bytes.
+//! The rules lean on Unicode tables, which change with their crates. So they are applied once, before an order is
+//! proposed; the order carries the folded name, and replicas only compare bytes.
 //!
-//! Earlier versions lowered each letter by itself ([`Name::before_folding`]). Names that they stored lie under what came of that.
+//! Earlier versions lower-cased each letter separately ([`Name::before_folding`]). The names that they stored are keyed
+//! by that form.
 
 use caseless::Caseless;
 use marchland_types::limits::NAME_MAX_BYTES;

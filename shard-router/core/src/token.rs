@@ -1,4 +1,4 @@
-//! Sign-in tokens: who somebody is, signed for one world, until a moment.
+//! Sign-in tokens: a signed account name, valid for one world until an expiry time.
 //!
 //! A token is compact text, safe in URLs:
 //!
@@ -10,9 +10,9 @@
 //!   signature   64 bytes       Ed25519 over "marchland sign-in token v1\0" and all of the above
 //! ```
 //!
-//! One token has one spelling: text with other trailing bits or padding is refused. Verification is strict (RFC 8032 with
-//! small-order keys refused), so a token cannot be altered into another that also verifies. There is nothing to revoke:
-//! tokens are short-lived, and every sign-in with one raises the session epoch.
+//! One token has one spelling: text with other trailing bits or padding is refused. Verification is strict (RFC 8032
+//! with small-order keys refused), so a token cannot be altered into another that also verifies. There is nothing to
+//! revoke: tokens are short-lived, and every sign-in with one raises the session epoch.
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use marchland_proto::codes::Code;

@@ -1,7 +1,8 @@
 //! Delivering channels: what is posted reaches each receiver once and in order, over any number of crashes.
 //!
-//! The pump is driven by replicated state alone. It sends what is not acknowledged, from the first message on; the receiver
-//! takes each number once; what it has taken is acknowledged back into the sender's log, which trims the channel:
+//! The pump is driven by replicated state alone. It sends what is not acknowledged, from the first message on; the
+//! receiver takes each number once; what it has taken is acknowledged back into the sender's log, which trims the
+//! channel:
 //!
 //! ```text
 //! outbox of the sender (replicated)      5 6 7
@@ -9,10 +10,10 @@
 //!                     new owner: has 6, takes 7    ─ taken 7 ──▶ acknowledge 7 ─▶ outbox empty
 //! ```
 //!
-//! A region answers at its tick, so two deliveries may be under way for a receiver: what is posted while one waits does not wait
-//! for its answer. Each carries everything that is not known to be taken, so neither needs the other to arrive. None is under way
-//! while this replica does not lead. An old leader may still be delivering: it sends the same messages, and the receiver takes
-//! them once.
+//! A region answers at its tick, so two deliveries may be under way for a receiver: what is posted while one waits does
+//! not wait for its answer. Each carries everything that is not known to be taken, so neither needs the other to
+//! arrive. None is under way while this replica does not lead. An old leader may still be delivering: it sends the same
+//! messages, and the receiver takes them once.
 
 use std::collections::BTreeSet;
 use std::future::Future;

@@ -1,4 +1,5 @@
-//! The studio's site as a directory knows it: whose tokens prove accounts, and the keys that the site publishes at the moment.
+//! The studio's site as a directory knows it: whose tokens prove accounts, and the keys that the site publishes at the
+//! moment.
 //!
 //! ```text
 //! token ─▶ signed with a key that is known ─▶ account, or what is wrong
@@ -7,7 +8,7 @@
 //!                          └─▶ the site may have new ones: they are fetched, and the sign-in is tried again
 //! ```
 //!
-//! Whoever fetches keys is no part of this crate: it is asked through a channel, and puts them here.
+//! Keys are fetched outside this crate. The fetcher gets requests through a channel and stores the keys here.
 
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, PoisonError, RwLock};

@@ -1,7 +1,7 @@
 //! A directory's service on one node: checks, admission, proposals, answers.
 //!
-//! Only the leader carries out orders; others name it. An order with an unknown outcome is proposed again until its deadline:
-//! all of them take effect once, however often they are committed.
+//! Only the leader carries out orders; others name it. An order with an unknown outcome is proposed again until its
+//! deadline: all of them take effect once, however often they are committed.
 
 use std::sync::{Arc, OnceLock};
 

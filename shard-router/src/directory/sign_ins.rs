@@ -1,5 +1,4 @@
-//! The queue of those who sign in to a world: in the order in which they came, and many of them in one entry of the
-//! log.
+//! A world's sign-in queue. It keeps the order of arrival and batches many sign-ins into one log entry.
 //!
 //! ```text
 //! sign_in ─┐
@@ -8,8 +7,8 @@
 //!                         └───── the next entry holds all that came meanwhile
 //! ```
 //!
-//! One entry is under way at a time, so it holds the more the longer a commit takes. Nobody waits for others when
-//! nobody is there.
+//! One entry is in flight at a time, so slower commits make larger batches. A lone sign-in does not wait for a batch to
+//! fill.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

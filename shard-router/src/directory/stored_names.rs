@@ -1,8 +1,9 @@
 //! Names that earlier versions stored, and who holds them.
 //!
-//! They lie under each letter's lower case, which is not always what names are compared by now ([`fold`]). A world may have such names, of
-//! players who come back, and nobody else may take them in another spelling. What a directory stores is decided by replicas of any
-//! version, so nothing in it is rewritten: a leader looks for such names when its term begins, and orders sign-ins by the key that is there.
+//! These names are keyed by each letter's lower case, which can differ from the current comparison form ([`fold`]).
+//! Their players may return, so no other player may take them in another spelling. Replicas of any version decide what
+//! a directory stores, so no record is rewritten. Instead, a leader scans for such names when its term begins, and
+//! proposes sign-ins under the existing key.
 //!
 //! ```text
 //! typed as it was stored                → the old key, its holder's

@@ -1,8 +1,8 @@
 //! What a keyed group held at a cut.
 //!
-//! Records are read page by page while entries go on being applied; what changed after the cut is listed, and the list is read
-//! last ([`VaultAtCut`]). So the answer is exact, and nothing waits for it. The state of now has no list that leads back to it:
-//! it is read again if anything was applied meanwhile.
+//! Records are read page by page while entries are still applied. Changes after the cut are in an undo list, which is
+//! read last ([`VaultAtCut`]). So the result is exact and blocks nothing. The current state has no such list, and is
+//! read again if anything was applied meanwhile.
 
 use bytes::Bytes;
 use marchland_proto::cluster::{

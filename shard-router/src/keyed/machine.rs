@@ -1,9 +1,9 @@
 //! The state machine of a keyed group, a directory, a vault or the realm, over the keyed store.
 //!
-//! Entries are applied in batches. Records that a transition asks for are fetched once and then kept up to date by
-//! the batch's own writes; at its end everything is written at once, with the position reached. What a batch knew the next
-//! one knows as well, as long as it is little: the world, counters and channels are wanted by nearly every entry, and each
-//! record that is fetched is a turn of the store's thread.
+//! Entries are applied in batches. Records that a transition needs are fetched once, then updated by the batch's own
+//! writes. At the end of a batch all writes are stored at once, with the applied position. The cached records carry
+//! over to the next batch while they are few: nearly every entry needs the world, counters and channels, and each fetch
+//! is a round trip to the store's thread.
 //!
 //! ```text
 //! entry 7 ─▶ missing k ─▶ get k ─▶ writes ┐

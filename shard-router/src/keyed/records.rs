@@ -1,7 +1,7 @@
 //! Reading a keyed group's records where they are stored.
 //!
-//! Each read is of one moment; two reads may be of two. What is read is committed, and as new as this replica: after a read
-//! barrier of the group it is linearizable, without one it may be old.
+//! Each read is of one moment; two reads may be of two. What is read is committed, and as new as this replica: after a
+//! read barrier of the group it is linearizable, without one it may be old.
 
 use bytes::Bytes;
 use marchland_proto::storage::{ChannelMessage, DirectoryApplied, DirectoryChannel, DirectoryCounters, DirectoryCut};

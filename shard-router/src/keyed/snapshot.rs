@@ -9,9 +9,9 @@
 //!           2 · pairs in total u64 LE                                         last; nothing follows
 //! ```
 //!
-//! The applied position is not among the pairs: it travels beside the snapshot and is written from there, so that there is
-//! one truth. A reader refuses whatever is cut short, altered, out of order, another group's or a newer version's, and its
-//! store keeps what it had.
+//! The applied position is not among the pairs: it travels beside the snapshot and is written from there, so that there
+//! is one truth. A reader refuses whatever is cut short, altered, out of order, another group's or a newer version's,
+//! and its store keeps what it had.
 
 use std::future::Future;
 use std::pin::Pin;

@@ -1,9 +1,8 @@
 //! Puts new replicas into the place of lost ones.
 //!
-//! Every node runs this. It acts in the groups that its replica leads, one step at a time
-//! ([`next_replacement`]), from the newest incarnations that this node's directory knows: nothing is remembered here, so a
-//! leader that dies half-way is followed by one that goes on. A directory that is behind only makes it act later, for
-//! incarnations never go back.
+//! Every node runs this. It acts in the groups that its replica leads, one step at a time ([`next_replacement`]), from
+//! the newest incarnations that this node's directory knows: nothing is remembered here, so a leader that dies half-way
+//! is followed by one that goes on. A directory that is behind only makes it act later, for incarnations never go back.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,8 +1,9 @@
-//! Which replicas may speak: the newest incarnation of every node, as this node's replicas of directory and realm know it.
+//! Which replicas may speak: the newest incarnation of every node, as this node's replicas of directory and realm know
+//! it.
 //!
-//! Shared between the machines of directory and realm, which write it, and raft, which asks it at every request. It only grows: what was
-//! superseded once stays so. It may be behind the directory, and then calls a replica unknown that was just issued, never
-//! issued what was superseded here before.
+//! The state machines of directory and realm write the registry, and raft checks it on every request. It only grows: a
+//! superseded replica stays superseded. It may lag behind the directory and report a newly issued replica as unknown.
+//! It never reports as issued a replica that it has seen superseded.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};

@@ -1,7 +1,7 @@
 //! [`ReadOnlyDisk`]: the machine's own file system, for whoever must not change anything in it.
 //!
-//! Files are opened for reading alone, so that a folder of another user, of a backup or of a node that runs can be looked at.
-//! Whatever would write, sync, rename, remove or lock is refused.
+//! Files are opened for reading alone, so that a folder of another user, of a backup or of a node that runs can be
+//! looked at. Whatever would write, sync, rename, remove or lock is refused.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,7 +1,8 @@
 //! [`RealDisk`]: the machine's own file system.
 //!
 //! The one place of this crate that touches `std::fs`. `sync_data` is `fdatasync`; folders are synced by `fsync` on a
-//! descriptor of their own; a folder is locked by `flock`, which the kernel releases when the process dies, however it dies.
+//! descriptor of their own; a folder is locked by `flock`, which the kernel releases when the process dies, however it
+//! dies.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;

@@ -1,12 +1,12 @@
 //! [`SimDisk`]: a disk in memory that loses what was not synced, deterministically.
 //!
-//! Each file has a durable image and a list of pending writes; each folder a list of pending creations, renames and removals.
-//! Reads see everything; a crash keeps, drops or tears each pending write at sectors of 512 B and keeps or undoes each pending
-//! change of a name, as the seed says. A failed sync leaves what it should have written visible and no longer pending, as
-//! Linux does: a later sync succeeds and says nothing about it.
+//! Each file has a durable image and a list of pending writes; each folder a list of pending creations, renames and
+//! removals. Reads see everything; a crash keeps, drops or tears each pending write at sectors of 512 B and keeps or
+//! undoes each pending change of a name, as the seed says. A failed sync leaves what it should have written visible and
+//! no longer pending, as Linux does: a later sync succeeds and says nothing about it.
 //!
-//! A [`SimDisk`] is a handle: clones share one disk, and a node that is started again finds on it what the crash left. Files
-//! that were opened before a crash fail from then on.
+//! A [`SimDisk`] is a handle: clones share one disk, and a node that is started again finds on it what the crash left.
+//! Files that were opened before a crash fail from then on.
 
 mod state;
 

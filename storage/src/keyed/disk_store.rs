@@ -1,10 +1,9 @@
 //! [`DiskKeyedNode`]: the keyed store of a node on two threads of its own.
 //!
-//! One thread uses the engine; the other waits for the disk, once for all who wait, so that reads and writes go on
-//! meanwhile. What is left for the first to do after that ([`Map::commit`](super::map::Map::commit)) is short. What the
-//! system refuses for now is waited out by both, and whoever wants something of the store waits with them. redb is reopened
-//! after a fault. After one that lasts nothing is done any more: the node must restart, and if the content was damaged,
-//! the next start sets the store aside.
+//! One thread runs the engine. The other syncs the disk, once for all waiting callers, so reads and writes continue
+//! meanwhile. The first thread's remaining work ([`Map::commit`](super::map::Map::commit)) is short. Both threads wait
+//! out transient system errors, and callers wait with them. redb is reopened after a fault. After a persistent fault
+//! the store stops and the node must restart. If the content was damaged, the next start sets the store aside.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! [`Engine`]: what the keyed store does, synchronously, over the map of any engine.
 //!
-//! Exact snapshots: while one is read, every write first keeps what it replaces (the before-image), if the snapshot has not passed
-//! that key yet. The snapshot then reads the present and prefers the before-images.
+//! Exact snapshots: while one is read, every write first keeps what it replaces (the before-image), if the snapshot has
+//! not passed that key yet. The snapshot then reads the present and prefers the before-images.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

@@ -1,7 +1,7 @@
 //! [`Map`]: what an engine has to be: an ordered map on disk, used by one thread.
 //!
-//! Namespaces, generations, snapshots and installs are the same for every engine and stand in [`super::engine`]. Keys are those of
-//! [`super::layout`].
+//! Namespaces, generations, snapshots and installs are the same for every engine and stand in [`super::engine`]. Keys
+//! are those of [`super::layout`].
 
 use bytes::Bytes;
 

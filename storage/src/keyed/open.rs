@@ -1,4 +1,5 @@
-//! Opening the keyed store with the engine that its folder has, so that a damaged store costs a rebuild and nothing else.
+//! Opening the keyed store with the engine that its folder has, so that a damaged store costs a rebuild and nothing
+//! else.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};

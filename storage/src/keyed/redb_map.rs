@@ -1,14 +1,16 @@
 //! [`RedbMap`]: redb, a tree of pages in one file. [`SteadyMap`] makes a map of it that outlives faults of the disk.
 //!
-//! One write transaction is open at all times: reads see what it has written, and `commit` makes it durable and begins the
-//! next. So nothing is visible that a crash could keep in part, and pages that are changed often between two commits are written
-//! once. redb keeps what a transaction changes in its cache and in the file, where nothing refers to it yet; only the
-//! numbers of the changed pages stay in memory.
+//! One write transaction is open at all times: reads see what it has written, and `commit` makes it durable and begins
+//! the next. So nothing is visible that a crash could keep in part, and pages that are changed often between two
+//! commits are written once. redb keeps what a transaction changes in its cache and in the file, where nothing refers
+//! to it yet; only the numbers of the changed pages stay in memory.
 //!
-//! Keys with the same beginning ([`table_of`]) are in a table of their own, without that beginning: redb fills the leaves of a table whose
-//! keys come in ascending order, as those of characters do, and halves all others; and eighteen bytes for each pair are saved.
+//! Keys with the same beginning ([`table_of`]) are in a table of their own, without that beginning: redb fills the
+//! leaves of a table whose keys come in ascending order, as those of characters do, and halves all others; and eighteen
+//! bytes for each pair are saved.
 //!
-//! redb checks a page's checksum only when it repairs a file. So each value carries a checksum of its own, over key and value.
+//! redb checks a page's checksum only when it repairs a file. So each value carries a checksum of its own, over key and
+//! value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;

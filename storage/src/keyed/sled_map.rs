@@ -1,9 +1,10 @@
-//! [`SledMap`]: the map over sled, opened so that what it says is durable is.
+//! [`SledMap`]: the map over sled, opened so that data which sled reports as durable really is.
 //!
-//! sled 0.34.7 as it ships loses acknowledged data at a power cut: it does not wait for the disk (see [`super::durable`]), the names
-//! of its files are not synced, and half-written `snap.*.generating` files make the next start panic. Hence
-//! [`sync_names`] at the opening, a sync by a descriptor of our own after every flush, and the removal of what was half written.
-//! Its threads, which nobody can join, keep the data file locked a moment longer than the store lives: see [`wait_released`].
+//! sled 0.34.7 as it ships loses acknowledged data at a power cut: it does not wait for the disk (see
+//! [`super::durable`]), the names of its files are not synced, and half-written `snap.*.generating` files make the next
+//! start panic. Hence [`sync_names`] at the opening, a sync by a descriptor of our own after every flush, and the
+//! removal of what was half written. Its threads, which nobody can join, keep the data file locked a moment longer than
+//! the store lives: see [`wait_released`].
 
 use std::fs::{File, TryLockError};
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,9 +1,10 @@
-//! What happens to old segments: live entries are copied forward, the segment becomes journal, the journal becomes a spare.
+//! What happens to old segments: live entries are copied forward, the segment becomes journal, the journal becomes a
+//! spare.
 //!
-//! Only the oldest segment goes, and only when nothing in it is live: its marks stand in the header of the next one. A decision is
-//! taken under the lock, at a moment when the queue is empty, so that memory says exactly what the disk will say after the
-//! batch; it is carried out after that batch, or, without one, whatever was written before, has been synced. The copies of one
-//! turn are bounded, so that nobody waits long for them.
+//! Only the oldest segment is retired, and only when nothing in it is live. Its marks are in the next segment's header.
+//! The decision is made under the lock while the queue is empty, so memory matches what the disk will hold after the
+//! batch. It is carried out once that batch is synced or, without a batch, once all earlier writes are. Each turn
+//! copies a bounded amount, so no caller waits long.
 
 use std::collections::BTreeMap;
 use std::io;

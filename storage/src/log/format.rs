@@ -10,8 +10,8 @@
 //! position term:u64 index:u64
 //! ```
 //!
-//! All three checksums start from the salt and the segment's number, so what a recycled file held before never counts. "synced"
-//! is the end up to which the log was known to be on disk when these bytes were written.
+//! All three checksums start from the salt and the segment's number, so what a recycled file held before never counts.
+//! "synced" is the end up to which the log was known to be on disk when these bytes were written.
 
 use bytes::Bytes;
 use marchland_types::{GroupId, LogIndex, Position, Term, planted};

@@ -1,12 +1,14 @@
 //! [`History`]: what a log has kept of one group, for replay; outside raft's view, and without changing anything.
 //!
-//! Retained segments and live ones are read alike, oldest first, and each entry's place is noted; its bytes are read when they are asked
-//! for. The node that writes the log may run: what it has not finished is the end.
+//! Retained segments and live ones are read alike, oldest first, and each entry's place is noted; its bytes are read
+//! when they are asked for. The node that writes the log may run: what it has not finished is the end.
 //!
-//! What always holds:
-//! - An entry that was taken back, or that may have been, is not shown. Where a part of the log is not readable, only entries that were
-//!   known to be committed before it are kept of what came before it, for the unreadable part may have replaced the others.
-//! - Damage below what was synced is never taken for an end. It is kept with file and offset, for whoever needs what stood there.
+//! Invariants:
+//! - An entry that was taken back, or that may have been, is not shown. Where a part of the log is not readable, only
+//!   entries that were known to be committed before it are kept of what came before it, for the unreadable part may
+//!   have replaced the others.
+//! - Damage below what was synced is never taken for an end. It is kept with file and offset, for whoever needs what
+//!   stood there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

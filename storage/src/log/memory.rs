@@ -1,4 +1,5 @@
-//! What the log keeps of one group in memory: its marks, its entries above the purge mark, and in which segments they lie.
+//! What the log keeps of one group in memory: its marks, its entries above the purge mark, and in which segments they
+//! lie.
 
 use std::collections::VecDeque;
 use std::ops::Range;

@@ -1,7 +1,7 @@
-//! Reads finished segments again, slowly: what rots while nobody reads it is found before it is needed.
+//! Slowly re-reads finished segments, to find corruption before the data is needed.
 //!
-//! A finished segment never changes, and the next one says where it ends; up to there every batch must be whole and follow the one
-//! before it. One that is gone meanwhile was let go of. Nothing is changed.
+//! A finished segment never changes, and the next segment records where it ends. Up to there, every batch must be
+//! intact and in sequence. A segment that disappears meanwhile was retired. Scrubbing changes nothing.
 
 use std::io;
 use std::path::{Path, PathBuf};

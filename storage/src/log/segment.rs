@@ -1,7 +1,8 @@
 //! Names of the log's files, and the preparation of the next segment.
 //!
-//! `000000000007.log` is a segment, `000000000003.journal` one that raft no longer needs, `next.spare` a file of zeros or stale
-//! bytes that becomes the next segment by a rename, `second.spare` the one after it, `next.part` one that is still being filled.
+//! `000000000007.log` is a segment, `000000000003.journal` one that raft no longer needs, `next.spare` a file of zeros
+//! or stale bytes that becomes the next segment by a rename, `second.spare` the one after it, `next.part` one that is
+//! still being filled.
 
 use std::io;
 use std::path::{Path, PathBuf};

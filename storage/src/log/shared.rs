@@ -1,7 +1,7 @@
 //! [`SharedLog`]: the handle through which every group submits and reads, and the queue between it and the writer.
 //!
-//! An operation takes effect in memory and joins the queue under one lock, so that what is read and what will be written never
-//! disagree about an order.
+//! An operation takes effect in memory and joins the queue under one lock, so that what is read and what will be
+//! written never disagree about an order.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;

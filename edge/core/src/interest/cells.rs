@@ -1,7 +1,8 @@
 //! Keeps the cells subscribed that a viewer needs, in all regions around it.
 //!
-//! Of its own region, all around it; of others, those near it that they may hold something in. What always holds: a region that a
-//! viewer holds a cell of, or is shown an entity of, is one of its parts, and a part follows its view.
+//! In its own region a viewer needs all surrounding cells. In other regions it needs the nearby cells where they may
+//! hold entities. Invariants: a region is one of a viewer's parts if the viewer holds one of its cells or sees one of
+//! its entities, and a part follows its view.
 
 use marchland_types::CellId;
 use marchland_types::limits::CELL_SIZE_M;

@@ -7,8 +7,8 @@
 //!                        └ limbo ┘ at most LIMBO_TICKS
 //! ```
 //!
-//! What always holds: an entity has its alias throughout; a region that shows it under a lower move number than another one does is
-//! behind, and not asked.
+//! Invariants: an entity keeps its alias throughout. If two regions show it, the one with the lower move number is
+//! stale and is ignored.
 
 use super::{Changes, Part, PickScratch, Seen, Viewer};
 use crate::views::Views;

@@ -1,8 +1,8 @@
 //! A client's inputs: checked, numbered, kept until they are applied.
 //!
-//! Each action costs the region a call of the game's rules, so actions go on at a rate of their own. One that is too early
-//! waits here, and with it what the client sent after it: numbers have no gaps. A client that does not slow down fills its
-//! window, and is refused for that.
+//! Each action costs the region a call of the game's rules, so actions go on at a rate of their own. One that is too
+//! early waits here, and with it what the client sent after it: numbers have no gaps. A client that does not slow down
+//! fills its window, and is refused for that.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The name of a session between edge and region.
+//! The key by which edge and region identify a session.
 
 use marchland_proto::storage::{AttachOrder, DetachOrder};
 use marchland_types::{AttachNumber, CharacterId, SecretTag, SessionEpoch};

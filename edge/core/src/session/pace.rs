@@ -1,10 +1,11 @@
 //! Lets a character catch up with its player after a stall.
 //!
-//! While a region has no owner, a player walks on and the moves pile up. The region uses them up no faster than they
-//! come, so the character would stay behind for good. As long as too much waits, this edge lets a little less movement
-//! through than time passes. A client that sends less by itself is not shortened (see *Inputs* in `proto/README.md`).
+//! While a region has no owner, the player keeps walking and moves queue up. The region consumes them no faster than
+//! they arrive, so the character would lag for ever. While the backlog is too long, the edge forwards slightly less
+//! movement than the elapsed time. It does not shorten the moves of a client that already sends less (see *Inputs* in
+//! `proto/README.md`).
 //!
-//! Time is counted in ticks of the region, as far as they are heard: so it passes as slowly as the region's.
+//! Time is counted in the ticks received from the region, so it slows down with the region.
 
 use std::collections::VecDeque;
 

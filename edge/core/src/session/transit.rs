@@ -6,8 +6,8 @@
 //!    └─────── NotAdmitted ──> lost ──────┘   └── asked again each second; the directory, if it is not there either
 //! ```
 //!
-//! What always holds: move numbers only grow; a notice that is not news changes nothing; inputs of the client are taken and kept
-//! all the while, and given to nobody until a region has shown that it has the session.
+//! Invariants: move numbers only grow, and a stale notice is ignored. The client's inputs are accepted and buffered
+//! throughout, and are forwarded only after a region has confirmed that it has the session.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Which ticks are shown, after everything of a region was asked for anew.
+//! Decides which ticks are shown after the edge has requested a region's full state again.
 //!
 //! ```text
 //!  edge   ── all cells ──────────────────────────>              owner
@@ -6,8 +6,8 @@
 //!         <── tick 1256, every cell in full ────────────         the answer
 //! ```
 //!
-//! What comes between question and answer lacks what this edge does not have. Players who were sent a frame of it would
-//! be shown everybody where they were before.
+//! Batches that arrive between request and response lack the state that the edge is missing. A frame built from one
+//! would show players all entities at stale positions.
 
 use super::RegionView;
 

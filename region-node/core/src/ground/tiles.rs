@@ -1,10 +1,10 @@
 //! Ground of square tiles, each free or solid, as designers draw it.
 //!
-//! A walker is swept as a square, first east or west, then north or south: exact for each axis, without tunnelling through
-//! thin walls, and sliding along them comes by itself.
+//! A walker is swept as a square, first east or west, then north or south: exact for each axis, without tunnelling
+//! through thin walls, and sliding along them comes by itself.
 //!
-//! A grid may be repeated ([`TileGround::repeated`]): copies of it lie side by side and share its tiles. Where two copies meet, the
-//! outermost tiles of both are free, so that a wall around the grid is a wall around the whole.
+//! A grid may be repeated ([`TileGround::repeated`]): copies of it lie side by side and share its tiles. Where two
+//! copies meet, the outermost tiles of both are free, so that a wall around the grid is a wall around the whole.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Ways around what is solid: from tile to tile, breadth first.
+//! Finds paths around obstacles by breadth-first search over tiles.
 //!
-//! The search begins at the goal, so that the first neighbour of the start that it meets is the next tile of a shortest way. Tiles are at
-//! least as wide as a walker, so whoever walks from middle to middle touches nothing.
+//! The search begins at the goal, so that the first neighbour of the start that it meets is the next tile of a shortest
+//! way. Tiles are at least as wide as a walker, so whoever walks from middle to middle touches nothing.
 
 use std::collections::VecDeque;
 

@@ -1,9 +1,9 @@
-//! Clients that arrive and leave. The highest attach number of a session counts; the rest is ignored, so that two edges can
-//! race.
+//! Attaches and detaches clients. A session's highest attach number wins and the others are ignored, so two edges can
+//! race safely.
 //!
-//! What always holds: whoever does not present the session's secret changes nothing and is told nothing. The other
-//! numbers count up from 1, so they prove nothing. Answers carry the tag of the secret that they are for, and a
-//! detach that names another secret is none.
+//! Invariant: a request without the session's secret changes nothing and gets no answer. The other numbers count up
+//! from 1, so they prove nothing. Each answer carries the tag of its secret. A detach that names another secret is
+//! ignored.
 
 use marchland_proto::cluster::{AttachAnswer, SessionEnd, SessionMoved};
 use marchland_proto::codes::Code;

@@ -8,8 +8,8 @@
 //!                   │                   │ carries it, or nobody is there to take it │
 //! ```
 //!
-//! When the border itself moves, whoever stands beyond it goes in the same way, however far out that is, some each tick. Until then they stay
-//! where they are: the wall keeps them from going farther, and takes nobody back.
+//! When the border itself moves, entities beyond it are handed off in the same way, some each tick, however far out
+//! they are. Until then they stay in place: the wall stops them from going farther but does not pull them back.
 
 use marchland_proto::storage::{GhostBatch, Neighbour};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;

@@ -1,8 +1,8 @@
 //! Entities that leave for another region and that come from one, each whole, in one message.
 //!
-//! In the tick that posts it an entity is gone from here; in the tick that takes it, it is there. In between it is in the channel and
-//! nowhere else. With it goes all that belongs to it: its session with numbers and kept replies, what it holds, its components and
-//! timers, and whatever is attached to it.
+//! In the tick that posts it an entity is gone from here; in the tick that takes it, it is there. In between it is in
+//! the channel and nowhere else. With it goes all that belongs to it: its session with numbers and kept replies, what
+//! it holds, its components and timers, and whatever is attached to it.
 
 use bytes::Bytes;
 use marchland_proto::cluster::SessionMoved;

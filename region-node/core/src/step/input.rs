@@ -1,8 +1,9 @@
-//! Players' inputs: taken at last + 1 only, each once.
+//! Applies players' inputs in sequence, each once: only the number last + 1 is accepted.
 //!
-//! An older one is answered from the kept replies. One after a gap, or one whose answer could not be kept because the client
-//! acknowledges nothing, is not taken and ends the attach: the client resumes, is told the number to go on with, and its
-//! resuming acknowledges what it has. So no number is ever passed over and no answer is lost, in bounded memory.
+//! An older input is answered from the kept replies. An input is rejected if it follows a gap, or if its reply cannot
+//! be kept because the client acknowledges nothing. That ends the attach. The client then resumes, which acknowledges
+//! the replies that it has, and learns the next number. So no number is skipped, no reply is lost, and memory is
+//! bounded.
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;

@@ -1,4 +1,4 @@
-//! Messages of other groups: taken at last + 1 only, each once, whatever they hold.
+//! Accepts messages from other groups in sequence (last + 1 only), each once, whatever their content.
 
 use std::sync::Arc;
 

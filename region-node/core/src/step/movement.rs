@@ -1,8 +1,9 @@
-//! Movement of characters, under a budget of time: nobody moves faster than the clock, however many inputs a client sends.
+//! Movement of characters, under a budget of time: nobody moves faster than the clock, however many inputs a client
+//! sends.
 //!
-//! A tick uses one tick's worth of a character's queued movement. Only what has piled up beyond [`BACKLOG_KEPT_MS`] is caught
-//! up on faster, out of the time that was saved while inputs were late: so others see an even walk although inputs arrive in
-//! bursts, and a client is never far behind its own inputs.
+//! A tick uses one tick's worth of a character's queued movement. Only what has piled up beyond [`BACKLOG_KEPT_MS`] is
+//! caught up on faster, out of the time that was saved while inputs were late: so others see an even walk although
+//! inputs arrive in bursts, and a client is never far behind its own inputs.
 
 use marchland_types::limits::TICK_MS;
 

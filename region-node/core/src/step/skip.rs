@@ -1,8 +1,9 @@
 //! Applies an entry that an operator had skipped, without its rules.
 //!
-//! It must not run what may have failed, so it runs no rule of the game: a tick passes in which the world stands still. What the entry
-//! brought is not lost in silence: commands are answered `Internal`, messages and orders are taken and set aside, and whatever only concerns
-//! the bookkeeping of channels and sessions takes effect. An attach is not answered; its edge asks again.
+//! It must not run what may have failed, so it runs no rule of the game: a tick passes in which the world stands still.
+//! What the entry brought is not lost in silence: commands are answered `Internal`, messages and orders are taken and
+//! set aside, and whatever only concerns the bookkeeping of channels and sessions takes effect. An attach is not
+//! answered; its edge asks again.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{

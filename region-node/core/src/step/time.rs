@@ -1,15 +1,16 @@
 //! Region time: how it passes, and how it leaps.
 //!
-//! Region time is two things at once: the game's clock of day, and what deadlines are counted in. Both pass alike while the region lives.
-//! Where it did not live (the world was down, a clock was wrong), the clock of day leaps, and every deadline leaps with it:
+//! Region time is two things at once: the game's clock of day, and what deadlines are counted in. Both pass alike while
+//! the region lives. Where it did not live (the world was down, a clock was wrong), the clock of day leaps, and every
+//! deadline leaps with it:
 //!
 //! ```text
 //! clock of day   12:00:00 ── down for a day ── 12:00:00, tomorrow
 //! a timer due    12:00:05                      12:00:05, tomorrow      still five seconds away
 //! ```
 //!
-//! A leap is marked in its tick's entry. Time never goes back: a region that is ahead waits until the clocks have caught up, at nearly
-//! full speed. How much to propose is up to the owner.
+//! A leap is marked in its tick's entry. Time never goes back: a region that is ahead waits until the clocks have
+//! caught up, at nearly full speed. How much to propose is up to the owner.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

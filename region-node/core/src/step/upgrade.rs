@@ -1,7 +1,7 @@
 //! New rules take over a region.
 //!
-//! Whoever comes here has them: its ground and the types of its components are those of the new build already, because it read the
-//! state under the barrier.
+//! A replica that reaches this step has the new rules. It loaded the state under the barrier, so its ground and
+//! component types are already those of the new build.
 
 use std::convert::Infallible;
 

@@ -1,7 +1,8 @@
 //! Several regions of one world with the channels between them, tick by tick: what borders do, without a cluster.
 //!
-//! Messages, acknowledgements and ghosts take one tick. A region can be taken out of service: it takes part in nothing until it comes
-//! back, as one whose group has no majority. Every region is checked after every tick, and so is that nobody is in two places.
+//! Messages, acknowledgements and ghosts take one tick. A region can be taken out of service: it takes part in nothing
+//! until it comes back, as one whose group has no majority. Every region is checked after every tick, and so is that
+//! nobody is in two places.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

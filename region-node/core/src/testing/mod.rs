@@ -1,10 +1,10 @@
 //! For tests of games: tells whether rules are deterministic and whether their state survives a restart.
 //!
-//! [`restore_midway`] gives one log to two replicas. One lives through it; the other is encoded and restored at the points
-//! that the caller names. After every entry their hashes must be equal; when they are not, the first part that differs is
-//! named. What breaks this test breaks a running world: a replica that restarts would be thrown out of its group. An entry at which
-//! the game's tick panics is met as a running world meets it: both replicas go back to before it, and skip it.
-//! [`Script`] writes such logs. [`Country`] has several regions side by side, and what borders do.
+//! [`restore_midway`] gives one log to two replicas. One lives through it; the other is encoded and restored at the
+//! points that the caller names. After every entry their hashes must be equal; when they are not, the first part that
+//! differs is named. What breaks this test breaks a running world: a replica that restarts would be thrown out of its
+//! group. An entry at which the game's tick panics is met as a running world meets it: both replicas go back to before
+//! it, and skip it. [`Script`] writes such logs. [`Country`] has several regions side by side, and what borders do.
 
 mod country;
 mod script;

@@ -1,5 +1,5 @@
-//! Which entities are in which cell. Not state: it is made anew from the bodies, so its order within a cell must be, and
-//! is, by slot.
+//! Which entities are in which cell. Not state: it is made anew from the bodies, so its order within a cell must be,
+//! and is, by slot.
 
 use std::collections::BTreeMap;
 

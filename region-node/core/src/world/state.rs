@@ -1,5 +1,5 @@
-//! The logical state of a region, all of it: what is hashed, stored and restored. Cloning it is cheap, because chunks are
-//! shared until one side writes.
+//! The logical state of a region, all of it: what is hashed, stored and restored. Cloning it is cheap, because chunks
+//! are shared until one side writes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

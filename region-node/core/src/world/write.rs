@@ -1,5 +1,5 @@
-//! The only writes to the state. While a handler of the game runs, each leaves in the journal what it wrote over, so that a
-//! handler that panics is undone exactly, newest write first.
+//! The only writes to the state. While a handler of the game runs, each leaves in the journal what it wrote over, so
+//! that a handler that panics is undone exactly, newest write first.
 
 use bytes::Bytes;
 use marchland_types::limits::NAME_MAX_BYTES;

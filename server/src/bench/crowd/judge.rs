@@ -1,4 +1,4 @@
-//! Judges what players were shown, beside them, as the committed state comes in.
+//! Checks the players' frames against the committed state as it arrives, while the players run.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

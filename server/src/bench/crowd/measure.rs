@@ -1,4 +1,4 @@
-//! Plays a crowd against a cluster made for it, and takes what its servers cost.
+//! Runs a crowd against a dedicated cluster and measures the cost to its servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,9 +1,9 @@
-//! The one figure for what the server is for: processor time of all server processes for one correct delivered update.
+//! The headline benchmark: processor time of all server processes per correct delivered update.
 //!
 //! A square in which about 40 others lie within 50 m of a player; everybody walks at 5 m/s, with headings redrawn every
 //! one to three seconds and jittered at every command; 10 commands a second each; each is shown up to the 32 nearest
-//! within 50 m at 20 Hz. A frame counts only if it is right: what it shows is held against the committed state of its tick.
-//! Servers and players are pinned to different processors.
+//! within 50 m at 20 Hz. A frame counts only if it is right: what it shows is held against the committed state of its
+//! tick. Servers and players are pinned to different processors.
 
 mod baseline;
 mod judge;

@@ -1,10 +1,11 @@
 //! The committed state, as the owners publish it, and what a player should be shown of it.
 //!
-//! Observers follow every cell of every region by the same stream as an edge. Frames wait until the observers have their
-//! tick; then what was shown is held against what was committed.
+//! Observers follow every cell of every region by the same stream as an edge. Frames wait until the observers have
+//! their tick; then what was shown is held against what was committed.
 //!
-//! Regions tick each at its own moment. A frame is its own region's tick; of the others it shows what stood there at that time, or the tick
-//! before or after. Who is on the way from one region to another is in neither, and stays shown where the one had it last.
+//! Each region ticks at its own moment. A frame is a tick of its own region, and shows other regions as of that time,
+//! give or take one tick. An entity in handoff is in neither region, and stays visible at its last position in the old
+//! one.
 
 use std::collections::{BTreeMap, HashMap};
 

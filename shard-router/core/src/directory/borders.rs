@@ -1,8 +1,9 @@
 //! The map changes: borders between the regions of a world move.
 //!
-//! The new map counts from this entry on for whoever asks the directory; each region goes by its own until it takes the message that it is
-//! sent here. What regions send each other carries the epoch that they go by, and waits where that is not known yet: so no region is
-//! handed somebody for ground that it does not know to be its own. That is why all of them are told, also those far away.
+//! The directory serves the new map from this entry on. Each region uses its old map until it accepts the message
+//! posted here. Messages between regions carry the sender's map epoch, and wait until the receiver knows that epoch. So
+//! no region is handed an entity for ground that it does not know it owns. That is why all regions are notified, even
+//! distant ones.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;

@@ -1,4 +1,4 @@
-//! The world begins: name, map, plans, key of its sign-in tokens. Once; the same again changes nothing.
+//! A world's genesis: its name, map, plans and sign-in token key. Repeating it changes nothing.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis};

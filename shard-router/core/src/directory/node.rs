@@ -1,10 +1,12 @@
 //! A node asks for the incarnation of its data folder, or tells the one that it has.
 //!
-//! The realm issues incarnations; a directory records what was issued if that is above everything that it knows of the node. An
-//! order that names nothing issued is from a log of before there was a realm: then the node's new folder gets the next one.
+//! The realm issues incarnations. A directory records one if it is higher than any that it knows for the node. An order
+//! without an issued incarnation comes from a log older than the realm; the node's new folder then gets the next
+//! number.
 //!
-//! Founding folders took the first incarnation before there was a directory, and say so when they register. A new folder of a
-//! founding node gets the second at least, also when the lost one never came to register: it may have voted.
+//! Founding folders took the first incarnation before there was a directory, and say so when they register. A new
+//! folder of a founding node gets the second at least, also when the lost one never came to register: it may have
+//! voted.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryAnswer, NodeRegistration};

@@ -1,8 +1,8 @@
 //! Many characters at once: names and accounts of characters that their vaults are told to keep.
 //!
-//! The order names the id that its first character gets, so that a repeated one is known for what it is. The directory comes
-//! first, for it gives out the ids; then the vaults make the characters. Whoever signs in as one of them in between waits for
-//! its vault to have it, and has to sign in again.
+//! The order names the id of its first character, so a duplicate is recognised. The directory goes first because it
+//! issues the ids, and the vaults then create the characters. A player who signs in as one of them in between waits
+//! until its vault has it, and must sign in again.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{CharacterSeed, DirectoryAccount, DirectoryAnswer, DirectoryCharacter};

@@ -1,8 +1,8 @@
 //! Sign-in: an account takes a character into a new session.
 //!
-//! A free name makes a new character, a name of the account's own is signed in again, another's is refused. Each sign-in
-//! raises the character's session epoch and posts `Admit` to the region that has it, or `Withdraw` to its vault. The same order gives the same answer,
-//! for as long as the last [`REQUESTS_KEPT`] orders go back.
+//! A free name makes a new character, a name of the account's own is signed in again, another's is refused. Each
+//! sign-in raises the character's session epoch and posts `Admit` to the region that has it, or `Withdraw` to its
+//! vault. The same order gives the same answer, for as long as the last [`REQUESTS_KEPT`] orders go back.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;

@@ -1,7 +1,7 @@
 //! A receiver has taken messages: the channel to it is trimmed.
 //!
-//! An acknowledgement carries the receiver's cut, as messages do. Else a message could be in no place at a cut: taken after the
-//! receiver's cut, and gone from the outbox before the sender's.
+//! An acknowledgement carries the receiver's cut, as messages do. Else a message could be in no place at a cut: taken
+//! after the receiver's cut, and gone from the outbox before the sender's.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{ChannelAck, ChannelMessage};

@@ -1,4 +1,4 @@
-//! Cuts: moments of a whole world, taken before whatever was sent after them.
+//! Cuts: consistent snapshots of a whole world. A group takes a cut before it accepts anything sent after that cut.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, DirectoryCut};

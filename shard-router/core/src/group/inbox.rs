@@ -1,8 +1,9 @@
 //! Messages from other groups, taken at last + 1 only.
 //!
 //! An older message was taken before and changes nothing; a later one is refused with the number expected. A message
-//! with a higher cut number takes its cut first. What a group cannot use is set aside under its number, visibly:
-//! it might hold an entity. If what follows from a message has no room in a channel, the message is not taken and comes again.
+//! with a higher cut number takes its cut first. What a group cannot use is set aside under its number, visibly: it
+//! might hold an entity. If what follows from a message has no room in a channel, the message is not taken and comes
+//! again.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ChannelMessage;

@@ -1,8 +1,8 @@
 //! What all keyed groups have in common: how a transition ends, channels, cuts.
 //!
-//! A group's transition function is its own; it decides what its entries mean. Here is what must be the same in all of them:
-//! messages are taken at last + 1 only, posted ones wait until they are acknowledged, and a cut is taken before whatever was
-//! sent after it.
+//! A group's transition function is its own; it decides what its entries mean. Here is what must be the same in all of
+//! them: messages are taken at last + 1 only, posted ones wait until they are acknowledged, and a cut is taken before
+//! whatever was sent after it.
 
 pub(crate) mod ack;
 pub(crate) mod cut;

@@ -1,7 +1,7 @@
 //! Nodes, their data folders and the incarnations of these: what realm and directories have in common.
 //!
-//! The same folder gets the same incarnation for ever, and no two folders of a node get the same one. A folder that was replaced
-//! is told so: another folder speaks for its node now, and its addresses are not recorded.
+//! The same folder gets the same incarnation for ever, and no two folders of a node get the same one. A folder that was
+//! replaced is told so: another folder speaks for its node now, and its addresses are not recorded.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryFolder, DirectoryNode, GroupPlan, NodeRegistered, NodeRegistration};

@@ -1,9 +1,10 @@
-//! Tokens that a studio's own site issues: JSON Web Tokens (RFC 7519), signed with a key whose public half the site publishes.
+//! Tokens that a studio's own site issues: JSON Web Tokens (RFC 7519), signed with a key whose public half the site
+//! publishes.
 //!
-//! What must always hold:
+//! Invariants:
 //!
-//! - A key has one algorithm. The token's header must name the same one, and chooses nothing (RFC 8725, section 3.1): neither `none`
-//!   nor an HMAC over the text of a public key is ever taken.
+//! - A key has one algorithm. The token's header must name the same one, and chooses nothing (RFC 8725, section 3.1):
+//!   neither `none` nor an HMAC over the text of a public key is ever taken.
 //! - A token says who issued it, for whom, about whom, and until when. All of that is checked.
 //! - An account is made of issuer and subject, so no two issuers share one, unless the operator wants plain subjects.
 //!

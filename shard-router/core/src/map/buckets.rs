@@ -1,5 +1,5 @@
-//! An index of a map by place: the ground is cut into about as many equal buckets as there are regions, and each knows the regions
-//! that reach into it. What is asked of it is a superset; whoever asks compares edges.
+//! A spatial index of a map. The ground is divided into equal buckets, about as many as there are regions, and each
+//! lists the regions that overlap it. A query returns a superset, so the caller must compare bounds.
 
 use super::MapRegion;
 

@@ -1,7 +1,7 @@
 //! Whether one map's ground is part of another's, exactly: by edges as they are, not by areas, which are rounded.
 //!
-//! The edges of the other map's regions cut a region into pieces. Each piece belongs to one region of the other map as a whole, or to none, so
-//! the north-west corner tells for all of it: ground is half-open.
+//! The edges of the other map's regions cut a region into pieces. Each piece belongs to one region of the other map as
+//! a whole, or to none, so the north-west corner tells for all of it: ground is half-open.
 
 use super::{MapRegion, RegionMap};
 

@@ -1,7 +1,7 @@
 //! Finds two regions of a map that overlap, in time that grows with their number and not with its square.
 //!
-//! A line sweeps over the ground from west to east. Regions that it crosses do not overlap each other, so in the order of their northern
-//! edges only the two beside a new one can overlap it.
+//! A line sweeps over the ground from west to east. Regions that it crosses do not overlap each other, so in the order
+//! of their northern edges only the two beside a new one can overlap it.
 
 use std::collections::BTreeMap;
 

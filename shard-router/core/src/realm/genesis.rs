@@ -1,4 +1,4 @@
-//! The realm begins: name of the cluster, its own members. Once; the same again changes nothing.
+//! The realm's genesis: the cluster's name and the realm's members. Repeating it changes nothing.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{RealmAnswer, RealmGenesis};

@@ -1,7 +1,7 @@
 //! The realm: what all worlds of a deployment have in common.
 //!
-//! It knows the worlds with the members of their directories, which are recorded before a directory is initialised, and it issues
-//! the incarnations of the nodes' data folders. Worlds go on without it; what needs it waits.
+//! It knows the worlds with the members of their directories, which are recorded before a directory is initialised, and
+//! it issues the incarnations of the nodes' data folders. Worlds go on without it; what needs it waits.
 //!
 //! ```text
 //! a world begins   ── World, with its plan ──▶ recorded: its directory may be initialised

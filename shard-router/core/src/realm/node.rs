@@ -1,8 +1,9 @@
 //! A directory asks for the incarnation of a folder, or tells the one that a folder has.
 //!
-//! What is issued is above everything that was issued here, that the directory has seen, and that the world's founders took. A
-//! folder that has an incarnation already, from its founding or from a directory of before there was a realm, is bound to it if
-//! that is above all that are known; a later claim of another folder to the same one is told that it was superseded.
+//! A new incarnation is higher than any that the realm issued, the directory has seen or the world's founders took. A
+//! folder may already have an incarnation, from founding or from a directory older than the realm. It is bound to that
+//! one if it is higher than all known ones. Another folder that claims the same one later is told that it was
+//! superseded.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{RealmAnswer, RealmNode};

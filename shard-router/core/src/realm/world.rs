@@ -1,4 +1,5 @@
-//! A world is recorded, with the members of its directory, before that is initialised. Once; the same again changes nothing.
+//! A world is recorded, with the members of its directory, before that is initialised. Once; the same again changes
+//! nothing.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,8 @@
-//! What a vault held at a cut, told from what it holds now and what it listed since.
+//! Reconstructs a vault's state at a cut from its current records and its undo list.
 //!
-//! Exact even if the records are read while entries are applied, as long as the list is read last: whatever changed after the
-//! cut, and so may have been read before or after its change, is in the list as it was at the cut. Its first mention counts.
+//! The result is exact even if entries are applied during the read, provided the list is read last. A record that
+//! changed after the cut may have been read before or after the change, but its first entry in the list has its value
+//! at the cut.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! A character that logged out comes to its vault.
 //!
-//! Whatever comes in is kept in some form: as what the vault keeps, or set aside if something newer is known. Two of one
-//! character are the fault of whoever sent them, and a person has to look which one is true.
+//! A deposited record is never dropped. It becomes the current record, or is set aside if a newer one is known. Two
+//! copies of one character are the sender's fault, and an operator must decide which is right.
 
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{ChannelMessage, Deposit, LocationUpdate, Moved, VaultCharacter};

@@ -1,7 +1,8 @@
 //! A vault: characters that are logged out, kept as bytes that only regions read.
 //!
-//! A character comes by `Deposit` from the region that it left, and goes by `Admit` to the region that the directory names.
-//! Every move raises its move number. What the vault keeps of one that went is a stub, until the directory drops it:
+//! A character comes by `Deposit` from the region that it left, and goes by `Admit` to the region that the directory
+//! names. Every move raises its move number. What the vault keeps of one that went is a stub, until the directory drops
+//! it:
 //!
 //! ```text
 //! region A       vault                    directory           region B

@@ -1,8 +1,9 @@
-//! Lists what a vault changed after a cut, as it was before.
+//! A vault's undo list: the previous values of records that changed after a cut.
 //!
-//! A vault holds far more than memory does, so no copy is made at a cut. From then on each change leaves what it changed in a
-//! list of bounded length; read from its end back to where it stood at the cut, it leads from the state of now to that of the
-//! cut. When it has run over the newest cut, nothing is listed until there is another one. `docs/design/realm-and-vaults.md` says why.
+//! A vault is far larger than memory, so a cut makes no copy. Instead, each later change appends the old value to a
+//! bounded list. Reading the list backwards to the cut's position turns the current state into the state at the cut.
+//! Once the list has overrun the newest cut, nothing is recorded until the next cut. `docs/design/realm-and-vaults.md`
+//! says why.
 
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::vault_undo::What;

@@ -1,9 +1,9 @@
 //! [`Backend`]: redb's file on a [`Disk`](crate::disk::Disk), so that the simulated disk tears and loses what the real
 //! one would.
 //!
-//! redb does nothing any more after one error of its file. So refusals that pass are waited out here, and redb never
-//! hears of them. What was written since the last sync is remembered for that: a sync that is refused, or fails, may drop
-//! it although it can still be read, and it is written anew.
+//! redb refuses all work after one I/O error, so the backend waits out transient errors and hides them from redb. To do
+//! so it remembers all writes since the last sync. A refused or failed sync may drop those writes even though they can
+//! still be read, so they are written again.
 
 use std::fmt;
 use std::io;

@@ -4,8 +4,8 @@
 //! commit is kept here. After a fault redb is opened anew, every page is verified, the changes are made again, and what
 //! failed is tried again: nobody who uses the map notices more than a pause. A fault that lasts is returned.
 //!
-//! Each commit has a number, which is in the store. A disk that says after a fault that an earlier commit was the last
-//! one has lost what was acknowledged: that is damage, and nothing is built on it.
+//! Each commit stores its number. If an earlier commit is the last one after a fault, the disk has lost acknowledged
+//! data. The store then counts as damaged and is not used further.
 
 use std::time::Duration;
 
