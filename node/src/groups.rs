@@ -13,7 +13,7 @@ use marchland_raft::{Group, RaftNode};
 use marchland_region::{GhostPosts, RegionMachineOptions, RegionPort, RegionUnit, RegionsService};
 use marchland_router::{
     Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient, Registry,
-    Vault, keep_realm_told,
+    Vault, report_to_realm,
 };
 use marchland_router_core::{MapRegion, RegionMap, grid};
 use marchland_storage::checkpoint::Checkpoints;
@@ -144,7 +144,7 @@ impl<S: Seams> Opening<'_, S> {
         if let Some(founding) = founding.needed().filter(|_| founds) {
             tasks.spawn(founding.run());
         }
-        tasks.spawn(keep_realm_told(directory.service(), realm, (*registry).clone()));
+        tasks.spawn(report_to_realm(directory.service(), realm, (*registry).clone()));
         let members: Vec<_> = settings.members.iter().map(|(node, m)| (*node, m.grpc.clone())).collect();
         let routes = Members { raft: (*raft).clone(), list: members.clone() };
         let delivery = Arc::new(PeerDelivery::new((*peers).clone(), routes));

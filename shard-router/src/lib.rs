@@ -53,7 +53,7 @@ pub use realm::client::{RealmClient, RealmError};
 pub use realm::issuer::Issuer;
 pub use realm::members::keep_members;
 pub use realm::registry::Registry;
-pub use realm::report::keep_realm_told;
+pub use realm::report::report_to_realm;
 pub use realm::service::{RealmService, RealmSlot};
 pub use vault::Vault;
 pub use vault::server::Vaults;

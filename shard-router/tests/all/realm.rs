@@ -17,7 +17,7 @@ use marchland_raft::{BoxFuture, Machine, NodeOptions, RaftNode, Role};
 use marchland_router::core::check_realm;
 use marchland_router::{
     Audited, ClientOptions, Directories, Directory, DirectoryClient, DirectoryError, DirectoryOptions, DirectoryService,
-    DirectoryView, Issuer, Peers, Realm, RealmClient, RealmError, RealmService, RealmSlot, RealmView, Registry, keep_realm_told,
+    DirectoryView, Issuer, Peers, Realm, RealmClient, RealmError, RealmService, RealmSlot, RealmView, Registry, report_to_realm,
 };
 use marchland_storage::disk::SimDisk;
 use marchland_storage::keyed::{KeyedNode, SimKeyedNode};
@@ -287,7 +287,7 @@ async fn a_directory_is_recorded_asks_and_tells_what_it_knew_before() {
     ] {
         assert_eq!(node.directory.service().order(body).await.unwrap().code, 0);
     }
-    let telling = tokio::spawn(keep_realm_told(node.directory.service(), node.client.clone(), node.registry.clone()));
+    let telling = tokio::spawn(report_to_realm(node.directory.service(), node.client.clone(), node.registry.clone()));
     let known = async |count: usize| {
         for _ in 0..1000 {
             let nodes = service.view().nodes().await.unwrap();
