@@ -1,13 +1,13 @@
 //! The machine against every kind of client, region and clock.
 
 use marchland_proto::client::{
-    Action, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, client_message, hello::How, input::What,
+    Action, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, Waiting, client_message, hello::How, input::What,
 };
 use marchland_proto::cluster::{AttachAnswer, SessionBatch, SessionEnd, StoredReply};
 use marchland_proto::records::OwnState;
 use marchland_proto::storage::{SignInAnswer, stored_input};
 use marchland_types::limits::{ACTION_MAX_BYTES, INPUTS_PER_MESSAGE_MAX, TYPED_NAME_MAX_BYTES, UNACKED_COMMANDS_MAX};
-use marchland_types::{CharacterId, RegionId, WorldId};
+use marchland_types::{CharacterId, RegionId, SecretTag, WorldId};
 use proptest::prelude::*;
 
 use super::*;
