@@ -12,7 +12,7 @@ use simulation::studio::{Action, Code, Deeds, Moment, Move, Player, Reply};
 /// How long one direction is kept.
 const WALK: Duration = Duration::from_millis(1_500);
 
-/// Someone without a plan.
+/// Someone who mostly heads for ore.
 #[derive(Default)]
 pub(crate) struct Wanderer {
     bag: Vec<u64>,
@@ -22,13 +22,18 @@ pub(crate) struct Wanderer {
 
 impl Player for Wanderer {
     fn act(&mut self, moment: &mut Moment<'_>) -> Deeds {
+        let own = moment.view.own();
+        let veins = moment.view.others().filter(|(_, other)| other.kind == kind::ORE).map(|(_, other)| other.position());
+        let ore = veins.map(|[x, _, z]| (x - own.x, z - own.z)).min_by(|a, b| a.0.hypot(a.1).total_cmp(&b.0.hypot(b.1)));
         if moment.now >= self.until {
-            self.heading = moment.random.random_range(0.0..TAU);
+            // A run lasts some seconds. Who walks at random finds no ore in that time, and tries none of the rules about it.
+            self.heading = match ore {
+                Some((x, z)) if moment.random.random_bool(0.7) => z.atan2(x).rem_euclid(TAU),
+                _ => moment.random.random_range(0.0..TAU),
+            };
             self.until = moment.now + WALK;
         }
-        let own = moment.view.own();
-        let in_reach = |[x, _, z]: [f32; 3]| (x - own.x).hypot(z - own.z) < REACH_M;
-        let at_ore = moment.view.others().any(|(_, other)| other.kind == kind::ORE && in_reach(other.position()));
+        let at_ore = ore.is_some_and(|(x, z)| x.hypot(z) < REACH_M);
         if at_ore {
             // There is more to take here.
             self.until = moment.now + WALK;
