@@ -33,6 +33,12 @@ func fail() -> void:
 
 ## Field number and wire type of the next field.
 func read_key() -> int:
+	# Most keys are one byte, and a call costs more than reading it.
+	if position < limit:
+		var byte := _bytes[position]
+		if byte >= 8 and byte < 128:
+			position += 1
+			return byte
 	var value := read_uint64()
 	if value < 8 or value > 0xFFFFFFFF:
 		fail()

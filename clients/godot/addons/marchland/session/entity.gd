@@ -32,10 +32,7 @@ var facing := 0.0
 var speed := 0.0
 
 # Where it was by the newest frame, exactly.
-var _x := 0
-var _y := 0
-var _z := 0
-var _yaw := 0
+var _quanta := Vector3i.ZERO
 # The last known positions, in a ring.
 var _newest := 0
 var _times := PackedFloat64Array()
@@ -87,35 +84,32 @@ func leave() -> void:
 	left.emit()
 
 
-## It moved by so much, in quanta. For the addon.
-func move(dx: int, dy: int, dz: int, yaw: int, since_ms: float, server_ms: float) -> void:
-	place(_x + dx, _y + dy, _z + dz, yaw, since_ms, server_ms)
+## It moved by so many quanta until [param server_ms], and not before [param since_ms]. For the
+## addon. Nearly all of a frame's time is spent here, so it calls nothing.
+func move(by: Vector3i, yaw: int, since_ms: float, server_ms: float) -> void:
+	var at := (_newest + 1) % KEPT
+	if _times[_newest] < since_ms:
+		_times[at] = since_ms
+		_places[at] = _places[_newest]
+		_facings[at] = _facings[_newest]
+		at = (at + 1) % KEPT
+	_quanta += by
+	_times[at] = server_ms
+	_places[at] = _quanta * QUANTUM_M
+	_facings[at] = yaw * (TAU / 256.0)
+	_newest = at
+	_at_rest = false
+	_has_news = true
 
 
 ## It moved to a place on the ground, at its height. For the addon.
 func move_to(x: int, z: int, yaw: int, since_ms: float, server_ms: float) -> void:
-	place(x, _y, z, yaw, since_ms, server_ms)
+	place(x, _quanta.y, z, yaw, since_ms, server_ms)
 
 
-## It is at a place, in quanta, at [param server_ms], and did not move before [param since_ms]. For
-## the addon.
+## It moved to a place, in quanta. For the addon.
 func place(x: int, y: int, z: int, yaw: int, since_ms: float, server_ms: float) -> void:
-	if _times[_newest] < since_ms:
-		var before := _newest
-		_newest = (_newest + 1) % KEPT
-		_times[_newest] = since_ms
-		_places[_newest] = _places[before]
-		_facings[_newest] = _facings[before]
-	_x = x
-	_y = y
-	_z = z
-	_yaw = yaw & 255
-	_newest = (_newest + 1) % KEPT
-	_times[_newest] = server_ms
-	_places[_newest] = Vector3(x, y, z) * QUANTUM_M
-	_facings[_newest] = _yaw * TAU / 256.0
-	_at_rest = false
-	_has_news = true
+	move(Vector3i(x, y, z) - _quanta, yaw & 255, since_ms, server_ms)
 
 
 ## Goes to where it was at a moment of the world. When frames were late it stood still meanwhile,

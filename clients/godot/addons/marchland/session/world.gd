@@ -115,27 +115,25 @@ func _move(motion: PackedByteArray, since: float) -> bool:
 		var end := at + 2 + record * motion[at + 1]
 		if end > size:
 			return false
-		at += 2
-		while at < end:
-			var entity := _by_alias[motion[at]]
-			if entity != null:
-				var yaw := motion[at + record - 1]
-				match kind:
-					0:
-						var dx := motion.decode_s8(at + 1)
-						entity.move(dx, 0, motion.decode_s8(at + 2), yaw, since, server_ms)
-					1:
-						var dx := motion.decode_s8(at + 1)
-						var dy := motion.decode_s8(at + 2)
-						entity.move(dx, dy, motion.decode_s8(at + 3), yaw, since, server_ms)
-					2:
-						var x := _s24(motion, at + 1)
-						entity.move_to(x, _s24(motion, at + 4), yaw, since, server_ms)
-					_:
-						var x := _s24(motion, at + 1)
-						var y := motion.decode_s16(at + 4)
-						entity.place(x, y, _s24(motion, at + 6), yaw, since, server_ms)
-			at += record
+		for i in range(at + 2, end, record):
+			var entity := _by_alias[motion[i]]
+			if not entity:
+				continue
+			if kind == 0:
+				var by := Vector3i(motion.decode_s8(i + 1), 0, motion.decode_s8(i + 2))
+				entity.move(by, motion[i + 3], since, server_ms)
+			elif kind == 1:
+				var dx := motion.decode_s8(i + 1)
+				var by := Vector3i(dx, motion.decode_s8(i + 2), motion.decode_s8(i + 3))
+				entity.move(by, motion[i + 4], since, server_ms)
+			elif kind == 2:
+				var x := _s24(motion, i + 1)
+				entity.move_to(x, _s24(motion, i + 4), motion[i + 7], since, server_ms)
+			else:
+				var x := _s24(motion, i + 1)
+				var y := motion.decode_s16(i + 4)
+				entity.place(x, y, _s24(motion, i + 6), motion[i + 9], since, server_ms)
+		at = end
 	return true
 
 
