@@ -138,7 +138,7 @@ impl Replay {
             let committed = replay.committed.filter(|committed| holds(*committed)).max(replay.purged);
             let mut group = GroupLog::new(Marks { vote: replay.vote, committed, purged: replay.purged });
             let first = group.first();
-            for (expected, (index, (entry, segment))) in (first..).zip(replay.entries.range(first..)) {
+            for (expected, (index, (entry, segment))) in (first..=u64::MAX).zip(replay.entries.range(first..)) {
                 let entry = std::slice::from_ref(entry);
                 if *index != expected || group.check_append(entry).is_err() {
                     return Err(OpenError::MissingEntry { dir: dir.to_owned(), group: id, index: LogIndex(expected) });
