@@ -20,6 +20,7 @@ pub enum StopKind {
 pub fn node_stop_requested(read_again: SyncSender<()>) -> io::Result<impl Future<Output = StopKind>> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let mut hangup = signal(SignalKind::hangup())?;
+    mask_node_signals(libc::SIG_UNBLOCK)?;
     Ok(async move {
         loop {
             tokio::select! {
@@ -32,6 +33,25 @@ pub fn node_stop_requested(read_again: SyncSender<()>) -> io::Result<impl Future
             }
         }
     })
+}
+
+/// For a parent, between fork and exec: signals wait until the node handles them. A node that is asked to stop in its
+/// first milliseconds would otherwise be killed.
+pub fn hold_node_signals() -> io::Result<()> {
+    mask_node_signals(libc::SIG_BLOCK)
+}
+
+fn mask_node_signals(how: libc::c_int) -> io::Result<()> {
+    // SAFETY: async-signal-safe calls on a set that lives on this stack.
+    let code = unsafe {
+        let mut set: libc::sigset_t = std::mem::zeroed();
+        libc::sigemptyset(&mut set);
+        for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGHUP] {
+            libc::sigaddset(&mut set, signal);
+        }
+        libc::pthread_sigmask(how, &set, std::ptr::null_mut())
+    };
+    if code == 0 { Ok(()) } else { Err(io::Error::from_raw_os_error(code)) }
 }
 
 /// Resolves at the first Ctrl-C or SIGTERM. From the call on, neither ends the process by itself.

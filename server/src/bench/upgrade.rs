@@ -70,9 +70,11 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
         let ((), upgraded) = tokio::try_join!(kill, give(cluster, first))?;
         ensure!(upgraded.rules.version == round.get() as u64 + 1, "round {} brought rules {}", round.get(), upgraded.rules);
         for node in (1..=3).filter(|node| *node != first) {
-            replace(servers, node).await?;
+            // Stopping a node while another one starts would take the majority away.
             servers.until_ready().await?;
+            replace(servers, node).await?;
         }
+        servers.until_ready().await?;
         Ok(began.elapsed())
     };
     let params = json!({ "players": args.players, "rounds": args.rounds, "regions": 4, "nodes": 3, "fsync": true });

@@ -120,6 +120,8 @@ fn spawn(config: &Path, log: &Path, pin: Option<usize>, awaits_rules: bool) -> i
         .stderr(out)
         // Ctrl-C goes to `up` alone, which then stops the nodes in order.
         .process_group(0);
+    // SAFETY: it makes only async-signal-safe calls.
+    unsafe { command.pre_exec(marchland_node::signals::hold_node_signals) };
     pin_child(&mut command, pin);
     command.spawn()
 }
