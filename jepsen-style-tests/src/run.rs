@@ -8,7 +8,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use marchland_storage::disk::{Disk, RealDisk};
 
+/// Room for a cluster, with the reserve that its nodes want.
+const MEMORY_BYTES: u64 = 2 << 30;
 const LOCK: &str = "lock";
 
 /// One run of the tests.
@@ -20,9 +23,20 @@ pub struct Run {
 impl Run {
     /// Sweeps what earlier runs left and makes a folder for this one.
     pub fn begin() -> anyhow::Result<Self> {
+        Self::begin_below(&std::env::temp_dir())
+    }
+
+    /// The same in memory, if the machine has a file system there with room.
+    #[must_use]
+    pub fn begin_in_memory() -> Option<Self> {
+        let memory = Path::new("/dev/shm");
+        RealDisk.free_bytes(memory).ok().filter(|free| *free >= MEMORY_BYTES).and_then(|_| Self::begin_below(memory).ok())
+    }
+
+    fn begin_below(base: &Path) -> anyhow::Result<Self> {
         // SAFETY: plain system call without arguments.
         let user = unsafe { libc::getuid() };
-        let root = std::env::temp_dir().join(format!("marchland-jepsen-{user}"));
+        let root = base.join(format!("marchland-jepsen-{user}"));
         std::fs::create_dir_all(&root).with_context(|| format!("cannot make {}", root.display()))?;
         // One at a time: a folder whose run has not yet locked it must not be taken for an abandoned one.
         let sweeping = File::create(root.join(LOCK))?;

@@ -286,6 +286,10 @@ impl<C: Clock> NodeAdmin<C> {
             let leader = raft.status().leader.map_or(0, |l| l.0);
             return refuse(Code::NotLeader, leader, format!("node {} does not own {group}", self.node));
         }
+        if region.rules().borrow().state.is_none() {
+            // An entry before the genesis would stop the region.
+            return refuse(Code::Unavailable, 0, format!("{group} has not begun"));
+        }
         let number = if number == CutNumber(0) { facts.cut.next() } else { number };
         if number <= facts.cut {
             return TakeCutReply { number: facts.cut.0, ..TakeCutReply::default() };

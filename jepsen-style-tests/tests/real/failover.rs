@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, DIRECTORY, REGION, signal};
+use marchland_jepsen::run::Run;
 use marchland_jepsen::wall::Wall;
 use marchland_jepsen::web;
 use serde_json::Value;
@@ -50,6 +51,12 @@ pub enum Fate {
     Moved,
 }
 
+impl Fate {
+    fn is_graceful(self) -> bool {
+        matches!(self, Self::AskedToGo | Self::Moved)
+    }
+}
+
 pub async fn run(scene: &Scene, fate: Fate) -> anyhow::Result<Outcome> {
     let rounds = setting("MARCHLAND_ROUNDS", 2)?;
     let released = std::env::var_os("MARCHLAND_BIN").is_some();
@@ -57,7 +64,11 @@ pub async fn run(scene: &Scene, fate: Fate) -> anyhow::Result<Outcome> {
         true => (PLAYERS, 1),
         false => (PLAYERS_OF_A_TEST_BUILD, PATIENCE_OF_A_TEST_BUILD),
     };
-    let mut cluster = scene.cluster(&[])?;
+    // All nodes of a test share one disk. When one of them fills a new segment, or the machine frees blocks, every
+    // sync waits for 100 to 300 ms, which is all that a handover may take. `bench move` measures on the disk.
+    let memory = fate.is_graceful().then(Run::begin_in_memory).flatten();
+    let folder = memory.as_ref().map_or(Ok(scene.folder.clone()), |run| run.folder("failover"))?;
+    let mut cluster = Cluster::new(&scene.binary, &folder, &[])?;
     let wall = cluster.start_behind_wall().await?;
     let mut shown = Shown::default();
     let mut left = rounds;
@@ -89,6 +100,9 @@ pub async fn run(scene: &Scene, fate: Fate) -> anyhow::Result<Outcome> {
     ensure!(verified.sound(), "verify: {}", serde_json::to_string_pretty(&verified)?);
     cluster.unharmed()?;
     cluster.stop_all().await?;
+    if let Some(run) = memory {
+        run.finish(false);
+    }
     let Shown { loads, waits, p99_ms, max_ms, disconnects, on_its_edge, sent, acked } = shown;
     Ok(Outcome::Shown(format!(
         "{rounds} owners, {players} players, {loads} times anew: {waits} blackouts, p99 {p99_ms} max {max_ms} ms at worst; {disconnects} disconnects, \
@@ -184,8 +198,7 @@ fn judge(report: &Value, fate: Fate, waits: u64, on_its_edge: u64, patience: u64
         ensure!(time <= most * patience, "blackout {name} {time} ms, at most {} expected: {report}", most * patience);
         anyhow::Ok(())
     };
-    let graceful = matches!(fate, Fate::AskedToGo | Fate::Moved);
-    within("p99", if graceful { GRACEFUL_P99_MS } else { BLACKOUT_P99_MS })?;
+    within("p99", if fate.is_graceful() { GRACEFUL_P99_MS } else { BLACKOUT_P99_MS })?;
     within("max", BLACKOUT_MAX_MS)
 }
 
