@@ -7,13 +7,14 @@ use std::future::Future;
 use std::pin::Pin;
 
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, MoveOwnerReply, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, MoveOwnerReply, OperateReply,
+    OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId};
 use serde::Serialize;
 
 use crate::health::Finding;
+use crate::tickets::Tickets;
 
 /// An answer that is on its way.
 pub type Answer<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -81,6 +82,12 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Tries on a copy whether this node's build can take over a region of which it has a replica, or has a region that this node owns wait
     /// for other rules. The reply's code is a [`marchland_proto::codes::Code`].
     fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply>;
+
+    /// Orders or lists operations, or shows the regions. The caller has checked the operator.
+    fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
+
+    /// Who is signed in to the HTTP API.
+    fn tickets(&self) -> &Tickets;
 
     /// Everything that is wrong with the node, the worst first. Answered at any time, its start included.
     fn findings(&self) -> Vec<Finding>;

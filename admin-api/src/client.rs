@@ -9,8 +9,8 @@ use futures::future::join_all;
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, InspectRequest, MoveOwnerReply,
-    MoveOwnerRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest,
+    MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
+    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel};
 use marchland_types::{CutNumber, GroupId, NodeId, text};
@@ -38,6 +38,8 @@ const MAP_WITHIN: Duration = Duration::from_secs(10);
 const RULES_WITHIN: Duration = Duration::from_secs(20);
 /// Longest time for a region to be handed over: the node itself tries for 3 s.
 const MOVE_WITHIN: Duration = Duration::from_secs(6);
+/// Longest time for a request about operations: the node itself gives the leader 3 s.
+const OPERATE_WITHIN: Duration = Duration::from_secs(4);
 
 /// Why the nodes cannot be asked at all.
 #[derive(Debug, thiserror::Error)]
@@ -254,6 +256,18 @@ impl AdminNode {
     pub async fn change_rules(&self, request: ChangeRulesRequest) -> Result<ChangeRulesReply, CallError> {
         let request = self.request(request);
         self.within(RULES_WITHIN, self.grpc.clone().change_rules(request)).await
+    }
+
+    /// Orders or lists operations, or asks for the regions. An order with a key may be given again.
+    pub async fn operate(&self, request: OperateRequest) -> Result<OperateReply, CallError> {
+        let request = self.request(request);
+        self.within(OPERATE_WITHIN, self.grpc.clone().operate(request)).await
+    }
+
+    /// Has it take a ticket for its HTTP API.
+    pub async fn admit_ticket(&self, request: TicketRequest) -> Result<TicketReply, CallError> {
+        let request = self.request(request);
+        self.within(CALL_TIMEOUT, self.grpc.clone().admit_ticket(request)).await
     }
 
     fn request<M>(&self, message: M) -> Request<M> {

@@ -4,7 +4,8 @@
 //! - [`AdminBackend`]: what a node can tell about itself. The server implements it; everything here is built on it
 //!   alone.
 //! - [`AdminService`]: the gRPC service. Callers prove the role `admin` by certificate and carry the token.
-//! - [`http`]: health, metrics, dashboard and the browser client. GET only, bounded, tells nothing secret.
+//! - [`http`]: health, metrics, dashboard, the browser client, and operations as JSON.
+//! - [`operations`]: splits, merges, moves and the balancer, as operators order and see them.
 //! - [`health`]: whether a node serves its players, and whether a world is well. Pure.
 //! - [`client`]: asks the nodes of a cluster, as operators' tools do.
 //! - [`verify`]: whether replicas agree and no item is missing or doubled; [`verify::judge`] is pure.
@@ -23,16 +24,19 @@ pub mod health;
 pub mod http;
 pub mod leader;
 pub mod map;
+pub mod operations;
 mod operator;
 pub mod relocate;
 pub mod seed;
 mod service;
 pub mod skip;
 pub mod status;
+mod tickets;
 mod token;
 pub mod upgrade;
 pub mod verify;
 
 pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken};
 pub use service::AdminService;
+pub use tickets::Tickets;
 pub use token::AdminToken;

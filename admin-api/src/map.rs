@@ -4,7 +4,7 @@
 //! Every region is then notified, and the command waits until all use the new map. An unreachable region adopts it
 //! later; the change is not rolled back.
 //!
-//! A world keeps its regions and its ground. What changes is which of them has which part of it.
+//! The regions and the ground stay the same here. [`crate::operations`] splits and merges regions.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -102,7 +102,7 @@ pub enum MapError {
     #[error("the world has no region {0}")]
     NoRegion(RegionId),
     /// A region of the world that the new map leaves out.
-    #[error("the new map lacks region {0}: a world keeps its regions")]
+    #[error("the new map lacks region {0}: only `region merge` takes one away")]
     Missing(RegionId),
     /// A region that is on a map more than once.
     #[error("region {0} is on the map twice")]

@@ -2,9 +2,16 @@
 
 use std::fmt;
 
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{OperateReply, OperateRequest};
+use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerCertificate, Role, Serial};
 
+use crate::AdminBackend;
+use crate::operations::describe;
+
 /// The holder of a certificate with the role `admin` or `viewer`.
+#[derive(Clone)]
 pub(crate) struct Operator {
     name: String,
     serial: Serial,
@@ -26,6 +33,24 @@ impl Operator {
     /// As it stands in the audit, and in what an order leaves behind.
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Puts a request to a node in this operator's name, whatever name it claims. Orders are logged.
+    pub(crate) async fn operate(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
+        if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
+            (order.actor, order.by_balancer) = (self.name.clone(), false);
+        }
+        let Some(What::Order(order)) = &request.what else { return backend.operate(request).await };
+        let what = describe(order.change);
+        let reply = if self.gives_orders {
+            backend.operate(request).await
+        } else {
+            let reason = format!("{} is a viewer: orders are for operators with the role admin", self.name);
+            OperateReply { code: Code::Forbidden as u32, reason, ..OperateReply::default() }
+        };
+        let operation = reply.operations.first().map(|operation| operation.id);
+        tracing::warn!(operator = %self, operation, code = reply.code, said = reply.reason, "audit: {what}");
+        reply
     }
 }
 

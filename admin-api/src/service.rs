@@ -10,8 +10,8 @@ use std::sync::Arc;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, InspectRequest, MoveOwnerReply,
-    MoveOwnerRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest,
+    MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
+    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
@@ -148,6 +148,24 @@ impl Admin for AdminService {
         let reply = self.backend.change_rules(request).await;
         tracing::warn!(%operator, %group, ?rules, only_tries, code = reply.code, said = reply.reason, "audit: rules");
         Ok(Response::new(reply))
+    }
+
+    async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
+        let operator = self.viewer(&request)?;
+        Ok(Response::new(operator.operate(&*self.backend, request.into_inner()).await))
+    }
+
+    async fn admit_ticket(&self, request: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {
+        let operator = self.viewer(&request)?;
+        let TicketRequest { ticket, minutes } = request.into_inner();
+        self.backend
+            .tickets()
+            .admit(&ticket, operator.clone(), minutes)
+            .map_err(|bad| Status::invalid_argument(bad.to_string()))?;
+        tracing::warn!(%operator, minutes, "audit: signed in");
+        let node = self.backend.status().await.node;
+        let own = self.backend.members().into_iter().find(|member| member.node == node);
+        Ok(Response::new(TicketReply { http: own.map(|member| member.http).unwrap_or_default() }))
     }
 
     async fn skip_entry(&self, request: Request<SkipEntryRequest>) -> Result<Response<SkipEntryReply>, Status> {

@@ -43,7 +43,7 @@ fn digests(text: &str) -> Option<Vec<[u8; 32]>> {
     (!all.is_empty()).then_some(all)
 }
 
-fn digest(text: &str) -> [u8; 32] {
+pub(crate) fn digest(text: &str) -> [u8; 32] {
     Sha256::digest(text.as_bytes()).into()
 }
 

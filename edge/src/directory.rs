@@ -38,6 +38,8 @@ const MAP_PAUSE_MAX: Duration = Duration::from_secs(8);
 
 /// How often an edge without replicas looks whether its world is there.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Of the map that a world begins with.
+pub(crate) const FIRST_MAP_EPOCH: u64 = 1;
 /// No character has this id.
 const NOBODY: CharacterId = CharacterId(u64::MAX);
 
@@ -126,16 +128,21 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
-    /// The region, if the world is known to have exactly one.
+    /// The region, if the world is known to have exactly one, and never had another.
     pub(crate) fn only_region(&self) -> Option<Located> {
         let map = self.map.borrow();
-        map.only().map(|only| Located { group: only.group, region: only.region, move_number: 0, is_only: true })
+        map.only().filter(|_| map.epoch() <= FIRST_MAP_EPOCH).map(|only| Located {
+            group: only.group,
+            region: only.region,
+            move_number: 0,
+            is_only: true,
+        })
     }
 
-    /// Somebody speaks of a group: if it is a region that the map does not have, the map is old.
+    /// Somebody speaks of a group: if it is a region that is neither on the map nor spare, the map is old.
     pub(crate) fn group_named(&self, group: GroupId) {
         let is_ours = group.kind() == Some(GroupKind::Region) && group.world() == self.shared.options.world;
-        if is_ours && self.map.borrow().get(group).is_none() {
+        if is_ours && self.map.borrow().get(group).is_none() && !self.planned.borrow().contains(&group) {
             self.map_soon.notify_one();
         }
     }
@@ -162,6 +169,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 min: [region.min_x, region.min_z],
                 max: [region.max_x, region.max_z],
             });
+            self.planned.borrow_mut().extend(reply.plans.iter().map(|plan| GroupId(plan.group)));
             let interest = &self.shared.options.interest;
             let view_m = interest.radius_m + interest.hysteresis_m;
             let is_new = self.map.borrow_mut().learn(reply.map_epoch, regions.collect(), view_m);

@@ -13,6 +13,7 @@ use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point};
 
 use crate::connection::ConnRef;
+use crate::directory::FIRST_MAP_EPOCH;
 use crate::stats::Flushed;
 use crate::worker::{Region, State, Worker};
 
@@ -127,6 +128,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let key = key_of(answer.character, answer.epoch, answer.attach, answer.secret_tag);
             if let Some(conn) = region.session_named(key) {
                 point!("edge.attached");
+                if batch.map_epoch > FIRST_MAP_EPOCH {
+                    conn.borrow_mut().session.handle_redrawn();
+                }
                 let mut effects = Vec::new();
                 conn.borrow_mut().session.handle_attached(now, config, answer, &mut effects);
                 after(conn, effects);

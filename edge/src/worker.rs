@@ -8,7 +8,7 @@ mod owners;
 mod regions;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,6 +66,8 @@ pub(crate) struct Worker<T: Transport, C, E> {
     pub(crate) state: RefCell<State<T::Stream>>,
     channels: RefCell<BTreeMap<NodeId, Channel>>,
     pub(crate) map: RefCell<RegionMap>,
+    /// All groups of the world, those of spare regions too.
+    pub(crate) planned: RefCell<BTreeSet<GroupId>>,
     /// The map is old.
     pub(crate) map_soon: Notify,
     /// Who asks the directory, and who waits for that.
@@ -126,6 +128,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             }),
             channels: RefCell::default(),
             map: RefCell::default(),
+            planned: RefCell::default(),
             map_soon: Notify::new(),
             line: Line::new(),
             directory: LeaderFinder::new(None, crate::directory::BACKOFF),

@@ -1,4 +1,4 @@
-//! Just enough HTTP to ask a node's pages: GET, one answer, closed.
+//! Just enough HTTP to ask a node's pages: one request, one answer, closed.
 
 use std::time::Duration;
 
@@ -14,10 +14,17 @@ const ANSWER_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
 /// Asks `base` (`http://host:port`) for `path`; returns status and body.
 pub async fn get(base: &str, path: &str) -> anyhow::Result<(u16, String)> {
+    call(base, path, "", None).await
+}
+
+/// The same with a ticket for the API. With a JSON body it is a POST.
+pub async fn call(base: &str, path: &str, ticket: &str, body: Option<&str>) -> anyhow::Result<(u16, String)> {
+    let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
+    let fields = format!("authorization: Bearer {ticket}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
     let host = base.strip_prefix("http://").with_context(|| format!("{base} is not an http:// address"))?;
     let ask = async {
         let mut stream = TcpStream::connect(host).await?;
-        let request = format!("GET {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
+        let request = format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{fields}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).await?;
         let mut answer = Vec::new();
         stream.take(ANSWER_MAX_BYTES).read_to_end(&mut answer).await?;

@@ -7,17 +7,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts, ReplicaFacts, Seen};
 use marchland_admin::health::{Finding, Level, is_served, judge_node};
-use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken};
+use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Tickets};
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     CertificateStatus, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DescriptorStatus, DiskStatus,
-    EdgeStatus, GroupStatus as WireStatus, InspectCode, InspectReply, MoveOwnerReply, PeerStatus, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    EdgeStatus, GroupStatus as WireStatus, InspectCode, InspectReply, MoveOwnerReply, OperateReply, OperateRequest, PeerStatus,
+    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, RegionEntry, region_entry};
 use marchland_raft::{Group, ProposeError, RaftNode, Role};
-use marchland_region::RegionPort;
+use marchland_region::{RegionPort, RegionsService};
 use marchland_region_core::{ENTRY_FORMAT, skip_entry};
 use marchland_router::{Audited, Registry};
 use marchland_router_core::{SignInToken, TokenSigner};
@@ -27,6 +27,7 @@ use prost::Message;
 
 use super::clocks::NodeClock;
 use super::host::Host;
+use super::operations::{self, Operate};
 use super::rules::told;
 use super::scrubber::RotCount;
 use super::settings::NodeSettings;
@@ -68,15 +69,16 @@ pub struct Pages {
 /// What a node with replicas has.
 pub(super) struct Groups {
     pub(super) raft: RaftNode,
-    /// Those that belong on it, open at the moment or not.
-    pub(super) ids: Vec<GroupId>,
-    pub(super) regions: BTreeMap<GroupId, Arc<dyn RegionPort>>,
+    pub(super) regions: RegionsService,
+    /// Regions that the world began with.
+    pub(super) founded: u32,
+    pub(super) operations: Arc<dyn Operate>,
     /// Directory and vaults, and the realm if it is hosted here.
-    keyed: BTreeMap<GroupId, Arc<dyn Audited>>,
+    pub(super) keyed: BTreeMap<GroupId, Arc<dyn Audited>>,
     /// What the directory's replica here knows of nodes.
     pub(super) registry: Registry,
     /// What a new character is, for those that are made by the thousand; or why there is none.
-    template: Result<Bytes, String>,
+    pub(super) template: Result<Bytes, String>,
 }
 
 /// A node's own view of itself. It is there before the node has started, and says what that waits for.
@@ -93,6 +95,7 @@ pub struct NodeAdmin<C> {
     pub(super) reserve_bytes: u64,
     certificates: Mutex<Vec<CertificateFacts>>,
     pub(super) host: Host,
+    tickets: Tickets,
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -107,6 +110,7 @@ impl<C: Clock> NodeAdmin<C> {
             reserve_bytes: settings.reserve_bytes,
             certificates: Mutex::default(),
             host: Host::default(),
+            tickets: Tickets::default(),
             groups: OnceLock::new(),
             edge: OnceLock::new(),
             rot_found: RotCount::default(),
@@ -133,17 +137,9 @@ impl<C: Clock> NodeAdmin<C> {
     }
 
     /// The node's groups are open. Called once.
-    pub(super) fn set_groups(
-        &self,
-        raft: RaftNode,
-        ids: Vec<GroupId>,
-        regions: BTreeMap<GroupId, Arc<dyn RegionPort>>,
-        keyed: BTreeMap<GroupId, Arc<dyn Audited>>,
-        registry: Registry,
-        template: Result<Bytes, String>,
-    ) {
-        super::metrics::begin_groups(&ids);
-        let _ = self.groups.set(Groups { raft, ids, regions, keyed, registry, template });
+    pub(super) fn set_groups(&self, groups: Groups) {
+        super::metrics::begin_groups(&groups.keyed.keys().copied().collect::<Vec<_>>());
+        let _ = self.groups.set(groups);
     }
 
     /// By how many milliseconds this node's own clock is ahead of the other nodes'; negative when it is behind, `None` until a majority of
@@ -168,9 +164,9 @@ impl<C: Clock> NodeAdmin<C> {
         let _ = self.pages.set(pages);
     }
 
-    pub(super) fn region(&self, group: GroupId) -> Option<(Group, &Arc<dyn RegionPort>)> {
+    pub(super) fn region(&self, group: GroupId) -> Option<(Group, Arc<dyn RegionPort>)> {
         let Groups { raft, regions, .. } = self.groups.get()?;
-        Some((raft.group(group)?, regions.get(&group)?))
+        Some((raft.group(group)?, regions.region(group)?))
     }
 
     /// A directory, a vault, or the realm.
@@ -180,8 +176,8 @@ impl<C: Clock> NodeAdmin<C> {
 
     fn group_status(&self, known: &ReplicaFacts, groups: &Groups) -> WireStatus {
         let (id, replica) = (known.group, groups.raft.replica());
-        let facts = groups.regions.get(&id).map(|region| region.facts()).unwrap_or_default();
-        let rules = groups.regions.get(&id).map(|region| region.rules().borrow().clone()).unwrap_or_default();
+        let facts = groups.regions.region(id).map(|region| region.facts()).unwrap_or_default();
+        let rules = groups.regions.region(id).map(|region| region.rules().borrow().clone()).unwrap_or_default();
         let Some(group) = groups.raft.group(id) else {
             // Only a replica that is being given another state is closed while its node runs.
             return WireStatus {
@@ -427,6 +423,17 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply> {
         Box::pin(self.rules(request))
+    }
+
+    fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        match self.groups.get() {
+            Some(groups) => groups.operations.answer(request),
+            None => Box::pin(std::future::ready(operations::without_replicas())),
+        }
+    }
+
+    fn tickets(&self) -> &Tickets {
+        &self.tickets
     }
 
     fn findings(&self) -> Vec<Finding> {

@@ -12,6 +12,9 @@ use marchland_storage::log::OpenError as LogOpenError;
 /// Why a node cannot start or go on.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
+    /// The directory's records cannot be read.
+    #[error(transparent)]
+    Records(#[from] marchland_router::ReadError),
     /// The data folder is not usable.
     #[error(transparent)]
     Folder(#[from] FolderError),

@@ -18,7 +18,7 @@ impl<C: Clock> NodeAdmin<C> {
         NodeFacts {
             node: self.node,
             waits_for: self.waits_for(),
-            groups: groups.map_or_else(Vec::new, |groups| groups.ids.iter().map(|id| self.replica_facts(*id, groups)).collect()),
+            groups: groups.map_or_else(Vec::new, |groups| self.replicas(groups)),
             is_registered: groups.map(|groups| groups.registry.standing(groups.raft.replica()) == Standing::Issued),
             edge: self.edge.get().map(|edge| {
                 let now = self.clock.monotonic();
@@ -44,12 +44,26 @@ impl<C: Clock> NodeAdmin<C> {
         }
     }
 
+    /// All that belong on this node, open at the moment or not.
+    fn replicas(&self, groups: &Groups) -> Vec<ReplicaFacts> {
+        let mut replicas: Vec<_> = groups.keyed.keys().map(|id| self.replica_facts(*id, groups)).collect();
+        for region in groups.regions.regions() {
+            let replica = self.replica_facts(region.group(), groups);
+            // A split's region gets no ground before it ticks. Its first election must not make nodes unready.
+            let is_new = region.region().0 > groups.founded && region.facts().tick.0 == 0 && !replica.is_asleep;
+            if !is_new || replica.state != ReplicaState::Runs {
+                replicas.push(replica);
+            }
+        }
+        replicas
+    }
+
     fn replica_facts(&self, id: GroupId, groups: &Groups) -> ReplicaFacts {
-        let region = groups.regions.get(&id).map(|region| region.facts());
+        let region = groups.regions.region(id).map(|region| region.facts());
         let facts = ReplicaFacts {
             is_diverged: region.as_ref().is_some_and(|region| region.diverged),
             is_asleep: region.as_ref().is_some_and(|region| region.asleep),
-            tick: self.ticked(groups.regions.get(&id).map(AsRef::as_ref)),
+            tick: self.ticked(groups.regions.region(id).as_deref()),
             ..ReplicaFacts::of_group(id)
         };
         // Only a replica that is being given another state is closed while its node runs.
@@ -60,7 +74,7 @@ impl<C: Clock> NodeAdmin<C> {
         ReplicaFacts {
             state: match (status.fault, status.halted) {
                 (None, _) if group.fit().waits() => {
-                    let refused = groups.regions.get(&id).and_then(|region| region.rules().borrow().refused.clone());
+                    let refused = groups.regions.region(id).and_then(|region| region.rules().borrow().refused.clone());
                     ReplicaState::AwaitsRules { refused }
                 }
                 (Some(reason), _) => ReplicaState::Failed { reason },

@@ -44,6 +44,8 @@ const FOUNDED_AT_ONCE: usize = 16;
 const LED_WITHIN: Duration = Duration::from_secs(1);
 /// How long nothing is seen of other nodes' founding before this node does it in their place.
 const TURN: Duration = Duration::from_secs(2);
+/// The other members have opened a new group by then, and can vote: they hear of it within a heartbeat.
+const OPENED_WITHIN: Duration = Duration::from_millis(200);
 
 /// Whether a replica has never heard of its group: neither initialised here, nor told by a leader.
 fn is_pristine(status: &GroupStatus) -> bool {
@@ -167,6 +169,19 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
                 // Whoever's turn it is may be away.
                 return initialise_all(others).await;
             }
+        }
+    }
+}
+
+/// Initialises the group of a region that a split made, unless another member does. Members take turns, as above.
+pub(super) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own: ReplicaId) {
+    let first = group.id().serial() as usize % members.len().max(1);
+    // A replica that is not in the plan replaces a lost one, and is taken in by the leader.
+    let Some(turn) = members.iter().cycle().skip(first).take(members.len()).position(|member| *member == own) else { return };
+    if is_pristine(&group.status()) {
+        sleep(OPENED_WITHIN + LED_WITHIN * turn as u32).await;
+        if let Err(Unfounded(reason)) = initialise(group.clone(), members).await {
+            tracing::error!(group = %group.id(), reason, "a new region cannot be initialised here");
         }
     }
 }

@@ -17,7 +17,6 @@
 //! A former member of the world whose folder is empty looks for that world before it creates anything in the folder. If
 //! no other node knows the world, the node concludes that the disks are missing, and exits.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,7 +28,9 @@ use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{DirectoryGenesis, NodeRegistration};
 use marchland_raft::{Group, Role, Standing};
-use marchland_router::{ClientOptions, DirectoryClient, DirectoryError, DirectoryService, Peers, Registry};
+use marchland_router::{
+    ClientOptions, DirectoryClient, DirectoryError, DirectoryService, DirectoryView, Peers, ReadError, Registry,
+};
 use marchland_storage::folder::{DataFolder, FolderId, FolderOwner};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
@@ -241,11 +242,17 @@ pub(super) async fn stand_down(registry: Registry, own: ReplicaId, fatal: watch:
     }
 }
 
-/// Whether a world has other groups than a node is configured for. Its borders may have moved since it was made.
-fn is_of_another_map(world: &DirectoryGenesis, configured: &DirectoryGenesis) -> bool {
-    let groups = |of: &DirectoryGenesis| of.map.iter().map(|region| region.group).collect::<BTreeSet<_>>();
+/// How many regions a world began with, and its record. `None` before it has begun.
+async fn founded<K: KeyedStore>(view: &DirectoryView<K>) -> Result<Option<(usize, DirectoryGenesis)>, ReadError> {
+    // In this order: the first operation is recorded before any changes the map.
+    let (world, founded) = (view.world().await?, view.operations().await?.founded as usize);
+    Ok(world.map(|world| (if founded == 0 { world.map.len() } else { founded }, world)))
+}
+
+/// Whether a world began with another map than a node is configured for. Its borders may have moved since.
+fn is_of_another_map(founded: usize, world: &DirectoryGenesis, configured: &DirectoryGenesis) -> bool {
     let has_moved = world.map_epoch > configured.map_epoch;
-    (world.map != configured.map && !has_moved) || groups(world) != groups(configured)
+    (world.map != configured.map && !has_moved) || founded != configured.map.len()
 }
 
 /// Makes the world, if this replica leads a directory that has none. Ends when the world is there. A node that is configured for
@@ -261,9 +268,9 @@ pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
         if role == Role::Stopped {
             return;
         }
-        match service.view().world().await {
-            Ok(Some(world)) if is_of_another_map(&world, &genesis) => {
-                let (has, told) = (world.map.len(), genesis.map.len());
+        match founded(service.view()).await {
+            Ok(Some((has, world))) if is_of_another_map(has, &world, &genesis) => {
+                let told = genesis.map.len();
                 fatal.send_replace(Some(format!(
                     "the world was made with another map ({has} regions) than this node is configured for ({told}): see world.grid and world.ground"
                 )));

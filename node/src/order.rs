@@ -8,14 +8,13 @@ use std::cmp::Reverse;
 
 use marchland_proto::storage::{RegionEntry, region_entry};
 use marchland_raft::RaftNode;
-use marchland_router_core::MapRegion;
+use marchland_types::GroupId;
 use prost::Message;
 
 /// Those that were awake first, of them those with the most to do. Others, and those of a new world, keep the order of the map.
-pub(super) fn busiest_first<'a>(raft: &RaftNode, regions: &'a [MapRegion]) -> Vec<&'a MapRegion> {
-    let mut ordered: Vec<_> = regions.iter().collect();
-    ordered.sort_by_cached_key(|region| {
-        let (last, bytes) = raft.last_command(region.group);
+pub(super) fn busiest_first(raft: &RaftNode, mut ordered: Vec<GroupId>) -> Vec<GroupId> {
+    ordered.sort_by_cached_key(|group| {
+        let (last, bytes) = raft.last_command(*group);
         Reverse(business(last.as_deref(), bytes))
     });
     ordered

@@ -27,7 +27,7 @@ fn refuse(code: Code, reason: impl ToString) -> ChangeRulesReply {
 impl<C: Clock> NodeAdmin<C> {
     /// Those of this node's build; `None` where it has no region.
     pub(super) fn build_rules(&self) -> Option<RulesId> {
-        let region = self.groups.get()?.regions.values().next()?;
+        let region = self.groups.get()?.regions.regions().into_iter().next()?;
         Some(region.rules().borrow().build)
     }
 

@@ -127,6 +127,7 @@ impl<'a, S: Seams> Start<'a, S> {
         routes.add_service(clock.server());
         routes.add_service(front.realm().clone().into_server());
         routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
+        routes.add_service(super::operations::server(source.clone(), settings.world));
         routes.add_service(self.raft_slot.clone().into_server());
         let listener = seams.transport().listen(&settings.listen_grpc).await?;
         let (security, fatal, (stop, stopped)) = (self.security.clone(), self.fatal.clone(), oneshot::channel());

@@ -6,11 +6,12 @@ use std::time::Duration;
 use marchland_proto::cluster::{EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, Snapshot};
-use marchland_region_core::RulesId;
+use marchland_region_core::{Census, RulesId};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, watch};
 
 use crate::backlog::BacklogGauge;
+use crate::usage::Usage;
 
 /// One stream of an edge to this node, for as long as it lasts. Never reused within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -69,6 +70,8 @@ pub struct RegionFacts {
     pub last_skipped: Option<SkippedFact>,
     /// Entries that took longer than they should, on this node, since it started.
     pub overruns: u64,
+    /// What its ticks cost.
+    pub usage: Usage,
 }
 
 /// An entry that was skipped, as every replica remembers it.
@@ -147,6 +150,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.
     fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>>;
+
+    /// Where its entities stand. `None` while this replica has no state.
+    fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>>;
 
     /// For status pages.
     fn facts(&self) -> RegionFacts;

@@ -16,7 +16,7 @@ use std::time::Duration;
 use marchland_proto::cluster::{InspectCode, InspectReply};
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
-use marchland_region_core::{Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
+use marchland_region_core::{Census, Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
 use marchland_types::{CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
 use tokio::sync::oneshot;
 
@@ -31,6 +31,7 @@ use crate::port::{Compared, RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
 use crate::slot::Fence;
+use crate::usage::Usage;
 
 /// Who waits for messages to be taken is told how many were, and the newest cut.
 type TellTaken = oneshot::Sender<(u64, CutNumber)>;
@@ -109,6 +110,7 @@ pub(crate) struct Replica<G: Game> {
     falls_asleep: bool,
     /// It ticks at the rate of a region that is only watched.
     is_slow: bool,
+    usage: Usage,
 }
 
 impl<G: Game> Replica<G> {
@@ -145,6 +147,7 @@ impl<G: Game> Replica<G> {
             ticked_at: None,
             falls_asleep: false,
             is_slow: false,
+            usage: Usage::default(),
         }
     }
 
@@ -253,6 +256,7 @@ impl<G: Game> Replica<G> {
             skipped: counters.skipped_entries,
             last_skipped,
             overruns,
+            usage: self.usage,
             tick: world.tick(),
             ticked_at: self.ticked_at,
             cut: world.cut_number(),
@@ -339,6 +343,10 @@ impl<G: Game> Replica<G> {
     /// The group is opened anew on this node.
     pub(crate) fn reopen(&mut self) {
         self.role(Role::Follower { term: Term(0), leader: None });
+    }
+
+    pub(crate) fn census(&self) -> Option<Census> {
+        self.region.census()
     }
 
     pub(crate) fn inspect(&mut self, cut: CutNumber) -> InspectReply {

@@ -1,10 +1,11 @@
 //! The pages of a node: health, metrics, dashboard, browser client.
 //!
-//! Only GET is served. No page changes anything or reveals a secret, except `/play/token`, which answers only in
-//! development clusters. The browser fetches the other nodes' status itself, so no node calls another on behalf of an
-//! unknown client. A page of another origin can read a response only if that origin is a cluster member or is
-//! configured.
+//! Only `/api/v1` changes anything, and only for an operator. No page reveals a secret, except `/play/token`, which
+//! answers only in development clusters. The browser fetches the other nodes' status itself, so no node calls another
+//! on behalf of an unknown client. A page of another origin can read a response only if that origin is a cluster member
+//! or is configured.
 
+mod api;
 mod pages;
 mod serve;
 
@@ -51,6 +52,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
         .merge(for_games)
+        .nest("/api/v1", api::router())
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/metrics", get(metrics))
@@ -58,6 +60,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .route("/", get(dashboard))
         .route("/dashboard.js", get(|| async { pages::dashboard("dashboard.js") }))
         .route("/dashboard.css", get(|| async { pages::dashboard("dashboard.css") }))
+        .route("/dashboard/{file}", get(|Path(file): Path<String>| async move { pages::dashboard(&file) }))
         .route("/play", get(|| async { pages::play("play.html") }))
         .route("/play/", get(|| async { pages::play("play.html") }))
         .route("/play/{file}", get(|Path(file): Path<String>| async move { pages::play(&file) }))

@@ -10,6 +10,10 @@ const DASHBOARD: &[Page] = &[
     ("dashboard.html", "text/html; charset=utf-8", include_str!("assets/dashboard.html")),
     ("dashboard.js", "text/javascript; charset=utf-8", include_str!("assets/dashboard.js")),
     ("dashboard.css", "text/css; charset=utf-8", include_str!("assets/dashboard.css")),
+    ("api.js", "text/javascript; charset=utf-8", include_str!("assets/api.js")),
+    ("map.js", "text/javascript; charset=utf-8", include_str!("assets/map.js")),
+    ("operations.js", "text/javascript; charset=utf-8", include_str!("assets/operations.js")),
+    ("openapi.json", "application/json", include_str!("assets/openapi.json")),
 ];
 
 const PLAY: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));

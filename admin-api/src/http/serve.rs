@@ -1,6 +1,6 @@
 //! Serves the pages over any listener, and limits what a client can use up.
 //!
-//! Connections, size of a request's head, time for it and the life of a connection are limited; a body is never read.
+//! Connections, size of a request's head, time for it and the life of a connection are limited.
 //!
 //! ```text
 //! the first CONNECTIONS_MAX   have a place

@@ -118,7 +118,18 @@ async fn attempt(cluster: &AdminCluster, end: Instant) -> Result<VerifyReport, V
         .buffered(ASKED_AT_ONCE)
         .try_collect::<Vec<_>>()
         .await?;
-    Ok(judge(&answers))
+    let report = judge(&answers);
+    // What a split handed to a region that it made after the survey only seems to be lost.
+    if !report.sound()
+        && let Some(group) = self::survey(cluster).await?.groups.into_keys().find(|group| is_new(group, &survey))
+    {
+        return Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() });
+    }
+    Ok(report)
+}
+
+fn is_new(group: &GroupId, survey: &Survey<'_>) -> bool {
+    group.kind() == Some(GroupKind::Region) && !survey.groups.contains_key(group)
 }
 
 async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {

@@ -113,7 +113,7 @@ async fn maps_that_are_none_of_this_world_are_refused() {
     // What the tool sees by itself is not given to anybody.
     for (error, says) in [
         (refused(|regions| regions[4].region = 9).await, "the world has no region 9"),
-        (refused(|regions| regions.truncate(4)).await, "the new map lacks region 5: a world keeps its regions"),
+        (refused(|regions| regions.truncate(4)).await, "the new map lacks region 5: only `region merge` takes one away"),
         (refused(|regions| regions[4].region = 1).await, "region 1 is on the map twice"),
         (refused(|regions| regions[1].min_x = 200.0).await, "region 2 would have no ground"),
         (refused(|regions| regions[1].min_x = f32::NAN).await, "region 2 would have no ground"),

@@ -2,9 +2,11 @@
 
 use marchland_admin::client::{AdminEndpoint, CallError};
 use marchland_admin::map::world_map;
+use marchland_admin::operations::{list, order};
 use marchland_admin::relocate::move_owner;
-use marchland_proto::cluster::{ChangeMapRequest, SeedCharactersRequest, SkipEntryRequest};
+use marchland_proto::cluster::{ChangeMapRequest, SeedCharactersRequest, SkipEntryRequest, TicketRequest};
 use marchland_proto::net::{Role, TokioTransport};
+use marchland_proto::storage::OperationOrder;
 use marchland_types::{CutNumber, GroupId, NodeId, RegionId, WorldId};
 
 use crate::fake::{Node, endpoint, five_regions, group, security, serve_node, world};
@@ -46,4 +48,19 @@ async fn a_viewer_looks_and_gives_no_orders() {
     }
     let operator = endpoint(vec![address]).connect(&TokioTransport).unwrap();
     assert_eq!(move_owner(&operator, RegionId(1), Some(NodeId(2))).await.unwrap().to, 2);
+}
+
+#[tokio::test]
+async fn an_operation_has_the_name_of_its_certificate_and_a_viewer_orders_none() {
+    let address = serve_node(Node::new(1, &world())).await;
+    let connect =
+        |role| AdminEndpoint { security: security(&[role]), ..endpoint(vec![address.clone()]) }.connect(&TokioTransport).unwrap();
+    let forged = OperationOrder { actor: "balancer".into(), ..OperationOrder::default() };
+    assert!(order(&connect(Role::Admin), forged.clone(), false).await.unwrap().actor.contains("roles=admin"));
+    let viewer = connect(Role::Viewer);
+    assert!(order(&viewer, forged, false).await.unwrap_err().to_string().contains("is a viewer"));
+    assert_eq!(list(&viewer, None, 1).await.unwrap(), []);
+    for (bytes, minutes, is_taken) in [(32, 720, true), (31, 1, false), (32, 721, false)] {
+        assert_eq!(viewer.nodes[0].admit_ticket(TicketRequest { ticket: "x".repeat(bytes), minutes }).await.is_ok(), is_taken);
+    }
 }

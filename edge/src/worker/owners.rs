@@ -43,7 +43,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let (mut asked, mut silent, mut idle) = (Vec::new(), Vec::new(), Vec::new());
         let mut unserved_since: Option<Duration> = None;
         // A world's only region is wanted again sooner or later.
-        let drops = self.map.borrow().only().is_none();
+        let drops = self.only_region().is_none();
         let mut is_slow = false;
         {
             let State { regions, views, .. } = &mut *self.state.borrow_mut();

@@ -1,7 +1,7 @@
 //! Animals: deer that graze around their homes, and now and then go a few steps. A region's parameters say how many it begins with.
 //!
-//! What always holds: an animal is on its own region's ground, where one can stand, and within [`LEASH_M`] of its home. It never crosses
-//! a border, and is no reason for a region to be awake: it goes on where it was when the region wakes.
+//! An animal is always where one can stand, and within [`LEASH_M`] of its home. It never walks over a border, though a
+//! border may move past it. It is no reason for a region to be awake: it goes on where it was when the region wakes.
 //!
 //! There may be thousands of them in a region, so one that grazes costs next to nothing, and one that walks a single write. What each
 //! does next is decided when the last is over, every ten seconds or so; until then its velocity is constant.
@@ -80,19 +80,39 @@ fn free_place(ctx: &mut Context<'_, Frontier>, [low, high]: [[f32; 2]; 2]) -> Op
     places.find(|place| ground.is_free(*place))
 }
 
+/// An animal that a new map brought here goes by the time of this region's herd.
+pub(crate) fn welcome(ctx: &mut Context<'_, Frontier>, who: EntityId) {
+    let Some(home) = ctx.get::<Animal>(who).map(|animal| animal.home) else { return };
+    ctx.remove::<Herd>(who);
+    ctx.set(who, Animal { home, velocity: [0.0; 2], until_ms: 0 });
+}
+
+/// The herd's time, and the animal that keeps it. When that one was handed off, the next to act takes over.
+fn herd(world: &World) -> Option<(EntityId, Herd)> {
+    world.with::<Herd>().next().map(|(keeper, herd)| (keeper, herd.clone())).or_else(|| {
+        let (keeper, animal) = world.with::<Animal>().min_by_key(|(_, animal)| animal.until_ms)?;
+        Some((keeper, Herd { time_ms: animal.until_ms, at_ms: world.now_ms() }))
+    })
+}
+
 /// One tick of all animals.
 pub(crate) fn move_all(ctx: &mut Context<'_, Frontier>) {
-    let Some((keeper, herd)) = ctx.with::<Herd>().next() else { return };
+    let Some((keeper, herd)) = herd(ctx) else { return };
     let (before_ms, now_ms) = (herd.time_ms, ctx.now_ms());
     let time_ms = before_ms + now_ms.saturating_sub(herd.at_ms).min(TICK_MAX_MS);
     ctx.set(keeper, Herd { time_ms, at_ms: now_ms });
     let busy = |animal: &Animal| animal.velocity != [0.0; 2] || animal.until_ms <= time_ms;
     let busy: Vec<(EntityId, Animal)> =
         ctx.with_wanted(busy).map(|(entity, animal): (_, &Animal)| (entity, animal.clone())).collect();
-    let land = inner(crate::own_ground(ctx));
+    let own = crate::own_ground(ctx);
+    let land = inner(own);
     for (entity, animal) in busy {
         let Some([x, _, z]) = ctx.position(entity) else { continue };
         let (at, pasture) = ([x, z], pasture(animal.home, land));
+        // A border has moved past it: it stands still and does not leap after its region.
+        if !ground::holds(own, at) || (0..2).any(|axis| pasture[0][axis] > pasture[1][axis]) {
+            continue;
+        }
         let walks = animal.velocity != [0.0; 2];
         if walks {
             let seconds = animal.until_ms.min(time_ms).saturating_sub(before_ms) as f32 / 1000.0;
@@ -136,7 +156,7 @@ fn begin_walk(
 
 /// Says which animal is where none can be.
 pub(crate) fn check(world: &World, ground: &FrontierGround) -> Result<(), String> {
-    let own = world.own_ground().unwrap_or_else(|| ground.bounds());
+    let own = world.own_ground().filter(|_| world.map().0.0 <= 1).unwrap_or_else(|| ground.bounds());
     for (entity, animal) in world.with::<Animal>() {
         let [x, _, z] = world.position(entity).ok_or_else(|| format!("animal {entity} is nowhere"))?;
         if !ground.is_free([x, z]) || !ground::holds(own, [x, z]) {

@@ -210,6 +210,7 @@ impl Game for Frontier {
     }
 
     fn arrived(&self, ctx: &mut Context<'_, Self>, who: EntityId, _from: GroupId) {
+        animals::welcome(ctx, who);
         self.map.edition.welcome(ctx, who);
     }
 

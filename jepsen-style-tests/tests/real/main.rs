@@ -28,6 +28,7 @@ mod lost_mounts;
 mod lost_parts;
 mod moving_borders;
 mod odd_replica;
+mod operations;
 mod other_build;
 mod plants;
 mod power_cut;
@@ -106,6 +107,7 @@ const TESTS: &[Test] = &[
     }),
     alone("failover_move: an operator moves a region, and nobody notices", |scene| Box::pin(failover::run(scene, Fate::Moved))),
     alone("moving_borders: borders move, and nobody notices", |scene| Box::pin(moving_borders::run(scene))),
+    shared("operations: regions are split, merged and balanced, and outlive restarts", |scene| Box::pin(operations::run(scene))),
     shared("health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
     shared("lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),
     shared("lost_mounts: nobody founds a world anew whose disks are away", |scene| Box::pin(lost_mounts::run(scene))),

@@ -87,7 +87,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 }
 
 /// Nothing was lost, doubled or taken back. Returns how many commands were acknowledged.
-fn judge(report: &Value) -> anyhow::Result<u64> {
+pub fn judge(report: &Value) -> anyhow::Result<u64> {
     let complaints = serde_json::to_string_pretty(&report["complaints"])?;
     for name in ["commands_lost", "commands_duplicated", "rollbacks"] {
         ensure!(report[name] == 0, "{name} {}: {complaints}", report[name]);

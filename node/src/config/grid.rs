@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 /// Most regions of a world.
-pub const REGIONS_MAX: u32 = 4096;
+pub const REGIONS_MAX: u32 = marchland_router_core::operation::REGIONS_MAX;
 
 /// A grid of regions over a world's ground. In words: `4x4`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

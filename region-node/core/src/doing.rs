@@ -34,6 +34,8 @@ pub enum Handler {
     Returned(GroupId, u32),
     /// [`crate::Game::upgraded`].
     Upgraded,
+    /// [`crate::Game::redrawn`].
+    Redrawn,
 }
 
 impl Handler {
@@ -51,6 +53,7 @@ impl Handler {
             Self::Arrived(entity) => (10, 0, entity.0),
             Self::Returned(from, code) => (11, code, from.0),
             Self::Upgraded => (12, 0, 0),
+            Self::Redrawn => (13, 0, 0),
         }
     }
 
@@ -68,6 +71,7 @@ impl Handler {
             10 => Self::Arrived(EntityId(who)),
             11 => Self::Returned(GroupId(who), code),
             12 => Self::Upgraded,
+            13 => Self::Redrawn,
             _ => return None,
         })
     }
@@ -78,6 +82,7 @@ impl fmt::Display for Handler {
         match self {
             Self::Genesis => write!(f, "the genesis"),
             Self::Upgraded => write!(f, "the change to new rules"),
+            Self::Redrawn => write!(f, "the change of the region's ground"),
             Self::Enter(character) => write!(f, "the entrance of character {character}"),
             Self::Leaving(entity) => write!(f, "the leaving of entity {entity}"),
             Self::Command(who, code) => write!(f, "action {code} of entity {who}"),
@@ -157,6 +162,7 @@ mod tests {
             Handler::Arrived(EntityId(6)),
             Handler::Returned(GroupId(9), 1),
             Handler::Upgraded,
+            Handler::Redrawn,
         ];
         for handler in all {
             doing.handler(Some(handler));

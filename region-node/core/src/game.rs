@@ -195,6 +195,11 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// panic here is found before the world is touched, when a new build tries its rules on a copy of the state.
     fn upgraded(&self, _ctx: &mut Context<'_, Self>, _from: RulesId) {}
 
+    /// The region has other ground than `before`: a border moved, or regions were split or merged. Entities follow
+    /// by handoff. What belongs to the region as a whole, such as a repeating timer, is started here when `before` is
+    /// `None`: a region that a split makes has no [`Game::genesis`]. See also [`World::is_spare`].
+    fn redrawn(&self, _ctx: &mut Context<'_, Self>, _before: Option<[[f32; 2]; 2]>) {}
+
     /// The entity of a character that enters for the first time. A place in a wall is moved to the nearest free one.
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn;
 

@@ -8,6 +8,7 @@
 //! tick's number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated
 //! is in an order that the state alone decides.
 
+mod census;
 mod channel;
 mod checkpoint;
 mod codec;
@@ -43,6 +44,7 @@ mod world;
 pub use marchland_proto::codes::Code;
 pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, RegionId, Tick};
 
+pub use crate::census::Census;
 pub use crate::channel::PostError;
 pub use crate::checkpoint::DecodeError;
 pub use crate::codec::{CodecError, Reader, Row, Writer};

@@ -389,9 +389,8 @@ impl<G: Game> Region<G> {
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let state = &self.world.state;
-        let is_far_out = |slot: &u32| state.bodies.get(*slot).is_some_and(|body| self.world.reach().is_far_out(body));
         let waits = !state.channels.is_idle() || !state.locations.is_empty() || !state.set_aside.is_empty();
-        waits || self.sees_life() || self.world.outside().iter().any(is_far_out)
+        waits || self.sees_life() || self.left_behind() > 0
     }
 
     /// When the region is to be woken, while it sleeps.

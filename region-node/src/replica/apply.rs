@@ -91,7 +91,11 @@ impl<G: Game> Replica<G> {
                 "rules panicked; what it was about had no effect"
             );
         }
-        self.time_step(position, (self.now)().0.saturating_sub(began));
+        let took = (self.now)().0.saturating_sub(began);
+        self.time_step(position, took);
+        if self.effects.tick.is_some() {
+            self.usage.tick(took, bytes.len(), self.effects.handed.len());
+        }
         self.perform(position);
         Ok(())
     }

@@ -31,7 +31,7 @@ impl<G: Game> Replica<G> {
     fn show_neighbours(&mut self) {
         let world = self.region.world();
         let (_, map) = world.map();
-        if map.len() < 2 || !world.tick().0.is_multiple_of(SHOW_EVERY_TICKS) {
+        if map.len() < 2 || world.is_spare() || !world.tick().0.is_multiple_of(SHOW_EVERY_TICKS) {
             return;
         }
         let mut players = None;

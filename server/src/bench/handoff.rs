@@ -155,7 +155,7 @@ async fn cross(args: &HandoffArgs, servers: &mut LocalCluster, talk: bool) -> an
 }
 
 /// Kills a node, and starts it again a moment later.
-async fn kill(servers: &mut LocalCluster, node: u32) -> anyhow::Result<()> {
+pub(super) async fn kill(servers: &mut LocalCluster, node: u32) -> anyhow::Result<()> {
     let process = servers.node(node).with_context(|| format!("there is no node {node}"))?;
     process.signal(libc::SIGKILL)?;
     process.ended().await?;

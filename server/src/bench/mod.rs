@@ -15,6 +15,7 @@ mod login;
 mod npc;
 mod ports;
 mod process;
+mod rebalance;
 mod spread;
 mod upgrade;
 mod watchers;
@@ -67,6 +68,8 @@ enum What {
     Move(failover::MoveArgs),
     /// How long players wait when their world gets other rules while nodes are killed, beside how long they wait without.
     Upgrade(upgrade::UpgradeArgs),
+    /// How long players wait while regions are split, merged and moved, beside how long they wait without.
+    Rebalance(rebalance::RebalanceArgs),
     /// What coming into another region costs a player, beside what it may cost.
     Handoff(handoff::HandoffArgs),
     /// What characters cost that are logged out, and a log-in among them, beside one without any.
@@ -157,6 +160,10 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Upgrade(changes) => {
             let scratch = Scratch::new(args.dir.as_ref(), "upgrade")?;
             upgrade::run(changes, &scratch.0, !args.json).await?
+        }
+        What::Rebalance(orders) => {
+            let scratch = Scratch::new(args.dir.as_ref(), "rebalance")?;
+            rebalance::run(orders, &scratch.0, !args.json).await?
         }
         What::Handoff(crossing) => {
             let scratch = Scratch::new(args.dir.as_ref(), "handoff")?;

@@ -36,7 +36,13 @@ pub enum Window {
     Quiet,
     /// Something does.
     Struck,
+    /// Regions are split or merged.
+    Redrawn,
+    /// A node is killed while something else happens.
+    Killed,
 }
+
+const WINDOWS: [Window; 4] = [Window::Quiet, Window::Struck, Window::Redrawn, Window::Killed];
 
 /// The longest gap of one player in the present window.
 #[derive(Default)]
@@ -86,11 +92,9 @@ impl Shared {
 
     /// Windows follow each other: whichever was measured before ends.
     pub(super) fn begin_window(&self, window: Window) {
-        // Quiet ones are even, and none is 0.
-        let next = |now: u64| {
-            let next = now + 1;
-            Some(next + u64::from(next.is_multiple_of(2) != (window == Window::Quiet)))
-        };
+        // The remainder of a window's number tells its kind, and no number is 0.
+        let kinds = WINDOWS.len() as u64;
+        let next = |now: u64| Some((now / kinds + 1) * kinds + window as u64);
         // Never refuses.
         let _ = self.window.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next);
     }
@@ -98,8 +102,7 @@ impl Shared {
     fn gap(&self, longest: &LongestGap) {
         let window = match longest.window {
             0 => return,
-            even if even.is_multiple_of(2) => Window::Quiet,
-            _ => Window::Struck,
+            number => WINDOWS[number as usize % WINDOWS.len()],
         };
         let mut gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
         let _ = gaps.entry(window).or_insert_with(histogram).record(longest.longest.as_millis() as u64);

@@ -140,9 +140,12 @@ impl Teller {
         }
         let (entity, quiet) = match deed.handler {
             Handler::Timer(_) | Handler::Tick => (None, true),
-            Handler::Genesis | Handler::Upgraded | Handler::Letter(..) | Handler::Returned(..) | Handler::Order(_) => {
-                (None, false)
-            }
+            Handler::Genesis
+            | Handler::Upgraded
+            | Handler::Redrawn
+            | Handler::Letter(..)
+            | Handler::Returned(..)
+            | Handler::Order(_) => (None, false),
             Handler::Departing(entity) | Handler::Arrived(entity) => (Some(entity.0), items.is_empty()),
             Handler::Enter(character) => (region.world().entity_of(character).map(|entity| entity.0), false),
             Handler::Leaving(entity) => (Some(entity.0), items.is_empty()),

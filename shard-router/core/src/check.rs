@@ -188,7 +188,7 @@ impl State {
     fn collect(&mut self, key: &Key, value: &Bytes) -> Result<bool, Violation> {
         let unreadable = || Violation::Unreadable(key.clone());
         match key {
-            Key::World | Key::Plan(_) => {}
+            Key::World | Key::Plan(_) | Key::Operations | Key::Operation(_) | Key::OperationKey(_) => {}
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),
             Key::Character(id) => {
                 let record: DirectoryCharacter = read(key, value)?;

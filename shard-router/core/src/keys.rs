@@ -61,6 +61,12 @@ pub enum Key {
     WorldName(String),
     /// Which world a node belongs to: its number, 4 bytes big-endian.
     WorldOf(NodeId),
+    /// Running operations, spare regions and the balancer's settings (`DirectoryOperations`).
+    Operations,
+    /// An operation, running or ended (`Operation`).
+    Operation(u64),
+    /// Which operation was ordered with a key: its id, as a `UInt64Value`.
+    OperationKey(String),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -97,6 +103,9 @@ impl Key {
             Self::RealmWorld(_) => 22,
             Self::WorldName(_) => 23,
             Self::WorldOf(_) => 24,
+            Self::Operations => 25,
+            Self::Operation(_) => 26,
+            Self::OperationKey(_) => 27,
         }
     }
 
@@ -106,7 +115,7 @@ impl Key {
         let mut out = BytesMut::with_capacity(32);
         out.put_u8(self.ordinal());
         match self {
-            Self::Applied | Self::Counters | Self::World | Self::Channels | Self::Realm => {}
+            Self::Applied | Self::Counters | Self::World | Self::Channels | Self::Realm | Self::Operations => {}
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
             Self::Node(node) | Self::WorldOf(node) => out.put_u32(node.0),
             Self::RealmWorld(world) => out.put_u32(world.0),
@@ -117,9 +126,11 @@ impl Key {
             Self::Character(character) | Self::Kept(character) | Self::Stub(character) | Self::Seeded(character) => {
                 out.put_u64(character.0);
             }
-            Self::Name(text) | Self::Account(text) | Self::WorldName(text) => out.put_slice(text.as_bytes()),
+            Self::Name(text) | Self::Account(text) | Self::WorldName(text) | Self::OperationKey(text) => {
+                out.put_slice(text.as_bytes())
+            }
             Self::Request(digest) => out.put_slice(digest),
-            Self::RequestOrder(order) | Self::Undo(order) => out.put_u64(*order),
+            Self::RequestOrder(order) | Self::Undo(order) | Self::Operation(order) => out.put_u64(*order),
             Self::Posted(group, seq) | Self::SetAside(group, seq) => {
                 out.put_u64(group.0);
                 out.put_u64(*seq);
@@ -141,7 +152,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -168,6 +179,9 @@ impl Key {
             22 => short(rest).map(|n| Self::RealmWorld(WorldId(n))),
             23 => text(rest).map(Self::WorldName),
             24 => short(rest).map(|n| Self::WorldOf(NodeId(n))),
+            25 => Some(Self::Operations),
+            26 => number(rest).map(Self::Operation),
+            27 => text(rest).map(Self::OperationKey),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -220,6 +234,9 @@ mod tests {
             (Key::RealmWorld(WorldId(1)), 22),
             (Key::WorldName("a".into()), 23),
             (Key::WorldOf(NodeId(1)), 24),
+            (Key::Operations, 25),
+            (Key::Operation(1), 26),
+            (Key::OperationKey("a".into()), 27),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -275,7 +292,7 @@ mod tests {
         }
 
         #[test]
-        fn bytes_are_a_key_in_one_spelling_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..24), ordinal in 0u8..28) {
+        fn bytes_are_a_key_in_one_spelling_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..24), ordinal in 0u8..31) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {
                     prop_assert_eq!(key.encode(), bytes);

@@ -29,6 +29,7 @@
 //! changes nothing.
 
 mod accounts;
+pub mod balancer;
 mod check;
 mod directory;
 mod group;
@@ -38,6 +39,7 @@ mod map;
 #[cfg(test)]
 mod model;
 mod names;
+pub mod operation;
 mod realm;
 mod records;
 #[cfg(test)]

@@ -41,6 +41,12 @@ impl MapRegion {
     }
 }
 
+impl From<&Neighbour> for MapRegion {
+    fn from(n: &Neighbour) -> Self {
+        Self { region: RegionId(n.region), group: GroupId(n.group), min_m: [n.min_x, n.min_z], max_m: [n.max_x, n.max_z] }
+    }
+}
+
 /// A world's ground at one map epoch. Regions are in the order of their ids.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RegionMap {
@@ -134,7 +140,7 @@ impl RegionMap {
             if group.kind() != Some(GroupKind::Region) || group.world() != world {
                 return Err(BadMap::Group { region, group });
             }
-            regions.push(MapRegion { region, group, min_m: [n.min_x, n.min_z], max_m: [n.max_x, n.max_z] });
+            regions.push(MapRegion::from(n));
         }
         if regions.is_empty() {
             return Err(BadMap::Empty);
@@ -208,6 +214,12 @@ impl RegionMap {
             near.dedup_by_key(|r| r.region);
         }
         std::iter::once(own).chain(near).map(MapRegion::record).collect()
+    }
+
+    /// What a spare region is told: whatever is near the ground that it had.
+    #[must_use]
+    pub fn told_to_spare(&self, spare: &Neighbour) -> Vec<Neighbour> {
+        self.near(&MapRegion::from(spare), NEIGHBOURS_WITHIN_M).into_iter().map(MapRegion::record).collect()
     }
 
     /// Checks that a map may come after this one: its epoch is the next, and the same regions share out the same ground.

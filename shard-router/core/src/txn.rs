@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use marchland_proto::storage::{
     DirectoryAccount, DirectoryChannel, DirectoryChannelList, DirectoryCharacter, DirectoryCounters, DirectoryFolder,
-    DirectoryGenesis, DirectoryNode, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld, VaultCharacter, VaultStub,
+    DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld, VaultCharacter,
+    VaultStub,
 };
 use marchland_types::{CharacterId, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
 use prost::Message;
@@ -112,6 +113,10 @@ impl<'a> Txn<'a> {
 
     pub(crate) fn world(&self) -> Result<Option<DirectoryGenesis>, Abort> {
         self.message(&Key::World)
+    }
+
+    pub(crate) fn operations(&self) -> Result<DirectoryOperations, Abort> {
+        Ok(self.message(&Key::Operations)?.unwrap_or_default())
     }
 
     pub(crate) fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, Abort> {

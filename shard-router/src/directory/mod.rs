@@ -83,6 +83,11 @@ impl<K: KeyedStore, C: Clock> Directory<K, C> {
         self.service.view()
     }
 
+    /// Changes whenever [`DirectoryView::operations`] may have.
+    pub fn operations_changed(&self) -> tokio::sync::watch::Receiver<()> {
+        self.machine.operations_changed()
+    }
+
     /// Delivers to regions and vaults while this replica leads, until the group stops. To be run as a task.
     pub fn pump<D: Deliver>(&self, delivery: Arc<D>, options: PumpOptions) -> impl Future<Output = ()> + Send + use<K, C, D> {
         let outbox = Arc::new(KeyedOutbox::new(self.service.clone(), self.machine.posted()));

@@ -59,6 +59,7 @@ pub struct KeyedMachine<K> {
     view_turn: Arc<tokio::sync::Mutex<()>>,
     role: watch::Sender<Role>,
     posted: watch::Sender<u64>,
+    operations: watch::Sender<()>,
 }
 
 /// What a batch has fetched and written.
@@ -148,6 +149,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
             view_turn: Arc::default(),
             role: watch::Sender::new(Role::Learner { leader: None }),
             posted: watch::Sender::new(0),
+            operations: watch::Sender::new(()),
         })
     }
 
@@ -169,6 +171,11 @@ impl<K: KeyedStore> KeyedMachine<K> {
     /// Changes whenever messages are posted to other groups.
     pub fn posted(&self) -> watch::Receiver<u64> {
         self.posted.subscribe()
+    }
+
+    /// Changes whenever the record of operations may have.
+    pub fn operations_changed(&self) -> watch::Receiver<()> {
+        self.operations.subscribe()
     }
 
     fn fault(&self, reason: impl ToString) -> MachineFault {
@@ -248,6 +255,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
     /// Writes what a batch changed; gives back all that it knew.
     async fn write(&self, known: Known, applied: &Applied) -> Result<BTreeMap<Bytes, Option<Bytes>>, MachineFault> {
         let Known { records, changed } = known;
+        let operates = changed.contains(&Key::Operations.encode());
         let mut writes: Vec<_> = changed
             .into_iter()
             .map(|key| {
@@ -262,6 +270,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
         point!("directory.stored");
         self.kind.learn(nodes).map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied.clone();
+        self.operations.send_if_modified(|()| operates);
         Ok(records)
     }
 
@@ -283,6 +292,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
         point!("directory.installed");
         self.kind.learn_all(&self.store).await.map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = snapshot.applied;
+        self.operations.send_replace(());
         self.posted.send_modify(|n| *n = n.wrapping_add(1));
         Ok(())
     }

@@ -2,7 +2,8 @@
 
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    DirectoryCharacter, DirectoryFolder, DirectoryGenesis, DirectoryNode, GroupPlan, RealmGenesis, RealmWorld,
+    DirectoryCharacter, DirectoryFolder, DirectoryGenesis, DirectoryNode, DirectoryOperations, GroupPlan, Operation,
+    RealmGenesis, RealmWorld,
 };
 use marchland_router_core::{Key, RegionMap};
 use marchland_storage::keyed::KeyedStore;
@@ -49,6 +50,16 @@ impl<K: KeyedStore> DirectoryView<K> {
             behind += u32::from(waiting.iter().filter_map(|message| message.body.as_ref()).any(tells));
         }
         Ok(behind)
+    }
+
+    /// Running operations, spare regions and the balancer's settings. Empty before the first operation.
+    pub async fn operations(&self) -> Result<DirectoryOperations, ReadError> {
+        Ok(self.records.read(Key::Operations).await?.unwrap_or_default())
+    }
+
+    /// An operation, as long as it is remembered.
+    pub async fn operation(&self, id: u64) -> Result<Option<Operation>, ReadError> {
+        self.records.read(Key::Operation(id)).await
     }
 
     /// The members of a group.

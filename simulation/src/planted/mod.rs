@@ -66,6 +66,8 @@ pub const ALL: &[Bug] = &[
     bug("rest-outlives-leader", "asleep", 50, "a group at rest does not wake when its leader's node is gone"),
     bug("realm-issues-twice", "lost-folder", 50, "a new folder is issued its node's newest incarnation, not the next one"),
     bug("migration-skipped", "upgrade", 50, "new rules take a region over without their migration"),
+    bug("spare-keeps-entities", "rebalance", 50, "a region that was merged hands nothing off"),
+    bug("order-obeyed-twice", "rebalance", 50, "an order that is given again is taken for a new one"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug("hash-map-order", "standard", 50, "a step goes through a hash map, whose order is another one on every replica"),
 ];

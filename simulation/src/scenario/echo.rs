@@ -11,8 +11,8 @@ use marchland_proto::cluster::admin_client::AdminClient;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, InspectRequest, MoveOwnerReply,
-    MoveOwnerRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest,
+    MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
+    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
@@ -138,6 +138,14 @@ impl Admin for Echo {
     }
 
     async fn change_map(&self, _request: Request<ChangeMapRequest>) -> Result<Response<ChangeMapReply>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn operate(&self, _: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn admit_ticket(&self, _: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {
         Err(Status::unimplemented("echo"))
     }
 

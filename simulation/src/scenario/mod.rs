@@ -8,6 +8,7 @@ mod lost_folder;
 mod mishaps;
 mod odd_replica;
 mod owner_loses_power;
+mod rebalance;
 mod rough_weather;
 mod stack;
 mod standard;
@@ -75,6 +76,7 @@ pub const ALL: &[Scenario] = &[
     lost_folder::SCENARIO,
     mishaps::SCENARIO,
     upgrade::SCENARIO,
+    rebalance::SCENARIO,
     strangers::SCENARIO,
     counter::SCENARIO,
     counter::ON_LYING_DISKS,

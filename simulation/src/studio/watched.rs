@@ -81,6 +81,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.genesis(&mut ctx.lend());
     }
 
+    fn redrawn(&self, ctx: &mut Context<'_, Self>, before: Option<[[f32; 2]; 2]>) {
+        self.game.redrawn(&mut ctx.lend(), before);
+    }
+
     fn upgraded(&self, ctx: &mut Context<'_, Self>, from: RulesId) {
         self.game.upgraded(&mut ctx.lend(), from);
     }

@@ -6,14 +6,16 @@ use std::sync::{Arc, Mutex};
 
 use marchland_admin::client::AdminEndpoint;
 use marchland_admin::health::{Finding, is_served};
-use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken};
+use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken, Tickets};
+use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectCode,
-    InspectReply, MoveOwnerReply, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
+    StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
-use marchland_proto::storage::Neighbour;
+use marchland_proto::storage::{Neighbour, Operation};
 use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, NodeId, RegionId, ReplicaId, WorldId};
 
 pub const TOKEN: &str = "open sesame";
@@ -92,6 +94,7 @@ fn bad_map(had: &[Neighbour], new: &[Neighbour]) -> Option<&'static str> {
 
 #[derive(Clone)]
 pub struct Node {
+    pub tickets: Arc<Tickets>,
     pub number: u32,
     pub world: Arc<Mutex<World>>,
     /// Changes this replica's answer.
@@ -144,6 +147,7 @@ impl Node {
             world: world.clone(),
             plant: |_| {},
             late: Arc::default(),
+            tickets: Arc::default(),
             findings: Vec::new(),
             mints: true,
             mints_for_anyone: false,
@@ -332,6 +336,19 @@ impl AdminBackend for Node {
 
     fn change_rules(&self, _: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply> {
         Box::pin(std::future::ready(ChangeRulesReply { code: Code::Refused as u32, ..ChangeRulesReply::default() }))
+    }
+
+    /// An order begins operation 1.
+    fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        let operations = match request.what {
+            Some(What::Order(order)) => vec![Operation { id: 1, order: Some(order), ..Operation::default() }],
+            _ => Vec::new(),
+        };
+        Box::pin(async move { OperateReply { operations, ..OperateReply::default() } })
+    }
+
+    fn tickets(&self) -> &Tickets {
+        &self.tickets
     }
 
     fn findings(&self) -> Vec<Finding> {

@@ -71,14 +71,17 @@ impl Viewer {
             return;
         }
         let Some(own) = self.parts.first().map(|part| views[part.view].group()) else { return };
+        let knew_map = self.cells_at.is_some_and(|(_, version)| version == map.version()) && !map.is_empty();
         self.cells_at = Some(([x_m, z_m], map.version()));
         let wanted_m = config.radius_m + config.hysteresis_m + slack;
         let kept_m = wanted_m + config.hysteresis_m.max(5.0);
         for part in &mut self.parts {
             let view = &mut views[part.view];
+            // A merged region is let go some steps later, when it has handed off what is seen of it.
+            let is_merged = knew_map && view.group() != own && map.get(view.group()).is_none();
             let mut i = 0;
             while let Some(&cell) = part.cells.get(i) {
-                if distance_m(CellId::unpack(view.cell_id(cell)), x_m, z_m) > kept_m {
+                if is_merged || distance_m(CellId::unpack(view.cell_id(cell)), x_m, z_m) > kept_m {
                     part.cells.swap_remove(i);
                     view.release(cell);
                 } else {

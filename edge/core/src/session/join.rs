@@ -253,6 +253,15 @@ impl Session {
         }
     }
 
+    /// The world's map has changed, so the region that is asked may not be the only one.
+    pub fn handle_redrawn(&mut self) {
+        if let State::Joining { joining, .. } = &mut self.state
+            && let Stage::Attaching { at, .. } = &mut joining.stage
+        {
+            at.is_only = false;
+        }
+    }
+
     /// The answer to [`Effect::Locate`].
     pub fn handle_located(&mut self, now: Duration, found: Whereabouts, out: &mut Vec<Effect>) {
         let joining = match &mut self.state {

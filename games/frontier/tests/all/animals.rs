@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use frontier::components::{Animal, Herd};
 use frontier::{Frontier, LEASH_M, Parameters, WALK_M_S, kind};
-use marchland_proto::storage::{Genesis, Neighbour, RegionEntry, Sleep, TickEntry, region_entry};
+use marchland_proto::storage::{
+    Genesis, MapChange, Neighbour, RegionEntry, Sleep, TickEntry, channel_message::Body, region_entry,
+};
 use marchland_region_core::testing::{BEGIN_MS, Country, Script, WORLD, restore_midway};
 use marchland_region_core::{Applied, EntityId, Game, Ground, GroupId, LogIndex, Region, RegionId};
 use proptest::prelude::*;
@@ -217,4 +219,24 @@ fn they_are_as_fast_in_a_region_that_ticks_four_times_a_second() {
     };
     let (often, seldom) = (moved_m(50), moved_m(250));
     assert!((0.9..1.1).contains(&(often / seldom)), "{often} m and {seldom} m");
+}
+
+#[test]
+fn animals_that_a_new_map_gives_to_another_region_stay_at_home_and_go_on_walking() {
+    let parameters = Parameters::open(200.0, 0).animals(20);
+    let mut country = Country::new(Frontier::new().unwrap(), &parameters.encode_to_vec(), 2, 1, 100.0);
+    country.ticks(100);
+    let apart = country.map().to_vec();
+    // Every tick checks the leashes.
+    for (map_epoch, map) in [(2, vec![Neighbour { min_x: 0.0, ..apart[1] }]), (3, apart)] {
+        for region in [1, 2] {
+            country.tell(region, Body::MapChange(MapChange { map_epoch, map: map.clone() }));
+        }
+        country.ticks(30);
+    }
+    let places = |country: &Country<Frontier>, region| country.region(region).census().unwrap().entities;
+    let before = [1, 2].map(|region| places(&country, region));
+    country.ticks(200);
+    assert_eq!(before.concat().len(), 40);
+    assert!(places(&country, 1) != before[0] && places(&country, 2) != before[1]);
 }

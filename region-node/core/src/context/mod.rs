@@ -239,9 +239,9 @@ impl<'a, G: Game> Context<'a, G> {
     // ---- time ------------------------------------------------------------------------------------------------------
 
     /// Starts a timer that runs down after `delay_ms`, in a later tick. `None` when there are too many, or its entity is not
-    /// there.
+    /// there, or it has none and the region is spare.
     pub fn after(&mut self, delay_ms: u64, timer: Timer) -> Option<TimerId> {
-        let known = timer.entity.is_none_or(|entity| self.world.slot_of(entity).is_some());
+        let known = timer.entity.map_or_else(|| !self.world.is_spare(), |entity| self.world.slot_of(entity).is_some());
         if !known || self.world.state.timers.len() >= TIMERS_MAX {
             return None;
         }

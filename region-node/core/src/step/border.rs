@@ -13,9 +13,10 @@
 
 use marchland_proto::storage::{GhostBatch, Neighbour};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{EntityId, GroupId};
+use marchland_types::{EntityId, GroupId, planted};
 
 use crate::effects::Effects;
+use crate::entity::Body;
 use crate::game::Game;
 use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, is_lively};
 use crate::region::Region;
@@ -56,6 +57,9 @@ impl<G: Game> Region<G> {
         let borders = &mut self.world.state.borders;
         borders.ghosts.expire(now_ms);
         borders.entered.retain(|_, entered_ms| entered_ms.saturating_add(DWELL_MS) > now_ms);
+        if self.world.is_spare() {
+            return self.hand_off_all(effects);
+        }
         if self.world.outside().is_empty() {
             return;
         }
@@ -83,6 +87,32 @@ impl<G: Game> Region<G> {
         }
     }
 
+    /// Empties a spare region, players first. No neighbour shows it ghosts, so it does not wait to hear one.
+    fn hand_off_all(&mut self, effects: &mut Effects<G>) {
+        // Planted: a merged region keeps what it has.
+        if planted!("spare-keeps-entities") {
+            return;
+        }
+        let turn = |view: EntityView<'_>| (view.identity.character.is_none(), view.identity.entity);
+        let mut all: Vec<_> = self.world.entities().map(turn).collect();
+        // What a full neighbour has sent back waits, like any arrival.
+        all.retain(|(_, entity)| !self.world.state.borders.entered.contains_key(entity));
+        all.sort_unstable();
+        for (_, entity) in all.into_iter().take(HANDOFFS_PER_TICK_MAX) {
+            // It may have gone with its carrier.
+            let (Some(slot), Some(position)) = (self.world.slot_of(entity), self.world.position(entity)) else { continue };
+            let has_room = |to: &Neighbour| self.world.state.channels.waiting(GroupId(to.group)) < BORDER_MESSAGES_MAX;
+            if let Some(to) = self.next_stop(position).filter(has_room) {
+                self.hand_off(slot, &to, effects);
+            }
+        }
+    }
+
+    /// Where an entity goes that cannot stay.
+    fn next_stop(&self, position: [f32; 3]) -> Option<Neighbour> {
+        self.ground_of(position).or_else(|| self.way_to(position))
+    }
+
     fn is_free_to_go(&self, entity: EntityId) -> bool {
         let dwells = self.world.state.borders.entered.contains_key(&entity);
         let carrier = self.game.carrier(&self.world, entity);
@@ -106,8 +136,8 @@ impl<G: Game> Region<G> {
         let own = self.world.region().0;
         let others = self.world.state.map.iter().filter(|n| n.region != own);
         let nearest = others.min_by(|a, b| away(a).total_cmp(&away(b)))?;
-        let here = self.world.state.map.iter().find(|n| n.region == own)?;
-        (away(nearest) < away(here)).then_some(*nearest)
+        let here = self.world.state.map.iter().find(|n| n.region == own);
+        here.is_none_or(|here| away(nearest) < away(here)).then_some(*nearest)
     }
 
     /// Whoever went farther out than this region may have it, and can go nowhere, comes back to where its authority ends. Whom a border left
@@ -136,7 +166,9 @@ impl<G: Game> Region<G> {
             let (x, z) = (by(neighbour.min_x, neighbour.max_x, position[0]), by(neighbour.min_z, neighbour.max_z, position[2]));
             x * x + z * z <= GHOST_BAND_M * GHOST_BAND_M
         };
-        let mut found: Vec<_> = self.world.entities().filter(|view| near(view.body.position)).collect();
+        // A border opens when the neighbour answers, so it is also shown what only passes through it.
+        let passes = |body: &Body| self.world.reach().is_far_out(body) && self.next_stop(body.position) == Some(*neighbour);
+        let mut found: Vec<_> = self.world.entities().filter(|view| near(view.body.position) || passes(view.body)).collect();
         if found.is_empty() && !self.world.state.borders.ghosts.shows(GroupId(neighbour.group)) {
             return None;
         }

@@ -68,7 +68,7 @@ impl<G: Game> Region<G> {
             None => self.refuse_message(),
             Some(Body::Admit(admit)) => self.admit(from, admit, effects),
             Some(Body::Expel(expel)) => self.expel(expel, effects),
-            Some(Body::MapChange(change)) => self.change_map(change),
+            Some(Body::MapChange(change)) => self.take_map(change, effects),
             Some(Body::Handoff(handoff)) => self.take_handoff(from, handoff, effects),
             Some(Body::Game(letter)) => self.take_letter(from, letter, effects),
             Some(Body::Fin(_)) => self.world.state.channels.inbox_mut(from).finished = true,
@@ -105,7 +105,19 @@ impl<G: Game> Region<G> {
         posted
     }
 
-    fn change_map(&mut self, change: &MapChange) {
+    fn take_map(&mut self, change: &MapChange, effects: &mut Effects<G>) {
+        let before = self.world.mapped_ground();
+        self.change_map(change);
+        if self.world.mapped_ground() != before {
+            let _ = self.handle(effects, Handler::Redrawn, |game, ctx| {
+                game.redrawn(ctx, before);
+                Ok::<_, std::convert::Infallible>(())
+            });
+        }
+    }
+
+    /// Takes a map without a word to the game.
+    pub(crate) fn change_map(&mut self, change: &MapChange) {
         let core = &mut self.world.state.core;
         if MapEpoch(change.map_epoch) > core.map_epoch {
             core.map_epoch = MapEpoch(change.map_epoch);

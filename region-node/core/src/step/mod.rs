@@ -79,7 +79,9 @@ impl<G: Game> Region<G> {
         }
         self.run_timers(index, effects);
         let ticked = self.handle(effects, Handler::Tick, |game, ctx| {
-            game.tick(ctx);
+            if !ctx.is_spare() {
+                game.tick(ctx);
+            }
             Ok::<_, std::convert::Infallible>(())
         });
         if let Err(Failure::Panicked) = ticked {

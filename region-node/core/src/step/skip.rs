@@ -126,11 +126,15 @@ impl<G: Game> Region<G> {
                     self.take_handoff_quietly(GroupId(message.from_group), handoff, effects);
                 }
             }
+            Some(Body::MapChange(change)) => {
+                if self.receive(message, effects) {
+                    self.change_map(change);
+                }
+            }
             // None of these runs a rule.
-            None
-            | Some(
-                Body::MapChange(_) | Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_),
-            ) => self.take_message(index, message, effects),
+            None | Some(Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_)) => {
+                self.take_message(index, message, effects)
+            }
         }
     }
 

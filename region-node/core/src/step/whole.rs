@@ -38,7 +38,10 @@ impl<G: Game> Region<G> {
         self.world.look_at_map();
         effects.applied = Applied::Genesis;
         let made = self.handle(effects, Handler::Genesis, |game, ctx| {
-            game.genesis(ctx);
+            // The ground that a split will give it is filled already.
+            if !ctx.is_spare() {
+                game.genesis(ctx);
+            }
             Ok::<_, std::convert::Infallible>(())
         });
         match made {

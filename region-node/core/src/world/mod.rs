@@ -209,17 +209,31 @@ impl World {
         (self.state.core.map_epoch, &self.state.map)
     }
 
-    /// The rectangle of ground that is this region's: least and greatest (east, south), in metres. `None` before its genesis.
+    /// The rectangle of ground that is this region's: least and greatest (east, south), in metres.
+    /// `None` before its genesis. A spare region answers with a neighbour's, so that a character can enter there.
     #[must_use]
     pub fn own_ground(&self) -> Option<[[f32; 2]; 2]> {
+        self.mapped_ground().or_else(|| self.state.map.first().map(|near| [[near.min_x, near.min_z], [near.max_x, near.max_z]]))
+    }
+
+    /// `None` while the region is spare, too.
+    pub(crate) fn mapped_ground(&self) -> Option<[[f32; 2]; 2]> {
         let region = self.region();
         let own = self.state.map.iter().find(|neighbour| neighbour.region == region.0)?;
         Some([[own.min_x, own.min_z], [own.max_x, own.max_z]])
     }
 
+    /// Whether the region has no ground: it was merged into another one, or waits for a split. A spare region hands
+    /// off whatever it has or gets. It runs no [`crate::Game::tick`] and starts no timer without an entity, or a game
+    /// that keeps its regions stocked would fill the neighbours without end.
+    #[must_use]
+    pub fn is_spare(&self) -> bool {
+        !self.state.map.is_empty() && self.mapped_ground().is_none()
+    }
+
     /// The map is there, or another one: who stands outside is looked for anew.
     pub(crate) fn look_at_map(&mut self) {
-        self.reach = Reach(if self.state.map.len() > 1 { self.own_ground() } else { None });
+        self.reach = Reach(if self.state.map.len() > 1 { self.mapped_ground() } else { None });
         let (reach, bodies) = (self.reach, self.state.bodies.iter());
         self.outside = bodies.filter(|(_, body)| reach.is_outside(body)).map(|(slot, _)| slot).collect();
     }

@@ -167,3 +167,39 @@ fn one_that_slept_elsewhere_wakes_where_it_lay() {
     assert_eq!(country.place_of(ADA), Some(2));
     assert_eq!(country.position(entity_of(&country, ADA)).unwrap()[0], 90.0);
 }
+
+#[test]
+fn a_merged_region_hands_off_all_that_it_has_or_gets_and_can_have_ground_again() {
+    let mut country = pair();
+    country.act(BOB, MOUNT, &b""[..]);
+    country.act(ADA, FIGHT, &b""[..]);
+    country.tick();
+    let (apart, entities) = (country.map().to_vec(), country.region(1).world().entity_count());
+    let merged = [Neighbour { min_x: 0.0, ..apart[1] }];
+    tell(&mut country, &[1], 2, &merged);
+    country.ticks(5);
+    country.restore(1);
+    assert!(country.region(1).world().is_spare());
+    assert!(country.region(1).census().unwrap().leaving > 0, "the neighbour takes nothing before it knows the map");
+    tell(&mut country, &[2], 2, &merged);
+    country.enter(1, 3, "Cy 10 10");
+    country.ticks(5);
+    assert_eq!(country.region(1).census().unwrap().leaving, 0);
+    assert_eq!(country.region(2).world().entity_count(), entities + 1);
+    assert_eq!(country.position(entity_of(&country, BOB)), Some([25.0, 0.0, 50.0]));
+
+    tell(&mut country, &[1, 2], 3, &apart);
+    country.ticks(30);
+    assert_eq!([BOB, 3].map(|character| country.place_of(character)), [Some(1); 2]);
+}
+
+#[test]
+fn who_enters_far_from_its_region_passes_through_empty_ones() {
+    let mut country = Country::new(Marches, &[], 3, 1, SIDE_M);
+    let map = country.map().to_vec();
+    tell(&mut country, &[1], 2, &map[..2]);
+    tell(&mut country, &[2, 3], 2, &map);
+    country.enter(1, ADA, "Ada 290 50");
+    country.ticks(30);
+    assert_eq!(country.place_of(ADA), Some(3));
+}

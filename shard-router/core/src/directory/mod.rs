@@ -4,6 +4,7 @@ mod borders;
 mod genesis;
 mod message;
 mod node;
+mod operation;
 mod place;
 mod plan;
 mod seed;
@@ -33,13 +34,17 @@ pub use sign_in::{REQUESTS_KEPT, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTR
 pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transition<DirectoryAnswer>, NotApplied> {
     let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() };
+    let wanted: &[Key] = match entry.body {
+        Some(Body::Map(_) | Body::Operation(_) | Body::Step(_)) => &[Key::World, Key::Operations],
+        _ => &[Key::World],
+    };
     let handle = |txn: &mut Txn<'_>| {
         txn.sender = txn
             .world()?
             .map(|world| Sender { group: GroupId::directory(WorldId(world.world)), map_epoch: MapEpoch(world.map_epoch) });
         handle(txn, entry.body)
     };
-    run((view, index, entry.now_ms), &[Key::World], handle, refused)
+    run((view, index, entry.now_ms), wanted, handle, refused)
 }
 
 /// Refuses what [`apply`] would stop at: for whoever proposes bytes that it did not encode itself.
@@ -73,6 +78,8 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Cut(cut)) => cut_ordered(txn, cut),
         Some(Body::Seed(seed)) => seed::handle(txn, &seed),
         Some(Body::Map(order)) => borders::handle(txn, order),
+        Some(Body::Operation(order)) => operation::order(txn, order),
+        Some(Body::Step(step)) => operation::step(txn, step),
         None => refuse(Code::Malformed, "no body"),
     }
 }

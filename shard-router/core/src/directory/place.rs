@@ -31,11 +31,15 @@ pub(super) fn map_of(world: &DirectoryGenesis) -> Result<RegionMap, Abort> {
 }
 
 /// Where a character comes into the world out of its vault: where it left, or where newcomers do.
-fn way_in<'m>(map: &'m RegionMap, character: &DirectoryCharacter) -> &'m MapRegion {
-    match map.regions().binary_search_by_key(&RegionId(character.last_region), |region| region.region) {
-        Ok(at) => &map.regions()[at],
-        Err(_) => map.entrance_for(CharacterId(character.character)),
-    }
+fn way_in(txn: &Txn<'_>, map: &RegionMap, character: &DirectoryCharacter) -> Result<MapRegion, Abort> {
+    let left = match map.region(RegionId(character.last_region)) {
+        // A spare region knows who has its ground.
+        None if character.last_region != 0 => {
+            txn.operations()?.spares.iter().find(|spare| spare.region == character.last_region).map(MapRegion::from)
+        }
+        found => found.copied(),
+    };
+    Ok(left.unwrap_or_else(|| *map.entrance_for(CharacterId(character.character))))
 }
 
 /// Which region admits a character, and with which move number at least.
@@ -46,13 +50,13 @@ pub(super) struct Admission {
 }
 
 /// Where a character enters the world, or is in it.
-pub(super) fn admission(map: &RegionMap, character: &DirectoryCharacter) -> Admission {
+pub(super) fn admission(txn: &Txn<'_>, map: &RegionMap, character: &DirectoryCharacter) -> Result<Admission, Abort> {
     if GroupId(character.group).kind() == Some(GroupKind::Vault) {
-        let way_in = way_in(map, character);
+        let MapRegion { group, region, .. } = way_in(txn, map, character)?;
         // The vault raises the number.
-        return Admission { group: way_in.group, region: way_in.region.0, move_number: character.move_number + 1 };
+        return Ok(Admission { group, region: region.0, move_number: character.move_number + 1 });
     }
-    Admission { group: GroupId(character.group), region: character.region, move_number: character.move_number }
+    Ok(Admission { group: GroupId(character.group), region: character.region, move_number: character.move_number })
 }
 
 /// Posts the newest session to where the character is: `Admit` to a region, `Withdraw` to a vault.
@@ -64,7 +68,7 @@ pub(super) fn admit(
     limit: usize,
 ) -> Result<(), Abort> {
     let place = GroupId(character.group);
-    let to = admission(map, character).group;
+    let to = admission(txn, map, character)?.group;
     admit.move_number = character.move_number;
     character.admitted_group = to.0;
     let body = if place == to { Body::Admit(admit) } else { Body::Withdraw(Withdraw { to_group: to.0, admit: Some(admit) }) };
@@ -78,6 +82,7 @@ pub(super) fn located(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, update:
         Some(GroupKind::Vault) => 0,
         _ => match map.of_group(from) {
             Some(region) => region.region.0,
+            None if txn.operations()?.spares.iter().any(|spare| spare.group == from.0) => from.serial(),
             None => return Ok(false),
         },
     };

@@ -119,7 +119,7 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
 
     character.epoch += 1;
     character.waiting = None;
-    let at = place::admission(map, &character);
+    let at = place::admission(txn, map, &character)?;
     if character.admitted_group != 0 && character.admitted_group != at.group.0 {
         // The older session was admitted elsewhere, and may not have followed the character.
         let expel = Expel { character: character.character, epoch: character.epoch };

@@ -151,7 +151,7 @@ impl Directory {
         self.apply(Body::Ack(ChannelAck { from_group: from.0, seq, cut }))
     }
 
-    fn read<M: prost::Message + Default>(&self, key: Key) -> M {
+    pub(crate) fn read<M: prost::Message + Default>(&self, key: Key) -> M {
         self.records.get(&key.encode()).map(|bytes| M::decode(bytes.clone()).unwrap()).unwrap_or_default()
     }
 

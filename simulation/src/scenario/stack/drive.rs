@@ -24,6 +24,8 @@ const JOIN_WITHIN_MS: u64 = 15_000;
 const CONCLUDE_WITHIN_MS: u64 = 6_000;
 /// An order that met a fault gives up after 20 s, and is given again. Then two more nodes are replaced.
 const UPGRADE_WITHIN_MS: u64 = 30_000;
+/// Less than the patience after which the driver ends an operation that is stuck.
+const OPERATIONS_WITHIN_MS: u64 = 15_000;
 /// The node that was replaced last may still be sent a snapshot, which would take it past the last cut.
 const CATCH_UP_MS: u64 = 2_000;
 
@@ -85,6 +87,8 @@ pub(super) fn drive(
     let unfinished =
         || Violation::new("upgrade-ends", format!("it has long been quiet, and nodes have {:?}", stage.builds.borrow()));
     until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
+    let running = || Violation::new("operations-end", "it has long been quiet, and an operation still runs".to_owned());
+    until(world, OPERATIONS_WITHIN_MS, || !stage.reshapes.get(), running)?;
     director.run(world, (quiet_ms + phases.quiet_ms).max(director.elapsed_ms(world) + CATCH_UP_MS))?;
 
     for (notes, before) in notes.iter().zip(before) {

@@ -13,6 +13,7 @@ mod node;
 mod operator;
 mod player;
 mod registers;
+mod reshaping;
 mod rollout;
 mod seams;
 mod stranger;
@@ -79,6 +80,8 @@ pub(super) struct Variation {
     pub(super) is_operated: bool,
     /// An operator gives the world the next edition of the demo's rules: machine `admin`.
     pub(super) is_upgraded: bool,
+    /// An operator splits, merges and moves regions: machine `admin`.
+    pub(super) is_rebalanced: bool,
     /// How long the run is.
     pub(super) phases: Phases,
 }
@@ -117,6 +120,7 @@ impl Variation {
         nodes_serve: false,
         is_operated: false,
         is_upgraded: false,
+        is_rebalanced: false,
         phases: Phases::SHORT,
     };
 
@@ -209,6 +213,10 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
         let (stage, random) = (stage.clone(), seed.stream("rollout"));
         world.add("admin", move |boot| rollout::roll_out(boot, stage.clone(), random.clone()));
     }
+    if variation.is_rebalanced {
+        let (stage, random) = (stage.clone(), seed.stream("reshaping"));
+        world.add("admin", move |boot| reshaping::reshape(boot, stage.clone(), random.clone()));
+    }
     for name in world.site() {
         let disk = world.hardware(&name).disk;
         trace::world(&format!("disk of {name}"), format_args!("a sync takes {} us", disk.latency().as_micros()));
@@ -255,7 +263,7 @@ fn tell_what_happened(world: &World, stage: &Stage, notes: &[Rc<Notes>], outcome
     ] {
         *outcome.sometimes.entry(what.to_owned()).or_default() += times;
     }
-    for (what, times) in stage.odd.borrow().iter() {
+    for (what, times) in stage.happened.borrow().iter() {
         *outcome.sometimes.entry((*what).to_owned()).or_default() += times;
     }
     for node in stage.realm_leaders.borrow().iter() {

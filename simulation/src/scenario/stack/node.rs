@@ -91,8 +91,8 @@ pub(super) struct Stage {
     pub(super) may_be_odd: Cell<bool>,
     /// The state of a replica is to go wrong: the owner's, or a follower's.
     pub(super) goes_wrong: Cell<Option<bool>>,
-    /// What became of that, with how often.
-    pub(super) odd: RefCell<BTreeMap<&'static str, u64>>,
+    /// What became of that, and of operations, with how often.
+    pub(super) happened: RefCell<BTreeMap<&'static str, u64>>,
     /// The operator begins no more.
     pub(super) operator_rests: Cell<bool>,
     /// The operator waits for an answer.
@@ -109,6 +109,8 @@ pub(super) struct Stage {
     pub(super) is_loaded: Cell<bool>,
     /// An upgrade is to come, or under way.
     pub(super) rolls_out: Cell<bool>,
+    /// Operations are to come, or under way.
+    pub(super) reshapes: Cell<bool>,
     /// By node.
     pub(super) builds: RefCell<BTreeMap<u32, Build>>,
     /// Upgrades that came to their end.
@@ -263,6 +265,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         stage.replaced.set(stage.replaced.get() + 1);
     }
     let mut is_checked = false;
+    let mut progress = Vec::new();
     for look in (0_u32..).take_while(|_| installed_edition() == edition) {
         tokio::time::sleep(LOOK_EVERY).await;
         if look.is_multiple_of(LOOKS_AT_FOLDERS) {
@@ -273,8 +276,10 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
             is_checked = true;
         }
         orders::carry_out(|| node.groups());
+        let before = std::mem::take(&mut progress);
         for group in node.groups() {
             let status = group.status();
+            progress.push((status.role, status.applied));
             if let Some(fault) = status.fault {
                 anyhow::bail!("{} stopped: {fault}", group.id());
             }
@@ -284,6 +289,10 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
                     stage.realm_leaders.borrow_mut().insert(number);
                 }
             }
+        }
+        // A node's whole status is dear, and seldom changes unless a group has.
+        if progress == before && !look.is_multiple_of(LOOKS_AT_FOLDERS) && !stage.cut_wanted.get() {
+            continue;
         }
         let status = admin.status().await;
         // Another build encodes the same state otherwise, so only these have hashes that can be compared.
@@ -363,7 +372,7 @@ async fn last_cut(number: u32, group: GroupId, node: &Node<SimSeams>, stage: &St
 
 /// The state of the first replica that qualifies goes wrong.
 fn goes_wrong(stage: &Stage, region: &GroupStatus) {
-    let count = |what| *stage.odd.borrow_mut().entry(what).or_default() += 1;
+    let count = |what| *stage.happened.borrow_mut().entry(what).or_default() += 1;
     if stage.goes_wrong.get() == Some(region.owner) {
         stage.goes_wrong.set(None);
         odd::go_wrong(machine::current_name());

@@ -182,6 +182,20 @@ pub(in crate::scenario) const UPGRADE_POINTS: &[CrashPoint] = &[
     rarely("checkpoint.renamed", NODES),
 ];
 
+/// Every step of a split, a merge and a move: on the driver, the source and the target.
+pub(in crate::scenario) const OPERATION_POINTS: &[CrashPoint] = &[
+    rarely("operation.ordered", NODES),
+    rarely("operation.before_step", NODES),
+    rarely("operation.stepped", NODES),
+    rarely("operation.region_opened", NODES),
+    rarely("operation.before_hand_over", OWNER),
+    rarely("raft.vote_saved", NODES),
+    rarely("directory.stored", NODES),
+    rarely("region.handed_off", NODES),
+    rarely("region.took_over", NODES),
+    rarely("edge.moved", EDGE),
+];
+
 /// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];
@@ -223,7 +237,8 @@ mod tests {
         collect(Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace"), &mut found);
         let standard: BTreeSet<&str> = POINTS.iter().map(|point| point.name).chain(BEFORE).collect();
         assert_eq!(POINTS.len() + BEFORE.len(), standard.len(), "a name is listed twice");
-        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS].into_iter().flatten().map(|point| point.name);
+        let others =
+            [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS].into_iter().flatten().map(|point| point.name);
         assert_eq!(found, standard.into_iter().chain(others).map(str::to_owned).collect());
     }
 }

@@ -3,26 +3,29 @@
 //! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that
 //! is not sound, and a cluster that is not healthy, are failures of the command.
 
-use std::fmt::Write as _;
+mod operations;
+mod output;
+
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use comfy_table::{Table, presets};
-use indicatif::{ProgressBar, ProgressStyle};
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
+use marchland_proto::storage::RegionMove;
+use marchland_proto::storage::operation_order::Change;
 use marchland_types::{LogIndex, NodeId, RegionId, text};
-use serde::Serialize;
 
-use crate::client::{AdminCluster, AdminEndpoint, ClusterView, EndpointError, NodeAnswer, Worlds, ask_all, cluster_status};
-use crate::health::WorldHealth;
+use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
+use self::output::{bar, ground, made, overview, put, renewed, told, verdict, wellness, went};
+use crate::client::{AdminCluster, AdminEndpoint, EndpointError, Worlds, ask_all, cluster_status};
 use crate::map::{MapError, WorldMap, change_map, move_border, world_map};
-use crate::relocate::{MoveError, Moved, move_owner};
-use crate::seed::{SeedError, Seeded, seed};
-use crate::skip::{SkipError, Skipped, skip_entry};
-use crate::upgrade::{UpgradeError, Upgraded, upgrade};
-use crate::verify::{VerifyError, VerifyReport, verify};
+use crate::operations::OperateError;
+use crate::relocate::{MoveError, move_owner};
+use crate::seed::{SeedError, seed};
+use crate::skip::{SkipError, skip_entry};
+use crate::upgrade::{UpgradeError, upgrade};
+use crate::verify::{VerifyError, verify};
 
 /// Why a command could not say anything. Exit code 1.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +48,12 @@ pub enum CommandError {
     /// The world's rules were not changed.
     #[error("nothing was changed: {0}")]
     Upgrade(#[from] UpgradeError),
+    /// An operation was not ordered, or cannot be shown.
+    #[error(transparent)]
+    Operate(#[from] OperateError),
+    /// A key or a ticket cannot be made.
+    #[error("the system gives no random numbers")]
+    NoEntropy,
     /// There is no verdict.
     #[error("could not verify: {0}")]
     Verify(#[from] VerifyError),
@@ -52,9 +61,6 @@ pub enum CommandError {
     #[error("cannot write the answer: {0}")]
     Output(#[from] std::io::Error),
 }
-
-/// How far a long command is.
-const BAR: &str = "{bar:40} {pos}/{len} {per_sec}, {eta} to go";
 
 /// How a command ended, when it could say something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,11 +119,20 @@ enum AdminCommand {
         #[command(subcommand)]
         command: CharacterCommand,
     },
-    /// One region.
+    /// Regions: list, split, merge, move.
     Region {
         #[command(subcommand)]
         command: RegionCommand,
     },
+    /// Changes that run or have run: who ordered what, why, and how far it is.
+    #[command(subcommand)]
+    Operation(OperationCommand),
+    /// Splits, merges and moves regions by their load.
+    #[command(subcommand)]
+    Balancer(BalancerCommand),
+    /// The page `/` and the HTTP API.
+    #[command(subcommand)]
+    Dashboard(DashboardCommand),
     /// The world as a whole.
     World {
         #[command(subcommand)]
@@ -185,7 +200,10 @@ enum CharacterCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 enum RegionCommand {
+    #[command(flatten)]
+    Shape(ShapeCommand),
     /// Have another node own a region. It stands still for a moment, and players keep their connections.
+    /// With --reason, --key, --dry-run or --no-wait it is a recorded operation. Without, the owner is told directly.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json region move --region 1 --to 3\n\n\
         Exit code 0: that node owns it. 1: it does not, or it is not known.")]
     Move {
@@ -195,6 +213,8 @@ enum RegionCommand {
         /// The node that is to own it; any other than now unless given.
         #[arg(long)]
         to: Option<u32>,
+        #[command(flatten)]
+        order: OrderArgs,
     },
     /// Have a region that halts at an entry go on without it. What the entry brought has no effect: commands are answered `Internal`,
     /// messages are set aside. It cannot be taken back.
@@ -287,11 +307,23 @@ impl AdminArgs {
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = self.endpoint.connect(match &self.command {
             AdminCommand::Cluster { .. } | AdminCommand::Health => Worlds::All,
-            AdminCommand::Character { .. } | AdminCommand::Region { .. } | AdminCommand::World { .. } | AdminCommand::Map(_) => {
-                Worlds::Only
-            }
+            AdminCommand::Character { .. }
+            | AdminCommand::Region { .. }
+            | AdminCommand::World { .. }
+            | AdminCommand::Map(_)
+            | AdminCommand::Operation(_)
+            | AdminCommand::Balancer(_)
+            | AdminCommand::Dashboard(_) => Worlds::Only,
         })?;
+        let mut terminal = Terminal { cluster: &cluster, json: self.json, out };
         match &self.command {
+            AdminCommand::Operation(command) => terminal.operation(command).await,
+            AdminCommand::Balancer(command) => terminal.balancer(command).await,
+            AdminCommand::Dashboard(command) => terminal.dashboard(command).await,
+            AdminCommand::Region { command: RegionCommand::Shape(command) } => terminal.shape(command).await,
+            AdminCommand::Region { command: RegionCommand::Move { region, to, order } } if *order != OrderArgs::default() => {
+                terminal.order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0) }), order).await
+            }
             AdminCommand::Health => {
                 let health = ask_all(&cluster).await.health();
                 put(out, self.json, &health, wellness)?;
@@ -309,7 +341,7 @@ impl AdminArgs {
                 put(out, self.json, &seeded, made)?;
                 Ok(Outcome::Well)
             }
-            AdminCommand::Region { command: RegionCommand::Move { region, to } } => {
+            AdminCommand::Region { command: RegionCommand::Move { region, to, .. } } => {
                 let moved = move_owner(&cluster, RegionId(*region), to.map(NodeId)).await?;
                 put(out, self.json, &moved, went)?;
                 Ok(Outcome::Well)
@@ -357,195 +389,11 @@ impl MapArgs {
     }
 }
 
-/// What a long command shows while it works; nothing beside a JSON document.
-fn bar(json: bool, length: u64) -> ProgressBar {
-    let bar = if json { ProgressBar::hidden() } else { ProgressBar::new(length) };
-    bar.with_style(ProgressStyle::with_template(BAR).unwrap_or_else(|_| ProgressStyle::default_bar()))
-}
-
-fn put<T: Serialize>(out: &mut impl Write, json: bool, answer: &T, people: fn(&T) -> String) -> std::io::Result<()> {
-    if json {
-        serde_json::to_writer_pretty(&mut *out, answer).map_err(std::io::Error::other)?;
-        writeln!(out)?;
-    } else {
-        out.write_all(people(answer).as_bytes())?;
-    }
-    out.flush()
-}
-
-/// Characters that were made, for people.
-fn made(seeded: &Seeded) -> String {
-    let Seeded { first, count, prefix } = seeded;
-    format!("{count} characters are in the vaults: {prefix}{first} to {prefix}{}\n", first + count - 1)
-}
-
-/// A world that got other rules, for people.
-fn renewed(upgraded: &Upgraded) -> String {
-    let Upgraded { rules, regions, changed, longest_still_ms, kept, .. } = upgraded;
-    let mut text = match (changed, kept.len()) {
-        (0, 0) => format!("all {regions} regions have rules {rules} already\n"),
-        _ => format!("{changed} of {regions} regions got rules {rules}; none stood still for more than {longest_still_ms} ms\n"),
-    };
-    for region in kept {
-        // Writing to a String cannot fail.
-        let _ = writeln!(text, "{} went on with the rules that it had: {}", region.group, region.reason);
-    }
-    text
-}
-
-/// A region that was moved, for people.
-fn went(moved: &Moved) -> String {
-    let Moved { group, from, to } = moved;
-    format!("{group} is owned by node {to}, and was by node {from}\n")
-}
-
-/// A skipped entry for people.
-fn told(skipped: &Skipped) -> String {
-    let Skipped { group, index, order_index, tick, node } = skipped;
-    format!("{group} skipped entry {index} by the order in entry {order_index}, and is at tick {tick} (node {node})\n")
-}
-
-/// A world's regions for people.
-fn ground(map: &WorldMap) -> String {
-    let mut rows = table(&["region", "west", "north", "east", "south"]);
-    for ground in &map.regions {
-        let edges = [ground.min_x, ground.min_z, ground.max_x, ground.max_z].map(|edge_m| edge_m.to_string());
-        rows.add_row([ground.region.to_string()].into_iter().chain(edges));
-    }
-    let waiting = match map.waiting {
-        0 => "every region goes by it".to_owned(),
-        1 => "1 region has not taken it yet, but will".to_owned(),
-        several => format!("{several} regions have not taken it yet, but will"),
-    };
-    format!("{rows}\n\nmap epoch {}: {waiting}\n", map.epoch)
-}
-
-fn table(head: &[&str]) -> Table {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(head.iter().copied());
-    table
-}
-
-/// The verdict for people.
-fn verdict(report: &VerifyReport) -> String {
-    let mut rows =
-        table(&["regions", "replicas", "divergent", "items", "duplicated", "missing", "unexplained", "in two places", "nowhere"]);
-    rows.add_row([
-        report.regions,
-        report.replicas,
-        report.divergent,
-        report.items,
-        report.duplicated_items,
-        report.missing_items,
-        report.unexplained_items,
-        report.characters_in_two_places,
-        report.characters_missing,
-    ]);
-    let mut text = format!("{rows}\n");
-    for divergence in &report.divergences {
-        let differs = divergence.components.join(", ");
-        // Writing to a String cannot fail, here and below.
-        let _ = writeln!(text, "replica {} of {} differs in: {differs}", divergence.replica, divergence.group);
-    }
-    for (what, ids) in [
-        ("items present more than once", &report.duplicated_item_ids),
-        ("characters present more than once", &report.doubled_character_ids),
-        ("characters that are nowhere", &report.missing_character_ids),
-    ] {
-        if !ids.is_empty() {
-            let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
-            let _ = writeln!(text, "{what}: {}", ids.join(", "));
-        }
-    }
-    text.push_str(if report.sound() { "sound\n" } else { "NOT SOUND\n" });
-    text
-}
-
-/// Findings that are told to people; `--json` has all of them.
-const FINDINGS_MAX: usize = 20;
-
-/// The health of a world for people.
-fn wellness(health: &WorldHealth) -> String {
-    let mut text = format!("{}\n", health.line);
-    for told in health.findings.iter().take(FINDINGS_MAX) {
-        let nodes: Vec<_> = told.nodes.iter().map(ToString::to_string).collect();
-        let whose = match &nodes[..] {
-            [] => String::new(),
-            [node] => format!("node {node}: "),
-            several => format!("nodes {}: ", several.join(", ")),
-        };
-        // Writing to a String cannot fail.
-        let _ = writeln!(text, "\n{whose}{}\n    {}", told.cause, told.remedy);
-    }
-    if health.findings.len() > FINDINGS_MAX {
-        let _ = writeln!(text, "\n… and {} more, which --json shows", health.findings.len() - FINDINGS_MAX);
-    }
-    text
-}
-
-/// The cluster for people.
-fn overview(view: &ClusterView) -> String {
-    let mut nodes = table(&["node", "address", "state", "players", "up", "version"]);
-    let mut groups =
-        table(&["group", "replica", "role", "term", "tick", "rate", "sessions", "entities", "applied", "durable", "remarks"]);
-    for NodeAnswer { address, status, error } in &view.nodes {
-        let Some(status) = status else {
-            let error = error.as_deref().unwrap_or("no answer");
-            nodes.add_row(["?", address, error, "", "", ""]);
-            continue;
-        };
-        let state = match (status.ready, status.not_ready_because.as_str()) {
-            (true, _) => "ready",
-            (false, "") => "not ready",
-            (false, reason) => reason,
-        };
-        nodes.add_row([
-            &status.node.to_string(),
-            address,
-            state,
-            &status.clients.to_string(),
-            &format!("{} s", status.uptime_ms / 1000),
-            &status.version,
-        ]);
-        for group in &status.groups {
-            let ticks = group.time_rate > 0;
-            let mut remarks: Vec<&str> = Vec::new();
-            remarks.extend(group.owner.then_some("owner"));
-            remarks.extend(group.asleep.then_some("asleep"));
-            remarks.extend(group.awaits_rules.then_some("waits for other rules"));
-            remarks.extend(group.diverged.then_some("DIVERGED"));
-            remarks.extend((!group.fault.is_empty()).then_some(group.fault.as_str()));
-            let halted = format!("HALTED at entry {}: {}", group.halted_index, group.halted_because);
-            remarks.extend((group.halted_index != 0).then_some(halted.as_str()));
-            let counts = [
-                (group.panics, "panics of rules"),
-                (group.dead_letters, "set aside"),
-                (group.skipped_entries, "entries skipped"),
-            ];
-            let counts: Vec<String> = counts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
-            remarks.extend(counts.iter().map(String::as_str));
-            groups.add_row([
-                &group.group,
-                &group.replica,
-                &group.role,
-                &group.term.to_string(),
-                &if ticks { group.tick.to_string() } else { "–".into() },
-                &if ticks { format!("{} %", group.time_rate) } else { "–".into() },
-                &group.sessions.to_string(),
-                &group.entities.to_string(),
-                &group.applied_index.to_string(),
-                &group.durable_index.to_string(),
-                &remarks.join(", "),
-            ]);
-        }
-    }
-    format!("{nodes}\n\n{groups}\n")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::map::RegionGround;
+    use crate::verify::VerifyReport;
     use clap::Parser;
 
     #[derive(Debug, Parser)]
@@ -575,6 +423,14 @@ mod tests {
         assert!(parses("x admin --ready-file r.json map --border 5,6 --by -40.5"));
         for wrong in ["--change a --border 5,6 --by 4", "--border 5,6", "--by 4", "--change a --by 4", "--border 5 --by 4"] {
             assert!(!parses(&format!("x admin --ready-file r.json map {wrong}")), "{wrong}");
+        }
+        for right in
+            ["region split --region 1 --x -4 --dry-run", "operation cancel 4", "balancer pause 10m", "balancer set --mode off"]
+        {
+            assert!(parses(&format!("x admin --ready-file r.json {right}")), "{right}");
+        }
+        for wrong in ["region split --region 1 --x 4 --z 4", "balancer pause 10", "balancer pause 9999999d", "balancer set"] {
+            assert!(!parses(&format!("x admin --ready-file r.json {wrong}")), "{wrong}");
         }
         assert!(parses("x verify --ready-file r.json --world a"));
         assert!(!parses("x verify --endpoint a:1 --authority a --certificate b --key c --token-file d --world a"));

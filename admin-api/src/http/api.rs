@@ -1,0 +1,161 @@
+//! Operations over HTTP and JSON, below `/api/v1`. `assets/openapi.json` describes it.
+//!
+//! A caller shows a ticket as a bearer token. Browsers never add one by themselves, so a page of another site cannot
+//! give orders. Without a ticket there is only the map, as this node knows it and without players' positions.
+
+use std::sync::Arc;
+
+use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
+use axum::extract::{DefaultBodyLimit, FromRequestParts, Path, Query, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::region_split::Line;
+use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionMove, RegionSplit};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{Backend, pages};
+use crate::AdminBackend;
+use crate::operations::{Mode, OperationView, PAGE_MAX, WorldView};
+use crate::operator::Operator;
+
+/// Room for a key and a reason in which every character is escaped.
+const BODY_MAX_BYTES: usize = 8 * 1024;
+
+pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
+    Router::new()
+        .route("/openapi.json", get(|| async { pages::dashboard("openapi.json") }))
+        .route("/operator", get(operator))
+        .route("/world", get(world))
+        .route("/operations", get(list).post(order))
+        .route("/operations/{id}", get(show))
+        .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
+}
+
+/// A refusal with its cause.
+pub(crate) struct Problem(StatusCode, String);
+
+type Answer<T> = Result<Json<T>, Problem>;
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let challenge = (self.0 == StatusCode::UNAUTHORIZED).then_some([(header::WWW_AUTHENTICATE, "Bearer")]);
+        (self.0, challenge, Json(json!({ "error": self.1 }))).into_response()
+    }
+}
+
+fn malformed(why: impl ToString) -> Problem {
+    Problem(StatusCode::BAD_REQUEST, why.to_string())
+}
+
+fn signed_in(backend: &dyn AdminBackend, headers: &HeaderMap) -> Option<Operator> {
+    backend.tickets().holder(headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?)
+}
+
+impl FromRequestParts<Arc<dyn AdminBackend>> for Operator {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, backend: &Arc<dyn AdminBackend>) -> Result<Self, Problem> {
+        let why = "no valid ticket: `marchland admin dashboard sign-in` makes one";
+        signed_in(&**backend, &parts.headers).ok_or_else(|| Problem(StatusCode::UNAUTHORIZED, why.into()))
+    }
+}
+
+fn checked(reply: OperateReply) -> Result<OperateReply, Problem> {
+    let status = match Code::from_u32(reply.code) {
+        Some(Code::Ok) => return Ok(reply),
+        Some(Code::Unavailable) => StatusCode::SERVICE_UNAVAILABLE,
+        Some(Code::Forbidden) => StatusCode::FORBIDDEN,
+        _ => StatusCode::CONFLICT,
+    };
+    Err(Problem(status, reply.reason))
+}
+
+async fn ask(backend: &dyn AdminBackend, operator: &Operator, what: What) -> Result<Vec<OperationView>, Problem> {
+    let reply = checked(operator.operate(backend, OperateRequest { what: Some(what) }).await)?;
+    Ok(reply.operations.into_iter().map(Into::into).collect())
+}
+
+async fn operator(operator: Operator) -> Json<Value> {
+    Json(json!({ "name": operator.name(), "gives_orders": operator.gives_orders }))
+}
+
+async fn world(State(backend): Backend, headers: HeaderMap) -> Answer<WorldView> {
+    let look = LookRequest { local: true, positions: signed_in(&*backend, &headers).is_some() };
+    let reply = checked(backend.operate(OperateRequest { what: Some(What::Look(look)) }).await)?;
+    Ok(Json(reply.world.unwrap_or_default().into()))
+}
+
+#[derive(Deserialize)]
+struct Page {
+    up_to: Option<u64>,
+    count: Option<u32>,
+}
+
+async fn list(
+    State(backend): Backend,
+    operator: Operator,
+    page: Result<Query<Page>, QueryRejection>,
+) -> Answer<Vec<OperationView>> {
+    let Query(Page { up_to, count }) = page.map_err(malformed)?;
+    let count = count.unwrap_or(PAGE_MAX);
+    if !(1..=PAGE_MAX).contains(&count) {
+        return Err(malformed(format!("count must be between 1 and {PAGE_MAX}")));
+    }
+    ask(&*backend, &operator, What::List(OperationPage { up_to, count })).await.map(Json)
+}
+
+async fn show(State(backend): Backend, operator: Operator, id: Result<Path<u64>, PathRejection>) -> Answer<OperationView> {
+    let Path(id) = id.map_err(malformed)?;
+    let found = ask(&*backend, &operator, What::List(OperationPage { up_to: Some(id), count: 1 })).await?.pop();
+    found
+        .filter(|found| found.id == id)
+        .map(Json)
+        .ok_or_else(|| Problem(StatusCode::NOT_FOUND, format!("there is no operation {id}")))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Order {
+    change: Wanted,
+    #[serde(default)]
+    reason: String,
+    #[serde(default)]
+    key: String,
+    #[serde(default)]
+    dry_run: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case", deny_unknown_fields)]
+enum Wanted {
+    Split { region: u32, x: Option<f32>, z: Option<f32> },
+    Merge { region: u32, into: u32 },
+    Move { region: u32, to: Option<u32> },
+    Cancel { id: u64 },
+    Balancer { mode: Option<Mode>, players_max: Option<u32>, pause_s: Option<u32> },
+}
+
+async fn order(State(backend): Backend, operator: Operator, body: Result<Json<Order>, JsonRejection>) -> Answer<OperationView> {
+    let Json(Order { change, reason, key, dry_run }) = body.map_err(|bad| malformed(bad.body_text()))?;
+    let change = match change {
+        Wanted::Split { x: Some(_), z: Some(_), .. } => return Err(malformed("a split has one line: x or z")),
+        Wanted::Split { region, x, z } => Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }),
+        Wanted::Merge { region, into } => Change::Merge(RegionMerge { region, into }),
+        Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0) }),
+        Wanted::Cancel { id } => Change::Cancel(id),
+        Wanted::Balancer { mode, players_max, pause_s } => {
+            Change::Balancer(BalancerChange { mode: mode.map(Into::into), players_max, pause_s })
+        }
+    };
+    let order = OperationOrder { key, reason, change: Some(change), ..OperationOrder::default() };
+    let begun = ask(&*backend, &operator, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?.pop();
+    begun.map(Json).ok_or_else(|| Problem(StatusCode::SERVICE_UNAVAILABLE, "the leader's answer is empty".into()))
+}

@@ -1,0 +1,94 @@
+//! Operations as operators' tools order and watch them. Any node that answers will do.
+
+pub mod drill;
+mod view;
+
+use std::time::Duration;
+
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::OperationOrder;
+use tokio::time::{Instant, sleep};
+
+pub use self::view::{BalancerView, Kind, Mode, OperationView, RegionView, State, WorldView, describe};
+use crate::client::{AdminCluster, CallError};
+
+/// Operations in one answer.
+pub const PAGE_MAX: u32 = 100;
+/// How long nodes are asked in turn: several elections.
+const ASK_FOR: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Why there is no answer.
+#[derive(Debug, thiserror::Error)]
+pub enum OperateError {
+    /// Nothing was done.
+    #[error("refused: {0}")]
+    Refused(String),
+    /// A node refuses this caller.
+    #[error(transparent)]
+    Call(#[from] CallError),
+    /// An order may or may not have been taken.
+    #[error("no answer: {0}. If this was an order, `operation list` will show whether it was taken")]
+    Unknown(String),
+    /// It was never ordered, or is forgotten.
+    #[error("there is no operation {0}")]
+    NoOperation(u64),
+}
+
+async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, OperateError> {
+    let end = Instant::now() + ASK_FOR;
+    // A node's own words say more than another node's silence.
+    let (mut said, mut silence) = (None, String::new());
+    while Instant::now() < end {
+        for node in &cluster.nodes {
+            match node.operate(OperateRequest { what: Some(what.clone()) }).await {
+                Ok(reply) => match Code::from_u32(reply.code) {
+                    Some(Code::Ok) => return Ok(reply),
+                    Some(Code::Unavailable) => said = Some(reply.reason),
+                    _ => return Err(OperateError::Refused(reply.reason)),
+                },
+                Err(error @ CallError::Refused { .. }) => return Err(error.into()),
+                Err(error @ CallError::NoAnswer { .. }) => silence = error.to_string(),
+            }
+        }
+        sleep(PAUSE).await;
+    }
+    Err(OperateError::Unknown(said.unwrap_or(silence)))
+}
+
+/// Begins an operation, or only shows it. The order needs a key, because it may reach the directory twice.
+pub async fn order(cluster: &AdminCluster, order: OperationOrder, dry_run: bool) -> Result<OperationView, OperateError> {
+    let mut reply = ask(cluster, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?;
+    reply.operations.pop().map(Into::into).ok_or_else(|| OperateError::Unknown("the answer is empty".into()))
+}
+
+/// The newest operations, or those up to an id, newest first.
+pub async fn list(cluster: &AdminCluster, up_to: Option<u64>, count: u32) -> Result<Vec<OperationView>, OperateError> {
+    Ok(ask(cluster, What::List(OperationPage { up_to, count })).await?.operations.into_iter().map(Into::into).collect())
+}
+
+/// Waits for an operation's end, at most so long, and returns it as it is then. `seen` is shown its progress.
+pub async fn watch(
+    cluster: &AdminCluster,
+    id: u64,
+    within: Duration,
+    mut seen: impl FnMut(&OperationView),
+) -> Result<OperationView, OperateError> {
+    let end = Instant::now() + within;
+    loop {
+        let operation =
+            list(cluster, Some(id), 1).await?.pop().filter(|found| found.id == id).ok_or(OperateError::NoOperation(id))?;
+        if operation.has_ended() || Instant::now() >= end {
+            return Ok(operation);
+        }
+        seen(&operation);
+        sleep(PAUSE).await;
+    }
+}
+
+/// The regions and the balancer, as the directory's leader sees them.
+pub async fn world(cluster: &AdminCluster) -> Result<WorldView, OperateError> {
+    Ok(ask(cluster, What::Look(LookRequest::default())).await?.world.unwrap_or_default().into())
+}

@@ -1,0 +1,194 @@
+//! The JSON documents of operations, the same for `--json` and for HTTP.
+#![allow(missing_docs, reason = "http/assets/openapi.json describes every field")]
+
+use marchland_proto::cluster::{RegionLook, WorldLook};
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::region_split::Line;
+use marchland_proto::storage::{BalancerMode, Operation, OperationState, RegionMerge, RegionMove, RegionSplit};
+use serde::{Deserialize, Serialize};
+
+use crate::map::RegionGround;
+
+/// A change in words.
+#[must_use]
+pub fn describe(change: Option<Change>) -> String {
+    let Some(change) = change else { return "do nothing".to_owned() };
+    match change {
+        Change::Split(RegionSplit { region, line: None }) => format!("split region {region} by load"),
+        Change::Split(RegionSplit { region, line: Some(Line::X(at_m)) }) => format!("split region {region} at x = {at_m}"),
+        Change::Split(RegionSplit { region, line: Some(Line::Z(at_m)) }) => format!("split region {region} at z = {at_m}"),
+        Change::Merge(RegionMerge { region, into }) => format!("merge region {region} into {into}"),
+        Change::Relocate(RegionMove { region, to: 0 }) => format!("move region {region} to another node"),
+        Change::Relocate(RegionMove { region, to }) => format!("move region {region} to node {to}"),
+        Change::Cancel(id) => format!("cancel operation {id}"),
+        Change::Balancer(wanted) => {
+            let parts = [
+                wanted.mode.map(|_| format!("{:?}", wanted.mode()).to_lowercase()),
+                wanted.players_max.map(|most| format!("players_max {most}")),
+                wanted.pause_s.map(|pause_s| if pause_s == 0 { "resume".to_owned() } else { format!("pause for {pause_s} s") }),
+            ];
+            format!("set the balancer: {}", parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    Split,
+    Merge,
+    Move,
+    Cancel,
+    Balancer,
+    /// Of a later version.
+    Other,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    DryRun,
+    Preparing,
+    HandingOff,
+    Done,
+    Cancelled,
+    Failed,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct OperationView {
+    pub id: u64,
+    pub kind: Kind,
+    pub what: String,
+    pub state: State,
+    pub note: String,
+    pub actor: String,
+    pub reason: String,
+    pub key: String,
+    pub ordered_ms: u64,
+    pub changed_ms: u64,
+    pub before: Vec<RegionGround>,
+    pub after: Vec<RegionGround>,
+}
+
+impl OperationView {
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        !matches!(self.state, State::Preparing | State::HandingOff)
+    }
+}
+
+impl From<Operation> for OperationView {
+    fn from(operation: Operation) -> Self {
+        let state = match operation.state() {
+            OperationState::Preparing if operation.id == 0 => State::DryRun,
+            OperationState::Preparing => State::Preparing,
+            OperationState::HandingOff => State::HandingOff,
+            OperationState::Done => State::Done,
+            OperationState::Cancelled => State::Cancelled,
+            OperationState::Failed => State::Failed,
+        };
+        let Operation { id, order, ordered_ms, changed_ms, before, after, note, .. } = operation;
+        let order = order.unwrap_or_default();
+        let kind = match order.change {
+            Some(Change::Split(_)) => Kind::Split,
+            Some(Change::Merge(_)) => Kind::Merge,
+            Some(Change::Relocate(_)) => Kind::Move,
+            Some(Change::Cancel(_)) => Kind::Cancel,
+            Some(Change::Balancer(_)) => Kind::Balancer,
+            None => Kind::Other,
+        };
+        let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
+        let what = describe(order.change);
+        Self {
+            id,
+            kind,
+            what,
+            state,
+            note,
+            actor: order.actor,
+            reason: order.reason,
+            key: order.key,
+            ordered_ms,
+            changed_ms,
+            before,
+            after,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// It does nothing.
+    Off,
+    /// It says what it would do.
+    Suggest,
+    /// It splits, merges and moves regions.
+    Automatic,
+}
+
+impl From<Mode> for i32 {
+    fn from(mode: Mode) -> Self {
+        match mode {
+            Mode::Off => BalancerMode::Off.into(),
+            Mode::Suggest => BalancerMode::Suggest.into(),
+            Mode::Automatic => BalancerMode::Automatic.into(),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct BalancerView {
+    pub mode: Mode,
+    pub players_max: u32,
+    pub paused_s: u64,
+    pub advice: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct RegionView {
+    #[serde(flatten)]
+    pub ground: RegionGround,
+    pub owner: Option<u32>,
+    pub players: u32,
+    pub entities: u32,
+    pub step_us: u32,
+    pub entry_bytes: u32,
+    pub load_percent: u32,
+    pub handoffs: u64,
+    pub asleep: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub positions: Vec<[f32; 2]>,
+}
+
+impl From<RegionLook> for RegionView {
+    fn from(look: RegionLook) -> Self {
+        let RegionLook { ground, owner, players, entities, step_us, entry_bytes, load_percent, handoffs, asleep, positions } =
+            look;
+        let (ground, owner) = (RegionGround::from(&ground.unwrap_or_default()), Some(owner).filter(|node| *node != 0));
+        let positions = positions.as_chunks().0.to_vec();
+        Self { ground, owner, players, entities, step_us, entry_bytes, load_percent, handoffs, asleep, positions }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct WorldView {
+    pub map_epoch: u64,
+    pub regions: Vec<RegionView>,
+    pub spares: Vec<u32>,
+    pub balancer: BalancerView,
+}
+
+impl From<WorldLook> for WorldView {
+    fn from(look: WorldLook) -> Self {
+        let mode = match look.mode() {
+            BalancerMode::Off => Mode::Off,
+            BalancerMode::Suggest => Mode::Suggest,
+            BalancerMode::Automatic => Mode::Automatic,
+        };
+        let WorldLook { map_epoch, regions, spares, players_max, paused_s, advice, .. } = look;
+        let balancer = BalancerView { mode, players_max, paused_s, advice };
+        Self { map_epoch, regions: regions.into_iter().map(Into::into).collect(), spares, balancer }
+    }
+}

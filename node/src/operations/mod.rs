@@ -1,0 +1,230 @@
+//! Operations on a node: answers to operators here, the work in `driver.rs` and `steps.rs`, the load in `load.rs`.
+//!
+//! Every node has a replica of every region, so the directory's leader sees all that it needs without asking anybody.
+
+mod driver;
+mod load;
+mod steps;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use marchland_admin::Answer;
+use marchland_admin::operations::PAGE_MAX;
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::operations_client::OperationsClient;
+use marchland_proto::cluster::operations_server::{self, OperationsServer};
+use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
+use marchland_proto::codes::Code;
+use marchland_proto::net::{ClusterClient, Role as PeerRole, peer_of};
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{Operation, OperationOrder};
+use marchland_raft::{Group, RaftNode, Role};
+use marchland_region::RegionsService;
+use marchland_router::{DirectoryService, OrderError, Peers, ReadError, Registry};
+use marchland_router_core::RegionMap;
+use marchland_router_core::operation::{Objection, check_text, preview};
+use marchland_types::seam::Clock;
+use marchland_types::{NodeId, WorldId, point};
+use tonic::{Request, Response, Status};
+
+use self::steps::Next;
+use super::admin::NodeAdmin;
+use super::clocks::NodeClock;
+use crate::seams::Seams;
+
+/// How long another node may take to answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+
+/// Why a request has no answer.
+#[derive(Debug, thiserror::Error)]
+enum Unanswered {
+    #[error("{0}")]
+    Refused(String),
+    #[error(transparent)]
+    Objection(#[from] Objection),
+    #[error("{0}")]
+    Unavailable(String),
+    #[error("the directory takes no order: {0}")]
+    Order(#[from] OrderError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+}
+
+impl From<Unanswered> for OperateReply {
+    fn from(why: Unanswered) -> Self {
+        let code = match why {
+            Unanswered::Refused(_) | Unanswered::Objection(_) => Code::Refused,
+            Unanswered::Unavailable(_) | Unanswered::Order(_) | Unanswered::Read(_) => Code::Unavailable,
+        };
+        Self { code: code as u32, reason: why.to_string(), ..Self::default() }
+    }
+}
+
+/// The answer of an edge, and of a node that starts.
+pub(super) fn without_replicas() -> OperateReply {
+    Unanswered::Unavailable("this node has no open replicas: ask one that has".into()).into()
+}
+
+/// [`Operations`] without its type parameter.
+pub(super) trait Operate: Send + Sync {
+    /// Passes on what only the directory's leader can answer.
+    fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
+
+    /// Answers what another node has passed on.
+    fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
+}
+
+type Directory<S> = DirectoryService<Group, <S as Seams>::Keyed, NodeClock<<S as Seams>::Clock>>;
+
+/// What operations need of a node.
+pub(super) struct Operations<S: Seams> {
+    pub(super) directory: Arc<Directory<S>>,
+    pub(super) raft: RaftNode,
+    pub(super) regions: RegionsService,
+    pub(super) registry: Registry,
+    pub(super) peers: Peers<S::Transport>,
+    pub(super) members: Arc<BTreeMap<NodeId, String>>,
+    pub(super) clock: NodeClock<S::Clock>,
+}
+
+impl<S: Seams> Operate for Operations<S> {
+    fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
+            return self.answer_here(request);
+        }
+        Box::pin(async move {
+            let Some(leader) = self.directory.group().status().leader else {
+                return Unanswered::Unavailable("the directory has no leader: see `health`".into()).into();
+            };
+            self.ask(leader.node(), request).await.unwrap_or_else(Into::into)
+        })
+    }
+
+    fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        Box::pin(async move { self.reply(request).await.unwrap_or_else(Into::into) })
+    }
+}
+
+impl<S: Seams> Operations<S> {
+    fn leads(&self) -> bool {
+        matches!(self.directory.group().status().role, Role::Leader(_))
+    }
+
+    async fn map(&self) -> Result<RegionMap, Unanswered> {
+        self.directory.view().map().await?.ok_or_else(|| Unanswered::Unavailable("the world has not begun".into()))
+    }
+
+    async fn ask(&self, node: NodeId, request: OperateRequest) -> Result<OperateReply, Unanswered> {
+        let silent = || Unanswered::Unavailable(format!("node {node} does not answer"));
+        let mut client = OperationsClient::over(self.peers.channel(node, self.members.get(&node).ok_or_else(silent)?));
+        match tokio::time::timeout(ANSWER_WITHIN, client.operate(request)).await {
+            Ok(Ok(reply)) => Ok(reply.into_inner()),
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
+                Err(Unanswered::Refused(format!("node {node} runs a version without operations: update it first")))
+            }
+            Ok(Err(_)) | Err(_) => Err(silent()),
+        }
+    }
+
+    async fn reply(&self, request: OperateRequest) -> Result<OperateReply, Unanswered> {
+        let mut reply = OperateReply::default();
+        let Some(what) = request.what else {
+            if self.regions.regions().iter().any(|region| region.rules().borrow().waits) {
+                return Err(Unanswered::Refused(format!("node {} has other rules than the world", self.raft.replica().node())));
+            }
+            return Ok(reply);
+        };
+        if !matches!(what, What::Look(look) if look.local) {
+            let current = self.directory.group().read_barrier().await;
+            current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
+        }
+        match what {
+            What::Order(order) => reply.operations.extend(self.order(order).await?),
+            What::DryRun(order) => {
+                let (order, all) = (self.complete(order).await?, self.directory.view().operations().await?);
+                reply.operations.push(preview(&self.map().await?, &all, order)?);
+            }
+            What::List(page) => reply.operations = self.list(page).await?,
+            What::Look(look) => reply.world = Some(self.look(look.positions).await?),
+        }
+        Ok(reply)
+    }
+
+    async fn order(&self, order: OperationOrder) -> Result<Option<Operation>, Unanswered> {
+        check_text(&order)?;
+        let order = self.complete(order).await?;
+        if self.directory.view().operations().await?.last_id == 0 {
+            self.check_versions().await?;
+        }
+        let operation = self.commit(Body::Operation(order)).await?;
+        point!("operation.ordered");
+        Ok(operation)
+    }
+
+    /// A replica of an earlier version would stop at the first entry about an operation.
+    async fn check_versions(&self) -> Result<(), Unanswered> {
+        for node in self.members.keys().filter(|node| **node != self.raft.replica().node()) {
+            self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
+                Unanswered::Unavailable(why) => {
+                    Unanswered::Unavailable(format!("{why}, and a world's first operation needs all nodes"))
+                }
+                why => why,
+            })?;
+        }
+        Ok(())
+    }
+
+    /// A node ends when it meets a new region whose rules it lacks, so none is made during an upgrade.
+    async fn other_rules(&self) -> Option<String> {
+        let others = self.members.keys().filter(|node| **node != self.raft.replica().node());
+        let replies = futures::future::join_all(others.map(|node| self.ask(*node, OperateRequest::default()))).await;
+        replies.into_iter().flatten().find(|reply| reply.code == Code::Refused as u32).map(|reply| reply.reason)
+    }
+
+    async fn commit(&self, entry: Body) -> Result<Option<Operation>, Unanswered> {
+        let answer = self.directory.order(entry).await?;
+        match Code::from_u32(answer.code) {
+            Some(Code::Ok) => Ok(answer.operation),
+            Some(Code::Unavailable) => Err(Unanswered::Unavailable(answer.reason)),
+            _ => Err(Unanswered::Refused(answer.reason)),
+        }
+    }
+
+    async fn list(&self, page: OperationPage) -> Result<Vec<Operation>, Unanswered> {
+        let all = self.directory.view().operations().await?;
+        let mut found = Vec::new();
+        for id in (1..=page.up_to.unwrap_or(u64::MAX).min(all.last_id)).rev().take(page.count.min(PAGE_MAX) as usize) {
+            let Some(mut operation) = self.directory.view().operation(id).await? else { break };
+            if all.running.contains(&operation)
+                && let Next::Wait(note) = self.next(&operation, &all).await
+            {
+                operation.note = note;
+            }
+            found.push(operation);
+        }
+        Ok(found)
+    }
+}
+
+/// Takes what other nodes of the world pass on. They have checked the operator.
+pub(super) struct FromPeers<C>(Arc<NodeAdmin<C>>, WorldId);
+
+pub(super) fn server<C: Clock>(admin: Arc<NodeAdmin<C>>, world: WorldId) -> OperationsServer<FromPeers<C>> {
+    OperationsServer::new(FromPeers(admin, world))
+}
+
+#[tonic::async_trait]
+impl<C: Clock> operations_server::Operations for FromPeers<C> {
+    async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
+        let (Self(admin, world), peer) = (self, peer_of(&request)?);
+        if !peer.may(PeerRole::Shard, *world) {
+            return Err(Status::permission_denied(format!("{peer} hosts nothing of world {world}")));
+        }
+        Ok(Response::new(match admin.groups.get() {
+            Some(groups) => groups.operations.answer_here(request.into_inner()).await,
+            None => without_replicas(),
+        }))
+    }
+}

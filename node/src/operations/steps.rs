@@ -1,0 +1,93 @@
+//! Decides an operation's next step from its record and the replicas here. Nothing is remembered, so the next leader
+//! goes on where the last one stopped.
+
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::operation_step::Step;
+use marchland_proto::storage::{DirectoryOperations, NewRegion, Operation, OperationState, RegionMerge};
+use marchland_region_core::{Census, ENTITIES_MAX};
+use marchland_router_core::operation::{change_of, holds};
+use marchland_types::limits::SESSIONS_PER_REGION_MAX;
+use marchland_types::{Incarnation, NodeId, ReplicaId};
+
+use super::Operations;
+use crate::seams::Seams;
+
+pub(super) enum Next {
+    Propose(Step),
+    /// For what, as operators are told.
+    Wait(String),
+}
+
+impl<S: Seams> Operations<S> {
+    pub(super) async fn next(&self, operation: &Operation, all: &DirectoryOperations) -> Next {
+        let prepares = operation.state() == OperationState::Preparing;
+        let step = match change_of(operation) {
+            Some(Change::Split(split)) if operation.spare == 0 => self.find_spare(split.region, all).await,
+            Some(Change::Split(split)) if prepares => self.redraw([split.region, operation.spare]).await,
+            Some(Change::Split(split)) => self.finish([split.region, operation.spare], operation.map_epoch).await,
+            Some(Change::Merge(merge)) if prepares => self.merge(merge).await,
+            Some(Change::Merge(merge)) => self.finish([merge.region, merge.into], operation.map_epoch).await,
+            Some(Change::Relocate(wanted)) if self.owner(wanted.region) == Some(NodeId(wanted.to)) => {
+                Ok(Step::Done(String::new()))
+            }
+            Some(Change::Relocate(wanted)) => Err(format!("node {} has not taken region {} over", wanted.to, wanted.region)),
+            Some(Change::Cancel(_) | Change::Balancer(_)) | None => Ok(Step::Failed("this version cannot carry it out".into())),
+        };
+        step.map_or_else(Next::Wait, Next::Propose)
+    }
+
+    /// A region that can hand off and take over, or what it lacks.
+    async fn running(&self, region: u32) -> Result<Census, String> {
+        let status = self.raft.group(self.group_id(region)).map(|group| group.status());
+        let status = status.filter(|status| status.leader.is_some()).ok_or_else(|| format!("region {region} has no owner"))?;
+        if status.halted.is_some() {
+            return Err(format!("region {region} is halted"));
+        }
+        let census = self.census(region).await.filter(|census| census.map_epoch.0 > 0);
+        census.ok_or_else(|| format!("region {region} does not run on node {}", self.raft.replica().node()))
+    }
+
+    async fn find_spare(&self, region: u32, all: &DirectoryOperations) -> Result<Step, String> {
+        let model = self.running(region).await?.model;
+        for spare in &all.spares {
+            let is_unused = |census: Census| census.leaving == 0 && !census.has_timers;
+            if !all.running.iter().any(|other| holds(other, spare.region))
+                && self.running(spare.region).await.is_ok_and(is_unused)
+            {
+                return Ok(Step::Reuse(spare.region));
+            }
+        }
+        let newest = |node: &NodeId| ReplicaId::new(*node, self.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
+        Ok(Step::Create(NewRegion { replicas: self.members.keys().map(newest).collect(), model: Some(model) }))
+    }
+
+    async fn merge(&self, RegionMerge { region, into }: RegionMerge) -> Result<Step, String> {
+        let [one, other] = [region, into].map(|region| self.facts(region));
+        let (players, entities) = ((one.sessions + other.sessions) as usize, one.entities + other.entities);
+        if players > SESSIONS_PER_REGION_MAX || entities > ENTITIES_MAX {
+            return Ok(Step::Failed(format!(
+                "{players} players and {entities} entities do not fit: a region holds {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
+            )));
+        }
+        self.redraw([region, into]).await
+    }
+
+    async fn redraw(&self, [from, to]: [u32; 2]) -> Result<Step, String> {
+        let rules = |census: Census| (census.model.rules_version, census.model.content_hash);
+        if rules(self.running(from).await?) != rules(self.running(to).await?) {
+            return Err(format!("regions {from} and {to} have different rules: finish `world upgrade` first"));
+        }
+        Ok(Step::Redraw(true))
+    }
+
+    async fn finish(&self, [from, to]: [u32; 2], map_epoch: u64) -> Result<Step, String> {
+        let (source, target) = (self.running(from).await?, self.running(to).await?);
+        if source.map_epoch.min(target.map_epoch).0 < map_epoch {
+            return Err(format!("region {from} or {to} has not taken the new map"));
+        }
+        match source.leaving {
+            0 => Ok(Step::Done(String::new())),
+            left => Err(format!("region {from} has {left} entities to hand off")),
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Operations as entries of a directory's log.
+
+use marchland_proto::storage::RegionSplit;
+use marchland_proto::storage::directory_entry::Body as Entry;
+use marchland_proto::storage::region_split::Line;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+use crate::directory::testing::{Directory, WORLD, genesis, region};
+use crate::map::grid;
+
+/// Two regions of 512 m, side by side.
+fn begun() -> Directory {
+    let mut directory = Directory::default();
+    directory.apply(Entry::Genesis(DirectoryGenesis { map: grid(WORLD, [[0.0; 2], [1024.0, 512.0]], 2, 1), ..genesis(2) }));
+    directory
+}
+
+fn split(region: u32, line: Line) -> Change {
+    Change::Split(RegionSplit { region, line: Some(line) })
+}
+
+fn merge(region: u32, into: u32) -> Change {
+    Change::Merge(RegionMerge { region, into })
+}
+
+fn create() -> Step {
+    Step::Create(NewRegion { replicas: genesis(1).plans.remove(0).replicas, model: None })
+}
+
+impl Directory {
+    fn order(&mut self, key: &str, change: Change) -> Result<u64, String> {
+        let answer =
+            self.apply(Entry::Operation(OperationOrder { key: key.into(), change: Some(change), ..OperationOrder::default() }));
+        answer.operation.map(|operation| operation.id).ok_or(answer.reason)
+    }
+
+    /// Each twice, as after an unknown outcome.
+    fn steps(&mut self, id: u64, steps: &[Step]) -> Operation {
+        for step in steps.iter().flat_map(|step| [step; 2]) {
+            self.apply(Entry::Step(OperationStep { id, step: Some(step.clone()) }));
+        }
+        self.read(Key::Operation(id))
+    }
+
+    fn told(&self, number: u32) -> Vec<u32> {
+        let Some(Body::MapChange(change)) = self.posted(region(number)).pop().and_then(|message| message.body) else {
+            panic!("no map")
+        };
+        change.map.iter().map(|ground| ground.region).collect()
+    }
+}
+
+#[test]
+fn a_split_makes_a_region_a_merge_leaves_it_spare_and_the_next_split_reuses_it() {
+    let mut directory = begun();
+    let done = Step::Done(String::new());
+    assert_eq!(directory.order("a", split(1, Line::X(100.0))), Ok(1));
+    let made = directory.steps(1, &[create(), Step::Redraw(true), done.clone()]);
+    assert_eq!((made.state(), made.spare, made.map_epoch), (OperationState::Done, 3, 2));
+    assert_eq!(directory.told(2), [2, 3, 1], "region 1 may still have somebody on the ground of 2");
+    assert_eq!(directory.order("a", split(1, Line::X(100.0))), Ok(1), "the same key");
+    assert!(directory.order("a", merge(3, 1)).unwrap_err().contains("another order"));
+
+    assert_eq!(directory.order("", merge(3, 2)), Ok(2));
+    directory.steps(2, &[Step::Redraw(true), done]);
+    assert_eq!(directory.told(3), [1, 2]);
+    let ada = directory.sign_in("ada", "Ada", 1).character;
+    directory.located(region(3), 1, ada, 2);
+    assert_eq!(directory.character(ada).region, 3, "a spare region is believed");
+
+    assert_eq!(directory.order("", split(2, Line::Z(256.0))), Ok(3));
+    assert_eq!(directory.steps(3, &[Step::Reuse(1), Step::Reuse(3), Step::Redraw(true)]).after[1].region, 3);
+    directory.check();
+}
+
+#[test]
+fn opposite_orders_and_bad_ones_are_refused_with_the_remedy() {
+    let mut directory = begun();
+    for (change, why) in [
+        (split(1, Line::X(f32::NAN)), "between 64 and 448"),
+        (split(1, Line::Z(449.0)), "between 64 and 448"),
+        (split(0, Line::X(100.0)), "no region 0"),
+        (merge(1, 1), "whole edge"),
+        (Change::Cancel(7), "not running"),
+        (Change::Balancer(BalancerChange { players_max: Some(1), ..BalancerChange::default() }), "between 2 and"),
+    ] {
+        assert!(directory.order("", change).unwrap_err().contains(why), "{change:?}");
+    }
+    assert!(directory.order("a\nb", merge(1, 2)).unwrap_err().contains("printable"));
+    assert_eq!(directory.order("", merge(1, 2)), Ok(1));
+    for opposite in [merge(2, 1), split(1, Line::X(100.0))] {
+        assert!(directory.order("", opposite).unwrap_err().contains("operation watch 1"));
+    }
+    assert_eq!(directory.order("", Change::Cancel(1)), Ok(2));
+    assert_eq!(directory.steps(1, &[Step::Redraw(true)]).state(), OperationState::Cancelled);
+    assert_eq!(directory.order("", merge(2, 1)), Ok(3));
+    assert_eq!(directory.steps(3, &[Step::Redraw(true), Step::Failed("late".into())]).state(), OperationState::HandingOff);
+    assert!(directory.order("", Change::Cancel(3)).unwrap_err().contains("order the opposite"));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 32, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn in_any_order_of_entries_the_map_covers_the_ground_and_each_region_has_ground_or_is_spare(
+        entries in prop::collection::vec((0..9, 1..6_u32, 1..6_u32, 0..16_u8), 0..150),
+    ) {
+        let mut directory = begun();
+        for (kind, a, b, at) in entries {
+            let running = directory.read::<DirectoryOperations>(Key::Operations).running;
+            let id = running.get(b as usize % running.len().max(1)).map_or(0, |operation| operation.id);
+            match kind {
+                0 => drop(directory.order("", split(a, Line::X(f32::from(at) * 64.0)))),
+                1 => drop(directory.order("", split(a, Line::Z(f32::from(at) * 32.0)))),
+                2 => drop(directory.order("", merge(a, b))),
+                3 => drop(directory.order("", Change::Cancel(id))),
+                4 | 5 => drop(directory.steps(id, &[Step::Reuse(a), create()])),
+                6 | 7 => drop(directory.steps(id, &[Step::Redraw(true)])),
+                _ => drop(directory.steps(id, &[Step::Done(String::new())])),
+            }
+            let (world, all): (DirectoryGenesis, DirectoryOperations) = (directory.read(Key::World), directory.read(Key::Operations));
+            prop_assert!(place::map_of(&world).is_ok());
+            prop_assert_eq!(world.map.iter().map(|n| (n.max_x - n.min_x) * (n.max_z - n.min_z)).sum::<f32>(), 1024.0 * 512.0);
+            let mut numbers: Vec<u32> = world.map.iter().chain(&all.spares).map(|ground| ground.region).collect();
+            numbers.sort_unstable();
+            prop_assert_eq!(numbers, (1..=all.regions.max(2)).collect::<Vec<_>>());
+        }
+        directory.check();
+    }
+}

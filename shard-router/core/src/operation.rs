@@ -1,0 +1,155 @@
+//! Which operations may begin, and what they do to the map. A dry run and the directory's log use the same functions.
+
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::region_split::Line;
+use marchland_proto::storage::{DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge};
+use marchland_types::limits::SESSIONS_PER_REGION_MAX;
+use marchland_types::{GroupId, RegionId};
+
+use crate::map::{MapRegion, RegionMap};
+
+/// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
+pub const SIDE_MIN_M: f32 = 64.0;
+/// Operations that run at a time.
+pub const RUNNING_MAX: usize = 16;
+/// Operations that the directory remembers.
+pub const OPERATIONS_KEPT: u64 = 10_000;
+/// Regions of a world, spare ones included.
+pub const REGIONS_MAX: u32 = 4096;
+/// Longest key, name or reason.
+pub const TEXT_MAX_BYTES: usize = 256;
+/// Longest pause of the balancer: a week.
+pub const PAUSE_MAX_S: u32 = 7 * 24 * 3600;
+
+/// Why an operation does not begin. Each message says what is wrong and what to do.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum Objection {
+    #[error("the order names no change that this version knows")]
+    NoChange,
+    #[error("the {0} must be printable text of at most {TEXT_MAX_BYTES} bytes")]
+    Text(&'static str),
+    #[error("the map has no region {0}: `region list` shows those that there are")]
+    NoRegion(u32),
+    #[error("operation {id} is changing region {region}: wait for it with `operation watch {id}`, or cancel it")]
+    Busy { region: u32, id: u64 },
+    #[error("{RUNNING_MAX} operations are running: wait until one has ended")]
+    TooMany,
+    #[error("region {0} is too small for this split: both parts must be at least {SIDE_MIN_M} m wide")]
+    Small(u32),
+    #[error("the line must lie between {from_m} and {to_m}: both parts of region {region} must be at least {SIDE_MIN_M} m wide")]
+    Line { region: u32, from_m: f32, to_m: f32 },
+    #[error("regions {0} and {1} do not share a whole edge, so together they are no rectangle")]
+    NoEdge(u32, u32),
+    #[error("operation {0} is not running: `operation show {0}` says how it ended")]
+    NotRunning(u64),
+    #[error("operation {0} has changed the map and cannot be cancelled: let it end, then order the opposite")]
+    TooLate(u64),
+    #[error("players_max must be between 2 and {SESSIONS_PER_REGION_MAX}")]
+    PlayersMax,
+    #[error("a pause lasts at most 7 days: set the mode to off instead")]
+    Pause,
+}
+
+/// What an operation was ordered to do.
+#[must_use]
+pub fn change_of(operation: &Operation) -> Option<Change> {
+    operation.order.as_ref()?.change
+}
+
+/// Whether an operation changes a region. No other one may meanwhile.
+#[must_use]
+pub fn holds(operation: &Operation, region: u32) -> bool {
+    operation.spare == region || operation.before.iter().any(|ground| ground.region == region)
+}
+
+/// Checks what an order says apart from the world, so that nothing large enters the log.
+pub fn check_text(order: &OperationOrder) -> Result<(), Objection> {
+    let is_bad = |text: &str| text.len() > TEXT_MAX_BYTES || text.contains(char::is_control);
+    let texts = [("key", &order.key), ("operator's name", &order.actor), ("reason", &order.reason)];
+    texts.into_iter().find(|(_, text)| is_bad(text)).map_or(Ok(()), |(name, _)| Err(Objection::Text(name)))
+}
+
+/// The operation that an order would begin, without id and times.
+pub fn preview(map: &RegionMap, operations: &DirectoryOperations, order: OperationOrder) -> Result<Operation, Objection> {
+    check_text(&order)?;
+    let change = order.change.ok_or(Objection::NoChange)?;
+    let regions = match change {
+        Change::Split(split) => vec![split.region],
+        Change::Merge(merge) => vec![merge.region, merge.into],
+        Change::Relocate(relocate) => vec![relocate.region],
+        Change::Cancel(id) => match operations.running.iter().find(|running| running.id == id).map(Operation::state) {
+            None => return Err(Objection::NotRunning(id)),
+            Some(OperationState::Preparing) => Vec::new(),
+            Some(_) => return Err(Objection::TooLate(id)),
+        },
+        Change::Balancer(wanted) => {
+            if wanted.players_max.is_some_and(|most| !(2..=SESSIONS_PER_REGION_MAX).contains(&(most as usize))) {
+                return Err(Objection::PlayersMax);
+            }
+            if wanted.pause_s() > PAUSE_MAX_S {
+                return Err(Objection::Pause);
+            }
+            Vec::new()
+        }
+    };
+    for region in regions.into_iter().filter(|region| *region != 0) {
+        if let Some(other) = operations.running.iter().find(|running| holds(running, region)) {
+            return Err(Objection::Busy { region, id: other.id });
+        }
+        if operations.running.len() >= RUNNING_MAX {
+            return Err(Objection::TooMany);
+        }
+    }
+    let [before, after] = grounds(map, change, 0)?;
+    Ok(Operation { order: Some(order), before, after, ..Operation::default() })
+}
+
+/// The regions that a change is about, before and after it. A split gives ground to `spare`.
+pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neighbour>; 2], Objection> {
+    let find = |region| map.region(RegionId(region)).copied().ok_or(Objection::NoRegion(region));
+    let (before, after) = match change {
+        Change::Split(split) => {
+            let whole = find(split.region)?;
+            (vec![whole], halves(whole, split.line.ok_or(Objection::Small(split.region))?, RegionId(spare))?.to_vec())
+        }
+        Change::Merge(RegionMerge { region, into }) => {
+            let (gone, kept) = (find(region)?, find(into)?);
+            (vec![gone, kept], vec![joined(&kept, &gone).ok_or(Objection::NoEdge(region, into))?])
+        }
+        Change::Relocate(relocate) => (vec![find(relocate.region)?], vec![find(relocate.region)?]),
+        Change::Cancel(_) | Change::Balancer(_) => (Vec::new(), Vec::new()),
+    };
+    Ok([before, after].map(|regions| regions.iter().map(MapRegion::record).collect()))
+}
+
+/// The first and the last place along an axis at which a region may be split.
+pub(crate) fn room(region: &MapRegion, axis: usize) -> Option<[f32; 2]> {
+    Some([region.min_m[axis] + SIDE_MIN_M, region.max_m[axis] - SIDE_MIN_M]).filter(|[from_m, to_m]| from_m <= to_m)
+}
+
+fn halves(whole: MapRegion, line: Line, spare: RegionId) -> Result<[MapRegion; 2], Objection> {
+    let (axis, at_m) = match line {
+        Line::X(at_m) => (0, at_m),
+        Line::Z(at_m) => (1, at_m),
+    };
+    let [from_m, to_m] = room(&whole, axis).ok_or(Objection::Small(whole.region.0))?;
+    if !(from_m..=to_m).contains(&at_m) {
+        return Err(Objection::Line { region: whole.region.0, from_m, to_m });
+    }
+    let (mut kept, mut given) = (whole, MapRegion { region: spare, group: GroupId::region(whole.group.world(), spare), ..whole });
+    (kept.max_m[axis], given.min_m[axis]) = (at_m, at_m);
+    Ok([kept, given])
+}
+
+/// `kept` with the ground of both, if they share a whole edge.
+#[must_use]
+pub fn joined(kept: &MapRegion, gone: &MapRegion) -> Option<MapRegion> {
+    let touch = |axis: usize| kept.max_m[axis] == gone.min_m[axis] || gone.max_m[axis] == kept.min_m[axis];
+    let align = |axis: usize| (kept.min_m[axis], kept.max_m[axis]) == (gone.min_m[axis], gone.max_m[axis]);
+    (0..2).any(|axis| touch(axis) && align(1 - axis)).then(|| MapRegion {
+        min_m: [0, 1].map(|axis| kept.min_m[axis].min(gone.min_m[axis])),
+        max_m: [0, 1].map(|axis| kept.max_m[axis].max(gone.max_m[axis])),
+        ..*kept
+    })
+}
