@@ -23,7 +23,7 @@ const NOT_ADMITTED_PAUSE: Duration = Duration::from_millis(10);
 const ATTACH_AGAIN: Duration = Duration::from_secs(1);
 /// How soon the directory is asked again where a character is that was not where it said.
 const LOCATE_AGAIN: Duration = Duration::from_millis(200);
-/// How long a session that resumes is looked for: longer than its character is between two regions.
+/// How long a session that resumes is looked for, unless its character is known to be between two regions.
 const RESUME_PATIENCE: Duration = Duration::from_secs(2);
 /// After how long without being admitted one who signed in asks the directory where the character went.
 const ADMIT_PATIENCE: Duration = Duration::from_secs(1);
@@ -271,8 +271,11 @@ impl Session {
         };
         let Stage::Locating { who, ask_at: None, known } = joining.stage else { return };
         let at = match (found, known) {
-            // What a region said may be newer than what the directory knows.
-            (Whereabouts::At(at), Some(known)) if known.move_number > at.move_number => known,
+            // A region has sent it on, and it has not arrived. It is not missed, however long the channel takes.
+            (Whereabouts::At(at), Some(known)) if known.move_number > at.move_number => {
+                joining.missed_since = None;
+                known
+            }
             (Whereabouts::At(at), _) => at,
             // Its admission is on its way there.
             (Whereabouts::Nowhere | Whereabouts::Unknown, Some(known)) if !joining.resumes => known,

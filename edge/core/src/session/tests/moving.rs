@@ -255,6 +255,20 @@ fn one_who_resumes_is_looked_for_for_a_while() {
     assert_eq!((code, now), (Code::BadResume, 2_000));
 }
 
+#[test]
+fn one_who_resumes_waits_for_a_handoff_whose_sender_has_lost_its_owner() {
+    let mut driven = Driven::fresh();
+    driven.say(resume(1));
+    driven.located(1, 4);
+    assert_eq!(groups(&driven.attached(answer(Code::Moved, Some(notice(2, 5))))), [("attach", 2)]);
+    for now in (500..=5_000).step_by(500) {
+        assert_eq!(driven.attached(answer(Code::NotAdmitted, None)), []);
+        driven.at(now);
+        assert_eq!(groups(&driven.located(1, 4)), [("attach", 2)]);
+    }
+    assert!(matches!(&driven.attached(answer(Code::Ok, None))[..], [Effect::Welcome(_)]));
+}
+
 /// Where the character really is, and everything that regions ever said of it.
 #[derive(Default)]
 struct Model {
