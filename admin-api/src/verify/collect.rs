@@ -8,8 +8,7 @@
 //! Owners change and nodes restart meanwhile: an attempt that fails for such a reason is made anew until the time is
 //! over. A loss is looked at once more, at another cut: what is lost stays lost.
 //!
-//! Regions must answer. Vaults and the directory are looked at where they show their state; so is the realm, if the
-//! nodes that were asked are all of its hosts.
+//! Regions, vaults and the directory must answer. So must the realm, if the nodes that were asked are all of its hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -171,11 +170,11 @@ async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
     }
 }
 
-/// One fresh cut with one number in every group: above the highest that any of them has taken. Groups that show no state are left out.
+/// One fresh cut with one number in every group: above the highest that any of them has taken.
 async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError> {
+    survey.groups.retain(|_, described| !described.replicas.is_empty());
     // The first cut of all is asked for: whoever has taken it answers with the highest that it has.
     let known = take_everywhere(survey, CutNumber(1)).await?;
-    survey.groups.retain(|group, _| known.contains_key(group));
     let mut highest = known.into_values().max().unwrap_or_default();
     for _ in 0..CUT_ATTEMPTS {
         let asked = highest.next();
@@ -195,17 +194,9 @@ async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError>
 
 /// Has every group take this cut, and says the highest that each has taken then.
 async fn take_everywhere(survey: &Survey<'_>, number: CutNumber) -> Result<BTreeMap<GroupId, CutNumber>, VerifyError> {
-    let asked = futures::stream::iter(&survey.groups).map(|(group, described)| async move {
-        let taken = match take_cut(survey, *group, described.owner, number).await {
-            // Its own leader says that there is nothing to look at.
-            Err(VerifyError::NoCut { code, .. }) if code == Code::NotLeader as u32 && group.kind() != Some(GroupKind::Region) => {
-                None
-            }
-            taken => Some(taken?),
-        };
-        Ok(taken.map(|taken| (*group, taken)))
-    });
-    asked.buffered(ASKED_AT_ONCE).try_filter_map(|taken| async move { Ok(taken) }).try_collect().await
+    let asked = futures::stream::iter(&survey.groups)
+        .map(|(group, described)| async move { Ok((*group, take_cut(survey, *group, described.owner, number).await?)) });
+    asked.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
 /// Asks the owner; when another replica leads by now, that one, once.

@@ -168,3 +168,11 @@ async fn certificate_and_token_are_both_needed() {
     }
     assert!(AdminEndpoint { token: " ".into(), ..endpoint(vec![address]) }.connect(&TokioTransport).is_err());
 }
+
+#[tokio::test]
+async fn a_vault_that_elects_a_leader_is_not_left_out() {
+    let (world, vault) = (world(), GroupId::vault(WorldId(1), 1));
+    world.lock().unwrap().more.insert(vault, (0, InspectReply::default()));
+    world.lock().unwrap().elects = Some(vault);
+    assert!(matches!(verdict(three(&world), 300).await, Err(VerifyError::NoCut { group, .. }) if group == vault));
+}

@@ -30,6 +30,8 @@ pub fn replica(node: u32) -> u64 {
 
 /// What all nodes of a test share.
 pub struct World {
+    /// This group has begun an election since its status was told.
+    pub elects: Option<GroupId>,
     /// Node that owns the region.
     pub owner: u32,
     /// Node that says of itself that it does, before it learns better.
@@ -124,6 +126,7 @@ pub fn world() -> Arc<Mutex<World>> {
     Arc::new(Mutex::new(World {
         owner: 1,
         believed_owner: 1,
+        elects: None,
         cut: 0,
         state,
         more: BTreeMap::new(),
@@ -192,7 +195,7 @@ impl AdminBackend for Node {
 
     fn take_cut(&self, asked: GroupId, number: CutNumber) -> Answer<'_, TakeCutReply> {
         let mut world = self.world.lock().unwrap();
-        let reply = if asked.kind() != Some(GroupKind::Region) && !world.more.contains_key(&asked) {
+        let reply = if world.elects == Some(asked) {
             TakeCutReply { code: Code::NotLeader as u32, ..TakeCutReply::default() }
         } else if world.owner == self.number {
             let World { cut, more, .. } = &mut *world;
