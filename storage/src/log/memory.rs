@@ -90,7 +90,7 @@ impl GroupLog {
     /// Why these entries cannot follow.
     pub fn check_append(&self, entries: &[LogEntry]) -> Result<(), String> {
         let mut term = self.last().map_or_else(Default::default, |last| last.term);
-        for (index, entry) in (self.end()..).zip(entries) {
+        for (index, entry) in (self.end()..=u64::MAX).zip(entries) {
             if entry.position.index.0 != index {
                 return Err(format!("append of entry {}, expected index {index}", entry.position));
             }
