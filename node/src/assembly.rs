@@ -17,11 +17,15 @@ use super::settings::NodeSettings;
 use super::start::{Start, Storage};
 use crate::seams::{Seams, WriterEnd};
 use crate::served::AnyServed;
+use crate::signals::StopKind;
 
 /// How long raft's last checkpoints may take when the node stops, all together.
 const PERSIST_WITHIN: Duration = Duration::from_secs(8);
 /// How long regions may take to stand still when the node stops: a follower hears with the next heartbeat that the last tick is committed.
 const SETTLE_WITHIN: Duration = Duration::from_millis(500);
+/// Nodes that stop together are told within this time. Before that a follower only seems settled: its owner's last tick
+/// would be in its log and not in its last checkpoint.
+const TOLD_WITHIN: Duration = Duration::from_millis(250);
 const SETTLE_AGAIN: Duration = Duration::from_millis(10);
 /// Last checkpoints that are made at a time: enough to keep the disk busy, and few enough states encoded at once.
 const PERSIST_AT_ONCE: usize = 16;
@@ -138,6 +142,11 @@ impl<S: Seams> Node<S> {
 
     /// Stops in order: clients are told where to go, states are made durable, raft leaves, the log is closed.
     pub async fn stop(&self) -> Result<(), NodeError> {
+        self.stop_as(StopKind::HandOver).await
+    }
+
+    /// The same, knowing whether the other nodes stop too.
+    pub(super) async fn stop_as(&self, kind: StopKind) -> Result<(), NodeError> {
         let Some(mut parts) = self.0.parts.lock().await.take() else { return Ok(()) };
         if let Some(edge) = &self.0.edge {
             edge.shutdown();
@@ -148,6 +157,9 @@ impl<S: Seams> Node<S> {
         parts.watchers.shutdown().await;
         if let Some(raft) = &self.0.raft {
             self.0.stopping.send_replace(true);
+            if kind == StopKind::AtOnce {
+                tokio::time::sleep(TOLD_WITHIN).await;
+            }
             settle(&raft.groups()).await;
             persist_all(raft.groups().to_vec()).await;
             raft.shutdown().await;

@@ -211,7 +211,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
         let groups = node.hand_over().await;
         tracing::info!(node = number, groups.handed_over, groups.kept, "what this node led is with others");
     }
-    let stopped = tokio::time::timeout(STOP_WITHIN, node.stop()).await;
+    let stopped = tokio::time::timeout(STOP_WITHIN, node.stop_as(kind)).await;
     pages.stop().await;
     anyhow::ensure!(fault.is_none(), "node {number} cannot go on: {}", fault.unwrap_or_default());
     stopped.with_context(|| format!("node {number} did not stop within {} s", STOP_WITHIN.as_secs()))??;
