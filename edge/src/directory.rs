@@ -131,7 +131,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// The region, if the world is known to have exactly one, and never had another.
     pub(crate) fn only_region(&self) -> Option<Located> {
         let map = self.map.borrow();
-        map.only().filter(|_| map.epoch() <= FIRST_MAP_EPOCH).map(|only| Located {
+        map.only().filter(|_| map.epoch().max(self.named_epoch.get()) <= FIRST_MAP_EPOCH).map(|only| Located {
             group: only.group,
             region: only.region,
             move_number: 0,
@@ -150,6 +150,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// A region goes by the map of an epoch: if that is newer than the known one, borders have moved.
     pub(crate) fn map_named(&self, epoch: u64) {
         if epoch > self.map.borrow().epoch() {
+            self.named_epoch.update(|named| named.max(epoch));
             self.map_soon.notify_one();
         }
     }

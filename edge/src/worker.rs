@@ -68,6 +68,8 @@ pub(crate) struct Worker<T: Transport, C, E> {
     pub(crate) map: RefCell<RegionMap>,
     /// All groups of the world, those of spare regions too.
     pub(crate) planned: RefCell<BTreeSet<GroupId>>,
+    /// The newest map that a region has named. Fetching it can take seconds while a node fails.
+    pub(crate) named_epoch: Cell<u64>,
     /// The map is old.
     pub(crate) map_soon: Notify,
     /// Who asks the directory, and who waits for that.
@@ -129,6 +131,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             channels: RefCell::default(),
             map: RefCell::default(),
             planned: RefCell::default(),
+            named_epoch: Cell::new(0),
             map_soon: Notify::new(),
             line: Line::new(),
             directory: LeaderFinder::new(None, crate::directory::BACKOFF),
