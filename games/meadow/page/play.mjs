@@ -73,7 +73,11 @@ try {
     await browser.close();
     process.exit(0);
   }
-  await until('the scoreboard names who has gold', async () => (await see('looks')).some((name) => name.includes('Ada 1')), 10);
+  await until('the scoreboard names who has gold', async () => {
+    // A second click may have gone out before the first coin was shown.
+    const gold = await own('gold');
+    return gold > 0 && (await see('looks')).some((name) => name.includes(`Ada ${gold}`));
+  }, 10);
   await until('the wolf bites', async () => (await own('health')) < 100, 90);
   if (process.env.MARCHLAND_PLAY_PICTURE) await page.screenshot({ path: process.env.MARCHLAND_PLAY_PICTURE });
   assert.deepEqual(problems, []);
