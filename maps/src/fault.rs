@@ -73,6 +73,9 @@ pub enum Lack {
     /// A declared encoding that nobody knows.
     #[error("nobody knows the encoding {0:?} that the first line declares; save the file in Tiled, or as UTF-8")]
     Encoding(String),
+    /// An encoding that is known and not read.
+    #[error("the file is in UTF-32; save it in Tiled, or as UTF-8")]
+    Utf32,
     /// Not XML, or not all of it.
     #[error("the file is damaged or cut off ({0}); save it in Tiled again")]
     Xml(String),

@@ -54,6 +54,9 @@ pub(crate) fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
 /// What the bytes say: by their byte order mark, else as the XML declaration has it, else in UTF-8.
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Lack> {
     let (encoding, mark) = match (Encoding::for_bom(bytes), bytes) {
+        (_, [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] | [b'<', 0, 0, 0, ..] | [0, 0, 0, b'<', ..]) => {
+            return Err(Lack::Utf32);
+        }
         (Some(marked), _) => marked,
         (None, [b'<', 0, ..]) => (UTF_16LE, 0),
         (None, [0, b'<', ..]) => (UTF_16BE, 0),
@@ -150,6 +153,11 @@ mod tests {
         let latin: Vec<u8> = TEXT.chars().map(|c| c as u8).collect();
         assert_eq!(decode(&latin), Err(Lack::NotText("UTF-8")));
         assert_eq!(decode(b"\xff\xfe<"), Err(Lack::NotText("UTF-16LE")));
+        for text in [TEXT, &format!("\u{feff}{TEXT}")] {
+            for bytes in [u32::to_le_bytes, u32::to_be_bytes] {
+                assert_eq!(decode(&text.chars().flat_map(|c| bytes(c.into())).collect::<Vec<_>>()), Err(Lack::Utf32));
+            }
+        }
         let odd = TEXT.replace("UTF-8", "klingon");
         assert_eq!(decode(odd.as_bytes()), Err(Lack::Encoding("klingon".into())));
     }
