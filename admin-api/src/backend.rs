@@ -6,18 +6,24 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use futures::stream::BoxStream;
+use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, MoveOwnerReply, OperateReply,
     OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId};
 use serde::Serialize;
+use tonic::Status;
 
 use crate::health::Finding;
 use crate::tickets::Tickets;
 
 /// An answer that is on its way.
 pub type Answer<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// A group's state at a cut, on its way.
+pub type Pieces = BoxStream<'static, Result<Piece, Status>>;
 
 /// A sign-in token for the browser client, with what it needs to use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -62,6 +68,9 @@ pub trait AdminBackend: Send + Sync + 'static {
 
     /// What this node's replica of `group` looked like at `cut`; cut 0 is now.
     fn inspect(&self, group: GroupId, cut: CutNumber) -> Answer<'_, InspectReply>;
+
+    /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
+    fn read_cut(&self, group: GroupId, cut: CutNumber) -> Pieces;
 
     /// Has a region that halts at entry `index` go on without it; this node must lead its group. Answered when the region went on here.
     /// The reply's code is a [`marchland_proto::codes::Code`].

@@ -2,15 +2,18 @@
 //!
 //! A node that does not answer is part of every answer here: never left out, never taken for a healthy one.
 
+mod discovery;
+
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, InspectRequest, MoveOwnerReply,
-    MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
-    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
+    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
+    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel};
 use marchland_types::{CutNumber, GroupId, NodeId, text};
@@ -18,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
 use crate::health::facts::NodeFacts;
 use crate::health::{NodeWord, WorldHealth, judge_world};
@@ -181,22 +184,26 @@ impl AdminEndpoint {
         let mut bearer: MetadataValue<Ascii> =
             format!("Bearer {token}").parse().ok().filter(|_| !token.is_empty()).ok_or(EndpointError::BadToken)?;
         bearer.set_sensitive(true);
-        let node = |address: &String| AdminNode {
-            address: address.clone(),
-            grpc: Grpc::over(cluster_channel(transport, &self.security, address)),
+        let (transport, security) = (transport.clone(), self.security.clone());
+        let connect = Arc::new(move |address: &str| AdminNode {
+            address: address.to_owned(),
+            grpc: Grpc::over(cluster_channel(&transport, &security, address)),
             bearer: bearer.clone(),
-        };
-        Ok(AdminCluster { nodes: self.addresses.iter().map(node).collect() })
+        });
+        Ok(AdminCluster { nodes: self.addresses.iter().map(|address| connect(address)).collect(), connect })
     }
 }
 
 /// Every node of a cluster.
+#[derive(Clone)]
 pub struct AdminCluster {
+    connect: Arc<dyn Fn(&str) -> AdminNode + Send + Sync>,
     /// One client per address, in the order that was given.
     pub nodes: Vec<AdminNode>,
 }
 
 /// One node.
+#[derive(Clone)]
 pub struct AdminNode {
     address: String,
     grpc: Grpc<Channel>,
@@ -226,6 +233,12 @@ impl AdminNode {
     pub async fn inspect(&self, group: GroupId, cut: CutNumber) -> Result<InspectReply, CallError> {
         let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
         self.within(CALL_TIMEOUT, self.grpc.clone().inspect(request)).await
+    }
+
+    /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
+    pub async fn read_cut(&self, group: GroupId, cut: CutNumber) -> Result<Streaming<CutPiece>, CallError> {
+        let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
+        self.within(CALL_TIMEOUT, self.grpc.clone().read_cut(request)).await
     }
 
     /// Has a region whose group it leads go on without an entry. The outcome of a call without an answer is unknown.
@@ -345,8 +358,17 @@ struct Word {
     at_ms: Option<i64>,
 }
 
-/// Asks every node how it is.
+/// Asks every node how it is: those that were added too, and not those that have left.
 pub async fn ask_all(cluster: &AdminCluster) -> Words {
+    let words = ask_each(cluster).await;
+    let said: Vec<_> = words.0.iter().filter_map(|word| Some((word.address.as_str(), word.said.as_ref().ok()?))).collect();
+    match cluster.changed(&said) {
+        Some(current) => ask_each(&current).await,
+        None => words,
+    }
+}
+
+async fn ask_each(cluster: &AdminCluster) -> Words {
     let began = Instant::now();
     let ask = async |node: &AdminNode| {
         let asked = began.elapsed();

@@ -5,7 +5,8 @@
 //!   alone.
 //! - [`AdminService`]: the gRPC service. Callers prove the role `admin` by certificate and carry the token.
 //! - [`http`]: health, metrics, dashboard, the browser client, and operations as JSON.
-//! - [`operations`]: splits, merges, moves and the balancer, as operators order and see them.
+//! - [`operations`]: changes of regions, nodes and the balancer, as operators order and see them.
+//! - [`backup`]: one cut of a whole world, in a folder.
 //! - [`health`]: whether a node serves its players, and whether a world is well. Pure.
 //! - [`client`]: asks the nodes of a cluster, as operators' tools do.
 //! - [`verify`]: whether replicas agree and no item is missing or doubled; [`verify::judge`] is pure.
@@ -18,6 +19,7 @@
 //! entry. On request, the group itself changes the region's owner, and the directory changes its ground.
 
 mod backend;
+pub mod backup;
 pub mod client;
 pub mod command;
 pub mod health;
@@ -30,13 +32,15 @@ pub mod relocate;
 pub mod seed;
 mod service;
 pub mod skip;
+mod standard;
 pub mod status;
 mod tickets;
 mod token;
 pub mod upgrade;
 pub mod verify;
 
-pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken};
+pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces};
 pub use service::AdminService;
+pub use standard::add_standard_services;
 pub use tickets::Tickets;
 pub use token::AdminToken;

@@ -7,16 +7,17 @@
 
 use std::sync::Arc;
 
+use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, InspectRequest, MoveOwnerReply,
-    MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
-    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
+    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
+    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
-use marchland_types::{CutNumber, GroupId, LogIndex, NodeId};
+use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId};
 use tonic::{Request, Response, Status};
 
 use crate::map::MAP_REGIONS_MAX;
@@ -80,6 +81,19 @@ impl AdminService {
 
 #[tonic::async_trait]
 impl Admin for AdminService {
+    type ReadCutStream = BoxStream<'static, Result<CutPiece, Status>>;
+
+    async fn read_cut(&self, request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
+        let operator = self.commander(&request, "making a backup")?;
+        let InspectRequest { group, cut } = request.into_inner();
+        let group = GroupId(group);
+        match group.kind() {
+            Some(GroupKind::Directory) => tracing::warn!(%operator, %group, cut, "audit: backup"),
+            _ => tracing::info!(%operator, %group, cut, "audit: backup"),
+        }
+        Ok(Response::new(self.backend.read_cut(group, CutNumber(cut)).map_ok(|piece| CutPiece { piece: Some(piece) }).boxed()))
+    }
+
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
         self.viewer(&request)?;
         Ok(Response::new(self.backend.status().await))

@@ -228,6 +228,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
     }));
     worker.shared.counters.accepted();
     worker.enter(&conn);
+    worker.drain();
     if conn.borrow().admitted.is_none() {
         worker.drive(&conn, |session, _, _, out| session.handle_full(out));
         read(worker, conn, leave, courtesy).await;

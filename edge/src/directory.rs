@@ -45,7 +45,7 @@ const NOBODY: CharacterId = CharacterId(u64::MAX);
 
 impl<T: Transport, C: Clock, E: Entropy> GroupMembers for Worker<T, C, E> {
     fn nodes(&self) -> Vec<NodeId> {
-        self.nodes.clone()
+        self.nodes.borrow().clone()
     }
 
     fn channel_to(&self, node: NodeId) -> Channel {

@@ -40,7 +40,7 @@ use marchland_types::seam::{Clock, Entropy};
 use tokio::sync::{Semaphore, watch};
 
 pub use marchland_edge_core::{InterestConfig, SessionConfig};
-pub use options::{BadOptions, EdgeLimits, EdgeOptions, OtherEdge};
+pub use options::{BadOptions, EdgeLimits, EdgeOptions, EdgePeers, OtherEdge};
 pub use proxy::{BadNetwork, NamedBy, Network, Proxies};
 pub use served::EdgeReach;
 pub use stats::EdgeStats;
@@ -70,6 +70,7 @@ pub(crate) struct Shared {
     /// Every socket of a player has one, from before it is accepted until it is closed.
     pub(crate) sockets: Arc<Semaphore>,
     pub(crate) served: served::Served,
+    pub(crate) peers: watch::Sender<EdgePeers>,
     pub(crate) stop: watch::Sender<bool>,
 }
 
@@ -97,7 +98,9 @@ impl Edge {
         let sockets = Arc::new(Semaphore::new(options.limits.sockets_max.min(Semaphore::MAX_PERMITS)));
         let served = served::Served::new(workers, options.own_node.is_none());
         let (counters, stop) = (Counters::default(), watch::Sender::new(false));
-        let shared = Arc::new(Shared { options, counters, admission, sockets, served, stop });
+        let (nodes, other_edges, edges) = (options.nodes.clone(), options.other_edges.clone(), options.session.edges.clone());
+        let peers = watch::Sender::new(EdgePeers { nodes, other_edges, edges, drains: false });
+        let shared = Arc::new(Shared { options, counters, admission, sockets, served, peers, stop });
         let workers = (0..workers)
             .map(|number| EdgeWorker {
                 shared: shared.clone(),
@@ -128,6 +131,13 @@ impl Edge {
     #[must_use]
     pub fn reach(&self) -> EdgeReach {
         self.shared.served.reach()
+    }
+
+    /// The world has other nodes, or these have other addresses. Without any node, the edge keeps those that it has.
+    pub fn set_peers(&self, peers: EdgePeers) {
+        if !peers.nodes.is_empty() && *self.shared.peers.borrow() != peers {
+            self.shared.peers.send_replace(peers);
+        }
     }
 
     /// Stops: every client is told `GoingAway` and where else to go, what is written is flushed, and the workers end within

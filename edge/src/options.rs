@@ -66,6 +66,19 @@ pub struct EdgeOptions {
     pub other_edges: Vec<OtherEdge>,
 }
 
+/// What changes when a world's nodes do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EdgePeers {
+    /// See [`EdgeOptions::nodes`].
+    pub nodes: BTreeMap<NodeId, String>,
+    /// See [`EdgeOptions::other_edges`].
+    pub other_edges: Vec<OtherEdge>,
+    /// All edges, as a `Welcome` names them.
+    pub edges: Vec<String>,
+    /// This edge sends every client to another one.
+    pub drains: bool,
+}
+
 /// Where else clients may go.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OtherEdge {

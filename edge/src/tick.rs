@@ -60,7 +60,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 point!("edge.owner_gone");
                 region.subscribed = false;
                 let leader = (gone.leader != 0).then(|| ReplicaId(gone.leader).node());
-                region.route.lost(now, leader, &self.nodes);
+                region.route.lost(now, leader, &self.nodes.borrow());
                 self.sweep_soon.notify_one();
                 return;
             }
@@ -117,7 +117,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         pending: &mut Pending<T::Stream>,
     ) {
         let now = self.clock.monotonic();
-        let config = &self.shared.options.session;
+        let config = &*self.session.borrow();
         let group = GroupId(batch.group);
         let mut after = |conn: &ConnRef<T::Stream>, effects: Vec<Effect>| {
             if !effects.is_empty() {

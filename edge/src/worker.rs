@@ -5,6 +5,7 @@
 
 mod effects;
 mod owners;
+mod peers;
 mod regions;
 
 use std::cell::{Cell, RefCell};
@@ -14,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use marchland_edge_core::{Effect, FrameWriter, RegionMap, Session, Views};
-use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport, node_channel};
+use marchland_edge_core::{FrameWriter, RegionMap, SessionConfig, Views};
+use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId};
 use tokio::sync::{Notify, Semaphore};
@@ -23,11 +24,11 @@ use tokio::task::{JoinSet, spawn_local};
 use tonic::transport::Channel;
 
 pub(crate) use self::regions::Region;
-use crate::OtherEdge;
+use crate::EdgePeers;
 use crate::Shared;
 use crate::connection::{ConnRef, welcome};
 use crate::line::Line;
-use crate::links::{self, Link};
+use crate::links::Link;
 use crate::reach::Reach;
 use crate::routes::Owners;
 
@@ -62,7 +63,9 @@ pub(crate) struct Worker<T: Transport, C, E> {
     pub(crate) clock: C,
     pub(crate) entropy: E,
     /// All nodes, sorted.
-    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) nodes: RefCell<Vec<NodeId>>,
+    peers: RefCell<EdgePeers>,
+    pub(crate) session: RefCell<SessionConfig>,
     pub(crate) state: RefCell<State<T::Stream>>,
     channels: RefCell<BTreeMap<NodeId, Channel>>,
     pub(crate) map: RefCell<RegionMap>,
@@ -107,7 +110,8 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
     /// Runs until the edge is shut down. Must be called within a [`tokio::task::LocalSet`].
     pub async fn run(self) {
         let Self { shared, number, transport, security, clock, entropy, listener } = self;
-        let nodes = shared.options.nodes.keys().copied().collect();
+        let mut news = shared.peers.subscribe();
+        let (peers, session) = (news.borrow_and_update().clone(), shared.options.session.clone());
         let reach = Reach::new(shared.options.own_node);
         let mut stop = shared.stop.subscribe();
         let worker = Rc::new(Worker {
@@ -117,7 +121,9 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             security,
             clock,
             entropy,
-            nodes,
+            nodes: RefCell::default(),
+            peers: RefCell::new(peers.clone()),
+            session: RefCell::new(session),
             state: RefCell::new(State {
                 connections: BTreeMap::new(),
                 regions: BTreeMap::new(),
@@ -142,15 +148,12 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             next_id: Cell::new(0),
             open: Cell::new(0),
         });
-        // To all of them from the start: a new owner announces itself over whatever streams it finds.
-        for &node in &worker.nodes {
-            let link = links::open(&worker, node, worker.channel(node));
-            worker.state.borrow_mut().links.insert(node, link);
-        }
+        worker.take_peers(peers);
         let mut loops = JoinSet::new();
         let accepting = loops.spawn_local(worker.clone().accept(listener));
         loops.spawn_local(worker.clone().send_uplinks());
         loops.spawn_local(worker.clone().sweep());
+        loops.spawn_local(worker.clone().follow_peers(news));
         loops.spawn_local(worker.clone().learn_map());
         if worker.shared.served.asks() && worker.number == 0 {
             loops.spawn_local(worker.clone().look_for_world());
@@ -167,18 +170,6 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     pub(crate) fn next_id(&self) -> u64 {
         self.next_id.replace(self.next_id.get() + 1)
-    }
-
-    /// Whether the stream to a node is up: whoever has lost its power does not say so, and a call to it would be waited for.
-    pub(crate) fn is_reached(&self, node: NodeId) -> bool {
-        self.state.borrow().links.get(&node).is_none_or(|link| link.up.is_some())
-    }
-
-    /// A channel to a node, made when it is wanted first.
-    pub(crate) fn channel(&self, node: NodeId) -> Channel {
-        let address = &self.shared.options.nodes[&node];
-        let make = || node_channel(&self.transport, &self.security, node, address);
-        self.channels.borrow_mut().entry(node).or_insert_with(make).clone()
     }
 
     async fn accept(self: Rc<Self>, listener: Arc<T::Listener>) {
@@ -224,22 +215,6 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         };
         // In time or not: what is left is dropped with the loop.
         let _ = tokio::time::timeout(STOP, ended).await;
-    }
-
-    /// Tells every client where else to go: to edges in turn that seem to be there.
-    fn send_away(self: &Rc<Self>, why: impl Fn(&mut Session, &str, &mut Vec<Effect>)) {
-        let (all, others) = {
-            let state = self.state.borrow();
-            // A node that is an edge alone has no link, and may well be there.
-            let there = |other: &&OtherEdge| state.links.get(&other.node).is_none_or(|link| link.up.is_some());
-            let all: Vec<_> = state.connections.values().cloned().collect();
-            (all, self.shared.options.other_edges.iter().filter(there).collect::<Vec<_>>())
-        };
-        let others = if others.is_empty() { self.shared.options.other_edges.iter().collect() } else { others };
-        for (i, conn) in all.iter().enumerate() {
-            let other = others.get(i % others.len().max(1)).map_or("", |other| other.ws.as_str());
-            self.drive(conn, |session, _, _, out| why(session, other, out));
-        }
     }
 
     /// A connection whose handshake is done.

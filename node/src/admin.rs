@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts, ReplicaFacts, Seen};
 use marchland_admin::health::{Finding, Level, is_served, judge_node};
-use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Tickets};
+use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     CertificateStatus, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DescriptorStatus, DiskStatus,
@@ -19,7 +19,7 @@ use marchland_proto::storage::{Cut, RegionEntry, region_entry};
 use marchland_raft::{Group, ProposeError, RaftNode, Role};
 use marchland_region::{RegionPort, RegionsService};
 use marchland_region_core::{ENTRY_FORMAT, skip_entry};
-use marchland_router::{Audited, Registry};
+use marchland_router::{AtCut, Audited};
 use marchland_router_core::{SignInToken, TokenSigner};
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, WorldId};
@@ -27,10 +27,12 @@ use prost::Message;
 
 use super::clocks::NodeClock;
 use super::host::Host;
+use super::members::Members;
 use super::operations::{self, Operate};
 use super::rules::told;
 use super::scrubber::RotCount;
 use super::settings::NodeSettings;
+use super::sleepers::Sleepers;
 
 /// How long a development token is valid.
 const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
@@ -60,10 +62,6 @@ pub struct Pages {
     pub world_name: String,
     /// Where players connect.
     pub ws: String,
-    /// The same of every node of the world.
-    pub edges: Vec<String>,
-    /// Pages of the other nodes.
-    pub members: Vec<MemberPages>,
 }
 
 /// What a node with replicas has.
@@ -75,8 +73,10 @@ pub(super) struct Groups {
     pub(super) operations: Arc<dyn Operate>,
     /// Directory and vaults, and the realm if it is hosted here.
     pub(super) keyed: BTreeMap<GroupId, Arc<dyn Audited>>,
-    /// What the directory's replica here knows of nodes.
-    pub(super) registry: Registry,
+    /// Directory and vaults, for backups.
+    pub(super) stores: BTreeMap<GroupId, Arc<dyn AtCut>>,
+    pub(super) world_section: String,
+    pub(super) sleepers: Arc<Sleepers>,
     /// What a new character is, for those that are made by the thousand; or why there is none.
     pub(super) template: Result<Bytes, String>,
 }
@@ -85,11 +85,12 @@ pub(super) struct Groups {
 pub struct NodeAdmin<C> {
     pub(super) node: NodeId,
     pub(super) clock: NodeClock<C>,
+    pub(super) members: Members,
     started: Duration,
     /// `None` when the node has started.
     waits_for: Mutex<Option<String>>,
     pub(super) groups: OnceLock<Groups>,
-    pub(super) edge: OnceLock<Edge>,
+    pub(super) edge: Arc<OnceLock<Edge>>,
     pub(super) rot_found: RotCount,
     pages: OnceLock<Pages>,
     pub(super) reserve_bytes: u64,
@@ -101,18 +102,19 @@ pub struct NodeAdmin<C> {
 impl<C: Clock> NodeAdmin<C> {
     /// Before the node has started.
     pub fn new(settings: &NodeSettings, clock: C) -> Self {
-        let members = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
+        let members = Members::new(settings);
         Self {
             node: settings.node,
             started: clock.monotonic(),
-            clock: NodeClock::new(clock, settings.node, &members),
+            clock: NodeClock::new(clock, &members),
+            members,
             waits_for: Mutex::new(Some(OPENS_FOLDER.into())),
             reserve_bytes: settings.reserve_bytes,
             certificates: Mutex::default(),
             host: Host::default(),
             tickets: Tickets::default(),
             groups: OnceLock::new(),
-            edge: OnceLock::new(),
+            edge: Arc::default(),
             rot_found: RotCount::default(),
             pages: OnceLock::new(),
         }
@@ -312,7 +314,13 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                 let status = |replica| self.group_status(replica, groups);
                 facts.groups.iter().map(status).collect()
             });
+            let roster = self.members.have_changed().then(|| self.members.registry.roster().clone());
+            let cards =
+                self.members.cards(roster.iter().flat_map(|roster| &roster.nodes).map(|entry| NodeId(entry.node))).collect();
             StatusReply {
+                outside: facts.is_outside,
+                roster,
+                cards,
                 node: self.node.0,
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 uptime_ms: self.clock.monotonic().saturating_sub(self.started).as_millis() as u64,
@@ -374,6 +382,10 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
         })
     }
 
+    fn read_cut(&self, group: GroupId, cut: CutNumber) -> Pieces {
+        self.pieces(group, cut)
+    }
+
     fn skip_entry(&self, group: GroupId, index: LogIndex, reason: &str, actor: &str) -> Answer<'_, SkipEntryReply> {
         Box::pin(self.skip(group, index, skip_entry(index, reason, actor)))
     }
@@ -415,7 +427,11 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                 return refuse(Code::Refused, format!("{group} is not a directory and has no map"));
             }
             match self.keyed(group) {
-                Some(keyed) => keyed.change_map(request).await,
+                Some(keyed) => {
+                    let reply = keyed.change_map(request).await;
+                    let unconcerned = self.groups.get().map_or(0, |groups| groups.sleepers.count(reply.map_epoch, &reply.map));
+                    ChangeMapReply { waiting: reply.waiting.saturating_sub(unconcerned), ..reply }
+                }
                 None => refuse(Code::NotLeader, format!("no replica of {group} is here")),
             }
         })
@@ -457,7 +473,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
         let token =
             SignInToken { account: account.to_owned(), world: pages.world, expires_ms: self.clock.wall_ms() + TOKEN_VALID_MS };
         let token = pages.signer.as_ref()?.mint(&token).ok()?;
-        Some(MintedToken { token, world: pages.world_name.clone(), ws: pages.ws.clone(), edges: pages.edges.clone() })
+        Some(MintedToken { token, world: pages.world_name.clone(), ws: pages.ws.clone(), edges: self.members.for_edge().edges })
     }
 
     fn mints_for_anyone(&self) -> bool {
@@ -469,6 +485,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn members(&self) -> Vec<MemberPages> {
-        self.pages.get().map_or_else(Vec::new, |p| p.members.clone())
+        let with_pages = self.members.cards(self.members.inside()).filter(|card| !card.http.is_empty());
+        with_pages.map(|card| MemberPages { node: card.node, http: card.http }).collect()
     }
 }

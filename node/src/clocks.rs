@@ -4,11 +4,11 @@
 //! Region time, sign-in tokens and all other time-based decisions use the agreed time, so a node with a wrong clock
 //! does no harm. Such a node logs the fact. Its offset is [`NodeClock::offset_ms`], available through
 //! [`NodeAdmin::clock_offset_ms`](super::NodeAdmin::clock_offset_ms). This module also reports nodes that do not
-//! answer, because no other polls all nodes continuously.
+//! answer, and carries their greetings, because no other polls all nodes continuously.
 
 mod agreement;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ use tokio::time::{sleep, timeout};
 use tonic::{Request, Response, Status};
 
 use self::agreement::{Agreement, Heard};
+use super::members::Members;
 
 /// How often the others are asked.
 const EVERY: Duration = Duration::from_secs(2);
@@ -47,11 +48,21 @@ pub struct NodeClock<C> {
 
 impl<C: Clock> NodeClock<C> {
     /// The clock of a node of a world of `members`.
-    pub(super) fn new(own: C, node: NodeId, members: &BTreeMap<NodeId, String>) -> Self {
-        let agreement = Agreement::new(members.len(), members.contains_key(&node));
-        let now = own.monotonic();
-        let others = members.keys().filter(|member| **member != node).map(|member| (*member, now)).collect();
-        Self { own, agreement: Arc::new(Mutex::new(agreement)), answered_at: Arc::new(Mutex::new(others)) }
+    pub(super) fn new(own: C, members: &Members) -> Self {
+        let clock = Self { own, agreement: Arc::new(Mutex::new(Agreement::new(0, false))), answered_at: Arc::default() };
+        clock.count(members);
+        clock
+    }
+
+    /// Goes by the nodes that the world has now. Returns those other than this one.
+    fn count(&self, members: &Members) -> BTreeSet<NodeId> {
+        // Whoever leads must know a node that waits to be added.
+        let mut others = if members.is_outside() { members.anybody() } else { members.inside() };
+        self.agreement().count(others.len(), others.remove(&members.own()));
+        let mut answered_at = self.answered_at();
+        *answered_at =
+            others.iter().map(|node| (*node, answered_at.get(node).copied().unwrap_or(self.own.monotonic()))).collect();
+        others
     }
 
     fn agreement(&self) -> MutexGuard<'_, Agreement> {
@@ -77,19 +88,19 @@ impl<C: Clock> NodeClock<C> {
     }
 
     /// Tells other nodes what this one's own clock says.
-    pub(super) fn server(&self) -> ClocksServer<OwnClock<C>> {
-        ClocksServer::new(OwnClock(self.own.clone()))
+    pub(super) fn server(&self, members: Members) -> ClocksServer<OwnClock<C>> {
+        ClocksServer::new(OwnClock(self.own.clone(), members))
     }
 
     fn settle(&self) {
         self.agreement().settle(self.own.monotonic(), self.own.wall_ms());
     }
 
-    /// Asks one node, and notes what it says.
-    async fn ask<T: Transport>(&self, peers: &Peers<T>, node: NodeId, address: &str) {
+    /// Asks one node, and notes what it says. Returns whether it has answered.
+    async fn ask<T: Transport>(&self, peers: &Peers<T>, members: &Members, node: NodeId, address: &str) -> bool {
         let mut client = ClocksClient::over(peers.channel(node, address));
         let asked_at = self.own.monotonic();
-        let answer = timeout(WITHIN, client.tell(ClockRequest {})).await;
+        let answer = timeout(WITHIN, client.tell(ClockRequest { greeting: members.greet(node) })).await;
         let now = self.own.monotonic();
         match answer {
             Ok(Ok(reply)) => {
@@ -98,28 +109,35 @@ impl<C: Clock> NodeClock<C> {
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
+                members.answered(node, address, reply.into_inner().greeting.unwrap_or_default());
             }
             // A node of an earlier version.
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => self.agreement().answered(node, now, None),
             // Whoever does not answer is forgotten after a while.
-            Ok(Err(_)) | Err(_) => return,
+            Ok(Err(_)) | Err(_) => return false,
         }
         self.answered_at().insert(node, now);
+        true
     }
 
     /// Compares this node's clock with those of the others. Runs until it is dropped.
-    pub(super) async fn compare<T: Transport>(self, peers: Peers<T>, node: NodeId, members: BTreeMap<NodeId, String>) {
-        let others: Vec<(NodeId, String)> = members.into_iter().filter(|(member, _)| *member != node).collect();
-        let mut warning = Warning::default();
+    pub(super) async fn compare<T: Transport>(self, peers: Peers<T>, members: Members) {
+        let (mut warning, mut news) = (Warning::default(), members.news());
+        let reach = async |(node, address): (NodeId, String)| {
+            if !self.ask(&peers, &members, node, &address).await
+                && let Some(address) = members.other_address(node)
+            {
+                self.ask(&peers, &members, node, &address).await;
+            }
+        };
         loop {
-            futures::future::join_all(others.iter().map(|(node, address)| self.ask(&peers, *node, address))).await;
+            futures::future::join_all(members.addresses(self.count(&members)).into_iter().map(&reach)).await;
             self.settle();
-            match self.offset_ms() {
-                Some(offset_ms) => {
-                    warning.look(offset_ms, self.own.monotonic());
-                    sleep(EVERY).await;
-                }
-                None => sleep(AT_FIRST).await,
+            sleep(AT_FIRST).await;
+            if let Some(offset_ms) = self.offset_ms() {
+                warning.look(offset_ms, self.own.monotonic());
+                // News are passed on at once.
+                let _ = timeout(EVERY - AT_FIRST, news.changed()).await;
             }
         }
     }
@@ -142,13 +160,13 @@ impl<C: Clock> Clock for NodeClock<C> {
 }
 
 /// Answers other nodes.
-pub(super) struct OwnClock<C>(C);
+pub(super) struct OwnClock<C>(C, Members);
 
 #[tonic::async_trait]
 impl<C: Clock> Clocks for OwnClock<C> {
     async fn tell(&self, request: Request<ClockRequest>) -> Result<Response<ClockReply>, Status> {
-        peer_of(&request)?;
-        Ok(Response::new(ClockReply { wall_ms: self.0.wall_ms() }))
+        let peer = peer_of(&request)?.clone();
+        Ok(Response::new(ClockReply { wall_ms: self.0.wall_ms(), greeting: self.1.called(&peer, request.into_inner().greeting) }))
     }
 }
 

@@ -65,6 +65,12 @@ pub struct NodeConfig {
     /// What the node does: `shard` hosts replicas, `edge` terminates clients.
     #[serde(default = "both_roles")]
     pub roles: Vec<String>,
+    /// The node comes to a world that exists. It founds none, and waits for `marchland admin node add`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub join: bool,
+    /// Nodes of one zone fail together: a rack, or a data centre.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub zone: String,
     /// Where it listens.
     pub listen: ListenConfig,
     /// Its certificates.
@@ -434,7 +440,12 @@ impl NodeConfig {
         let nodes: BTreeSet<_> = self.members.iter().map(|m| m.node).collect();
         check(nodes.len() == self.members.len(), "members names a node twice")?;
         check(!nodes.is_empty() && nodes.len() <= 9, "members must name 1 to 9 nodes")?;
-        check(nodes.len() % 2 == 1, "members must be an odd number: an even one survives no more failures and costs more")?;
+        check(
+            nodes.len() % 2 == 1 || self.join || self.world.exists || !self.is_shard(),
+            "members must be an odd number to found a world. A node for a world that exists says `join = true`",
+        )?;
+        check(!self.join || nodes.iter().any(|node| *node != self.node), "join needs a node of the world among members")?;
+        check(self.zone.len() <= 64 && !self.zone.contains(char::is_control), "zone must be printable text of at most 64 bytes")?;
         check(!self.is_shard() || nodes.contains(&self.node), "node has the role shard but is not among members")?;
         if let Some(realm) = &self.realm {
             realm.validate(&nodes)?;

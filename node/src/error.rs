@@ -21,7 +21,7 @@ pub enum NodeError {
     /// The node was part of a world, and has nothing of it any more.
     #[error(
         "data folder {data} is empty, but this node was part of world {world:?}, which no other node that answers knows any more ({heard}). \
-         Is a disk not mounted? Mount it, or restore the folders of all nodes from one copy, and start again. To give that world up and \
+         Is a disk not mounted? Mount it, or restore a backup (marchland restore), and start again. To give that world up and \
          found a new one: marchland node --config FILE --found-anew, for each node"
     )]
     LostWorld {
@@ -32,6 +32,9 @@ pub enum NodeError {
         /// What the other nodes said.
         heard: String,
     },
+    /// `marchland restore` did not come to its end.
+    #[error("data folder {0} holds a restore that was not finished: empty it, and restore again")]
+    HalfRestored(PathBuf),
     /// The raft log is not usable.
     #[error(transparent)]
     Log(#[from] LogOpenError),

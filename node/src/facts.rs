@@ -12,14 +12,17 @@ impl<C: Clock> NodeAdmin<C> {
     /// Everything that is known now.
     pub(super) fn facts(&self) -> NodeFacts {
         let host = self.host.facts();
-        let groups = self.groups.get();
+        // Its replicas are in no group, and say nothing of the world.
+        let is_outside = self.members.is_outside();
+        let groups = self.groups.get().filter(|_| !is_outside);
         let is_short = groups.is_some_and(|groups| groups.raft.groups().first().is_some_and(Group::is_short_of_room));
         let disk = |free_bytes| DiskFacts { free_bytes, reserve_bytes: self.reserve_bytes, is_short };
         NodeFacts {
             node: self.node,
+            is_outside,
             waits_for: self.waits_for(),
             groups: groups.map_or_else(Vec::new, |groups| self.replicas(groups)),
-            is_registered: groups.map(|groups| groups.registry.standing(groups.raft.replica()) == Standing::Issued),
+            is_registered: groups.map(|groups| self.members.registry.standing(groups.raft.replica()) == Standing::Issued),
             edge: self.edge.get().map(|edge| {
                 let now = self.clock.monotonic();
                 let reach = edge.reach();
@@ -84,6 +87,7 @@ impl<C: Clock> NodeAdmin<C> {
             leader: unheeded.map(|said| said.leader).or(status.leader),
             leads: matches!(status.role, Role::Leader(_)),
             majority: group.majority_ago().map_or(Seen::Never, Seen::Ago),
+            commit: group.commit_ago().map_or(Seen::Unknown, Seen::Ago),
             voters: status.voters,
             committed: status.committed.unwrap_or(LogIndex(0)),
             applied,

@@ -207,11 +207,12 @@ async fn initialise(group: Group, members: BTreeSet<ReplicaId>) -> Result<(), Un
     done.map_err(|error| Unfounded(error.to_string()))
 }
 
-/// Begins the realm, if this replica leads one that has not begun. Ends when it has. A node that is told of another realm than there
+/// Begins the realm, if this replica leads one that has not begun. Ends when it has. A founder that is told of another realm than there
 /// is would look for it elsewhere than the rest, and stops.
 pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
     service: Arc<RealmService<Group, K, C>>,
     genesis: RealmGenesis,
+    founds: bool,
     fatal: watch::Sender<Option<String>>,
 ) {
     let mut status = service.group().watch();
@@ -221,7 +222,7 @@ pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
             return;
         }
         match service.view().genesis().await {
-            Ok(Some(begun)) if begun != genesis => {
+            Ok(Some(begun)) if founds && begun != genesis => {
                 let hosts = |genesis: &RealmGenesis| {
                     let replicas = genesis.plan.iter().flat_map(|plan| &plan.replicas);
                     replicas.map(|id| ReplicaId(*id).node().to_string()).collect::<Vec<_>>().join(", ")

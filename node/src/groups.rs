@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{DirectoryGenesis, GroupPlan, RealmGenesis, RealmWorld};
-use marchland_raft::RaftNode;
+use marchland_raft::{BoxFuture, RaftNode};
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::{
-    Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient, Registry,
+    AtCut, Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient,
     Vault, report_to_realm,
 };
 use marchland_router_core::MapRegion;
@@ -26,10 +26,11 @@ use super::error::NodeError;
 use super::founding::{Founding, propose_realm_genesis};
 use super::front::Front;
 use super::incarnation;
-use super::members::Members;
+use super::members::{LocalRoutes, Members};
 use super::operations::Operations;
 use super::regions::{RegionOpener, first_map};
 use super::settings::NodeSettings;
+use super::sleepers::Sleepers;
 use crate::seams::Seams;
 use crate::served::AnyServed;
 
@@ -42,7 +43,7 @@ pub(super) struct Opening<'a, S: Seams> {
     pub(super) settings: &'a NodeSettings,
     pub(super) raft: &'a RaftNode,
     pub(super) peers: &'a Peers<S::Transport>,
-    pub(super) registry: &'a Registry,
+    pub(super) members: &'a Members,
     pub(super) checkpoints: &'a Checkpoints<S::Disk>,
     pub(super) fatal: &'a watch::Sender<Option<String>>,
     pub(super) stopping: &'a watch::Sender<bool>,
@@ -60,23 +61,24 @@ impl<S: Seams> Opening<'_, S> {
         source: &Arc<NodeAdmin<S::Clock>>,
         tasks: &mut JoinSet<()>,
     ) -> Result<(), NodeError> {
-        let Self { seams, settings, raft, peers, registry, .. } = self;
+        let Self { seams, settings, raft, peers, members, .. } = self;
+        let registry = &members.registry;
         let world = settings.world;
         let voters = settings.voters();
-        // Whichever replicas the nodes have now.
-        let replicas: Vec<_> = settings.members.keys().map(|node| ReplicaId::new(*node, Incarnation(0))).collect();
+        let replicas = members.replicas();
         let map = first_map(settings, &served)?;
 
         let directory_id = GroupId::directory(world);
         let keyed = seams.open_keyed(&folder.keyed_dir(), settings.keyed).await?;
         // A later incarnation founds nothing: whoever leads a group takes it in.
-        let founds = raft.replica().incarnation() == Incarnation::FIRST;
-        if !founds {
+        let founds = raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed();
+        if !founds && !members.have_changed() {
             tracing::warn!(replica = %raft.replica(), "not a founding replica: waits to be a member of its groups");
         }
         let realm_replica = self.open_realm(keyed.namespace(GroupId::realm()), front, founds, tasks).await?;
-        let hosts = settings.realm.iter().map(|(node, address)| (*node, address.clone())).collect();
-        let realm = Arc::new(RealmClient::new((*peers).clone(), hosts, 0, ClientOptions::default()));
+        let realm = Arc::new(RealmClient::new((*peers).clone(), members.realm_hosts(), 0, ClientOptions::default()));
+        let told = realm.clone();
+        tasks.spawn(self.until_stop((*members).clone().follow(move |members| told.set_hosts(members.realm_hosts()))));
         let store = keyed.namespace(directory_id);
         let issuer: Arc<dyn Issuer> = realm.clone();
         let asked = (Some(issuer), settings.accounts.clone());
@@ -86,6 +88,7 @@ impl<S: Seams> Opening<'_, S> {
 
         let mut audited: BTreeMap<GroupId, Arc<dyn Audited>> = BTreeMap::new();
         audited.insert(directory_id, directory.service());
+        let mut stores = BTreeMap::from([(directory_id, directory.machine() as Arc<dyn AtCut>)]);
         let mut vaults = Vec::new();
         for k in 1..=VAULTS {
             let id = GroupId::vault(world, k);
@@ -93,12 +96,19 @@ impl<S: Seams> Opening<'_, S> {
             let vault = Vault::open(raft, (world, k), keyed.namespace(id), self.clock.clone(), &replicas, options).await?;
             front.vaults().insert(vault.service());
             audited.insert(id, vault.service());
+            stores.insert(id, vault.machine());
             vaults.push(vault);
         }
 
-        let members: Vec<_> = settings.members.iter().map(|(node, m)| (*node, m.grpc.clone())).collect();
-        let routes = Members { raft: (*raft).clone(), list: members.clone() };
+        let routes = LocalRoutes { raft: (*raft).clone(), members: (*members).clone() };
         let delivery = Arc::new(PeerDelivery::new((*peers).clone(), routes));
+        // They may be elected from here on, however long the regions take to open.
+        front.directories().insert(directory.service());
+        let sleepers = Arc::new(Sleepers::new(service.clone()));
+        tasks.spawn(sleepers.clone().pump(directory.service(), directory.machine(), delivery.clone()));
+        for vault in &vaults {
+            tasks.spawn(vault.pump(delivery.clone(), PumpOptions::default()));
+        }
         let opener = RegionOpener {
             seams: (*seams).clone(),
             settings: (*settings).clone(),
@@ -106,7 +116,7 @@ impl<S: Seams> Opening<'_, S> {
             first_map: map.clone(),
             raft: (*raft).clone(),
             peers: (*peers).clone(),
-            members: Arc::new(members.into_iter().collect()),
+            members: (*members).clone(),
             delivery: delivery.clone(),
             directory: directory.view().clone(),
             service: service.clone(),
@@ -120,7 +130,6 @@ impl<S: Seams> Opening<'_, S> {
         let opened = opener.open_new().await?;
         let founded = opened.iter().map(|(_, group)| group.clone()).filter(|group| opener.is_founding(group.id()));
 
-        front.directories().insert(directory.service());
         let groups: Vec<GroupId> = audited.keys().copied().chain(map.regions().iter().map(|region| region.group)).collect();
         let plan = |group: &GroupId| plan(*group, &voters);
         let directory_genesis = DirectoryGenesis {
@@ -151,32 +160,41 @@ impl<S: Seams> Opening<'_, S> {
             tasks.spawn(founding.run());
         }
         tasks.spawn(report_to_realm(directory.service(), realm, (*registry).clone()));
-        tasks.spawn(directory.pump(delivery.clone(), PumpOptions::default()));
-        for vault in vaults {
-            tasks.spawn(vault.pump(delivery.clone(), PumpOptions::default()));
-        }
         audited.extend(realm_replica.map(|realm| (GroupId::realm(), realm.service() as Arc<dyn Audited>)));
         let operations = Arc::new(Operations::<S> {
             directory: directory.service(),
             raft: (*raft).clone(),
             regions: service.clone(),
-            registry: (*registry).clone(),
+            edge: source.edge.clone(),
             peers: (*peers).clone(),
             members: opener.members.clone(),
             clock: self.clock.clone(),
         });
-        tasks.spawn(operations.clone().run(changed.clone(), self.stopping.subscribe()));
+        tasks.spawn(self.until_stop(operations.clone().run(changed.clone())));
         source.set_groups(Groups {
             raft: (*raft).clone(),
             regions: service.clone(),
             founded: map.regions().len() as u32,
             keyed: audited,
-            registry: (*registry).clone(),
+            stores,
+            world_section: settings.world_section.clone(),
+            sleepers,
             template: opener.served.game.template(&opener.genesis(map.entrance().region)),
             operations,
         });
         tasks.spawn(opener.run(opened, changed));
         Ok(())
+    }
+
+    /// Ends work that never ends by itself when the node stops.
+    fn until_stop(&self, work: impl Future<Output = ()> + Send + 'static) -> BoxFuture<'static, ()> {
+        let mut stopping = self.stopping.subscribe();
+        Box::pin(async move {
+            tokio::select! {
+                () = work => {}
+                () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => {}
+            }
+        })
     }
 
     /// Opens this node's replica of the realm, if it hosts one. It is initialised if nobody did before: its members are recorded by its
@@ -188,13 +206,13 @@ impl<S: Seams> Opening<'_, S> {
         founds: bool,
         tasks: &mut JoinSet<()>,
     ) -> Result<Option<Realm<S::Keyed, NodeClock<S::Clock>>>, NodeError> {
-        let Self { settings, raft, registry, .. } = self;
-        if !settings.realm.contains_key(&settings.node) {
+        let Self { settings, raft, members, .. } = self;
+        if !members.card(settings.node).is_some_and(|own| own.realm) {
             return Ok(None);
         }
         // Whichever replicas the nodes have now.
-        let replicas: Vec<_> = settings.realm.keys().map(|node| ReplicaId::new(*node, Incarnation(0))).collect();
-        let told = (self.clock.clone(), (*registry).clone());
+        let replicas: Vec<_> = members.realm_hosts().iter().map(|(node, _)| ReplicaId::new(*node, Incarnation(0))).collect();
+        let told = (self.clock.clone(), members.registry.clone());
         let realm = Realm::open(raft, store, told, &replicas, DirectoryOptions::default()).await?;
         let voters = settings.realm_voters();
         if founds {
@@ -203,7 +221,7 @@ impl<S: Seams> Opening<'_, S> {
         }
         front.realm().set(realm.service());
         let genesis = RealmGenesis { cluster: settings.cluster.clone(), plan: Some(plan(GroupId::realm(), &voters)) };
-        tasks.spawn(propose_realm_genesis(realm.service(), genesis, self.fatal.clone()));
+        tasks.spawn(propose_realm_genesis(realm.service(), genesis, founds, self.fatal.clone()));
         Ok(Some(realm))
     }
 }

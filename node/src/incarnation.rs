@@ -11,7 +11,7 @@
 //! every other member says "unborn"        → the first
 //! some member cannot be asked             → waits: it may know more
 //! the folder was started anew, or the node
-//!   was part of the world before          → never the first: there was a world
+//!   joins, or was part of the world       → never the first: there was a world
 //! ```
 //!
 //! A former member of the world whose folder is empty looks for that world before it creates anything in the folder. If
@@ -26,11 +26,12 @@ use marchland_proto::cluster::directory_client::DirectoryClient as Grpc;
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{DirectoryGenesis, NodeRegistration};
+use marchland_proto::storage::{DirectoryGenesis, Neighbour, NodeRegistration};
 use marchland_raft::{Group, Role, Standing};
 use marchland_router::{
     ClientOptions, DirectoryClient, DirectoryError, DirectoryService, DirectoryView, Peers, ReadError, Registry,
 };
+use marchland_router_core::roster::is_fenced;
 use marchland_storage::folder::{DataFolder, FolderId, FolderOwner};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
@@ -39,6 +40,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::error::NodeError;
+use super::members::Members;
 use super::settings::NodeSettings;
 use crate::seams::Seams;
 
@@ -85,6 +87,7 @@ enum Heard {
 pub(super) async fn find_world<S: Seams>(
     peers: &Peers<S::Transport>,
     settings: &NodeSettings,
+    members: &Members,
     disk: &S::Disk,
     waits: impl Fn(String),
 ) -> Result<(), NodeError> {
@@ -103,10 +106,10 @@ pub(super) async fn find_world<S: Seams>(
     let begun = Instant::now();
     loop {
         let mut heard = Vec::new();
-        for (node, member) in settings.members.iter().filter(|(node, _)| **node != settings.node) {
+        for (node, address) in members.addresses(&members.anybody() - &[settings.node].into()) {
             // Names no folder, so that none is issued an incarnation.
             let request = RegisterRequest { world: settings.world.0, node: None };
-            match ask::<S>(peers, (*node, &member.grpc), request).await {
+            match ask::<S>(peers, (node, &address), request).await {
                 Heard::Issued(_) | Heard::Known(_) => {
                     tracing::warn!(%node, "the world is still there: this node joins it as a new replica");
                     return Ok(());
@@ -133,6 +136,7 @@ pub(super) async fn find_world<S: Seams>(
 pub(super) async fn learn<S: Seams>(
     peers: &Peers<S::Transport>,
     settings: &NodeSettings,
+    members: &Members,
     folder: &mut DataFolder<S::Disk>,
     waits: impl Fn(String),
 ) -> Result<Incarnation, NodeError> {
@@ -144,10 +148,12 @@ pub(super) async fn learn<S: Seams>(
     let issued = loop {
         let mut waiting_for = Vec::new();
         let mut issued = None;
-        for (node, member) in settings.members.iter().filter(|(node, _)| **node != settings.node) {
-            match ask::<S>(peers, (*node, &member.grpc), request.clone()).await {
+        for (node, address) in members.addresses(&members.anybody() - &[settings.node].into()) {
+            match ask::<S>(peers, (node, &address), request.clone()).await {
                 Heard::Issued(incarnation) => issued = Some(incarnation),
                 Heard::Unborn => {}
+                // Only founders are waited for.
+                Heard::Nothing(_) if !settings.members.contains_key(&node) => {}
                 Heard::Known(reason) | Heard::Nothing(reason) => waiting_for.push(format!("node {node}: {reason}")),
             }
         }
@@ -158,6 +164,7 @@ pub(super) async fn learn<S: Seams>(
             (None, true) if folder.is_anew() || settings.world_exists && !planted!("world-founded-anew") => {
                 waiting_for.push("nobody knows the world that this node was part of".into())
             }
+            (None, true) if settings.joins => waiting_for.push("a world to join: none of its members has one".into()),
             (None, true) => break Incarnation::FIRST,
             (None, false) => {}
         }
@@ -204,13 +211,14 @@ async fn ask<S: Seams>(peers: &Peers<S::Transport>, (node, address): (NodeId, &s
 pub(super) async fn register<S: Seams>(
     peers: Peers<S::Transport>,
     settings: NodeSettings,
+    members: Members,
     folder: FolderId,
     own: Incarnation,
     fatal: watch::Sender<Option<String>>,
 ) {
-    let members = settings.members.iter().map(|(node, m)| (*node, m.grpc.clone())).collect();
-    let client = DirectoryClient::new(settings.world, peers, members, 0, ClientOptions::default());
+    let client = DirectoryClient::new(settings.world, peers, Vec::new(), 0, ClientOptions::default());
     loop {
+        client.set_members(members.addresses(members.anybody()));
         match client.register(registration(&settings, folder, Some(own)), REGISTER_WITHIN).await {
             Ok(incarnation) if incarnation == own => return,
             Ok(other) => {
@@ -231,6 +239,10 @@ pub(super) async fn register<S: Seams>(
 pub(super) async fn stand_down(registry: Registry, own: ReplicaId, fatal: watch::Sender<Option<String>>) {
     let mut known = registry.watch();
     loop {
+        if is_fenced(&registry.roster(), own) {
+            fatal.send_replace(Some("the world was recovered without this data folder: use --rejoin".into()));
+            return;
+        }
         if registry.standing(own) == Standing::Superseded {
             let newest = registry.newest(own.node()).unwrap_or_default();
             fatal.send_replace(Some(format!("another data folder took this node over: it has incarnation {newest}")));
@@ -243,16 +255,16 @@ pub(super) async fn stand_down(registry: Registry, own: ReplicaId, fatal: watch:
 }
 
 /// How many regions a world began with, and its record. `None` before it has begun.
-async fn founded<K: KeyedStore>(view: &DirectoryView<K>) -> Result<Option<(usize, DirectoryGenesis)>, ReadError> {
+pub(super) async fn founded<K: KeyedStore>(view: &DirectoryView<K>) -> Result<Option<(usize, DirectoryGenesis)>, ReadError> {
     // In this order: the first operation is recorded before any changes the map.
     let (world, founded) = (view.world().await?, view.operations().await?.founded as usize);
     Ok(world.map(|world| (if founded == 0 { world.map.len() } else { founded }, world)))
 }
 
 /// Whether a world began with another map than a node is configured for. Its borders may have moved since.
-fn is_of_another_map(founded: usize, world: &DirectoryGenesis, configured: &DirectoryGenesis) -> bool {
-    let has_moved = world.map_epoch > configured.map_epoch;
-    (world.map != configured.map && !has_moved) || founded != configured.map.len()
+pub(super) fn is_of_another_map(founded: usize, world: &DirectoryGenesis, configured: &[Neighbour]) -> bool {
+    let has_moved = world.map_epoch > 1;
+    (world.map != configured && !has_moved) || founded != configured.len()
 }
 
 /// Makes the world, if this replica leads a directory that has none. Ends when the world is there. A node that is configured for
@@ -269,7 +281,7 @@ pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
             return;
         }
         match founded(service.view()).await {
-            Ok(Some((has, world))) if is_of_another_map(has, &world, &genesis) => {
+            Ok(Some((has, world))) if is_of_another_map(has, &world, &genesis.map) => {
                 let told = genesis.map.len();
                 fatal.send_replace(Some(format!(
                     "the world was made with another map ({has} regions) than this node is configured for ({told}): see world.grid and world.ground"

@@ -15,19 +15,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::future::join_all;
 use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{CompareCode, CompareRequest};
 use marchland_proto::net::{ClusterClient, Transport};
-use marchland_raft::{Group, Machine, OpenError, RaftNode, Role};
+use marchland_raft::{AddressBook, Group, Machine, OpenError, RaftNode, Role};
 use marchland_region::{RegionUnit, Suspicion, Verdict, judge, run_switch, run_ticker};
 use marchland_router::{ChannelPump, PeerDelivery, Peers, PumpOptions};
-use marchland_types::{Incarnation, NodeId, ReplicaId, planted};
+use marchland_types::{Incarnation, ReplicaId, planted};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::members::Members;
+use super::members::{LocalRoutes, Members};
 use super::pumps::RegionOutbox;
 
 /// How long another replica may take to tell its hash.
@@ -54,9 +55,8 @@ pub(super) struct Keeper<T> {
     pub(super) raft: RaftNode,
     pub(super) machine: Arc<dyn RegionUnit>,
     pub(super) peers: Peers<T>,
-    /// Every node that hosts replicas, with its cluster address.
-    pub(super) members: Arc<BTreeMap<NodeId, String>>,
-    pub(super) delivery: Arc<PeerDelivery<T, Members>>,
+    pub(super) members: Members,
+    pub(super) delivery: Arc<PeerDelivery<T, LocalRoutes>>,
     pub(super) fatal: watch::Sender<Option<String>>,
     /// The node stops: nothing new is begun.
     pub(super) stopping: watch::Receiver<bool>,
@@ -67,11 +67,11 @@ pub(super) async fn open_with_state(
     raft: &RaftNode,
     group: marchland_types::GroupId,
     machine: Arc<dyn Machine>,
-    peers: &[ReplicaId],
+    members: &Members,
 ) -> Result<Group, OpenError> {
     let mut attempt: u32 = 0;
     loop {
-        match raft.rebuild_group(group, machine.clone(), peers).await {
+        match raft.rebuild_group(group, machine.clone(), &members.replicas()).await {
             Err(error @ OpenError::NoSnapshot { .. }) => {
                 if attempt.is_multiple_of(TELL_EVERY) {
                     tracing::warn!(%group, %error, "the state is lost here, and no peer has given its own yet: waiting");
@@ -92,7 +92,8 @@ impl<T: Transport> Keeper<T> {
         let mut again: u32 = 0;
         loop {
             let mut work = JoinSet::new();
-            work.spawn(run_ticker(self.machine.clone(), group.clone()));
+            let ticker = run_ticker(self.machine.clone(), group.clone());
+            work.spawn(until_copied(group.clone(), self.members.clone()).then(|()| ticker));
             work.spawn(run_switch(self.machine.clone(), group.clone()));
             let outbox = Arc::new(RegionOutbox::new(self.machine.clone(), self.machine.posted()));
             let pump = ChannelPump::new(id, outbox, self.delivery.clone(), PumpOptions::default());
@@ -195,7 +196,7 @@ impl<T: Transport> Keeper<T> {
     }
 
     async fn ask(&self, group: &Group, replica: ReplicaId, suspicion: Suspicion) -> Option<(ReplicaId, u64)> {
-        let address = self.members.get(&replica.node())?;
+        let address = &self.members.address(replica.node())?;
         let request = CompareRequest { group: group.id().0, tick: suspicion.tick.0, hash: suspicion.own };
         let mut client = RegionsClient::over(self.peers.channel(replica.node(), address));
         match timeout(ASK_WITHIN, client.compare(request)).await {
@@ -236,6 +237,14 @@ impl<T: Transport> Keeper<T> {
             attempt = attempt.wrapping_add(1);
             sleep(RETRY_PAUSE).await;
         }
+    }
+}
+
+/// A restored region has one voter at first. It must not tick before a second node has it: what it acknowledged would
+/// be on one disk, and a backup that was restored on every node would be as many worlds.
+async fn until_copied(group: Group, members: Members) {
+    while members.have_changed() && group.status().voters.len() == 1 && members.active().len() > 1 {
+        sleep(RETRY_PAUSE).await;
     }
 }
 

@@ -11,6 +11,7 @@
 
 mod admin;
 mod assembly;
+mod backup;
 mod certificates;
 mod clocks;
 pub mod config;
@@ -39,6 +40,7 @@ mod process;
 mod pumps;
 mod regions;
 mod renewal;
+pub mod revival;
 mod rules;
 mod scrubber;
 pub mod seams;
@@ -46,6 +48,7 @@ pub mod served;
 mod settings;
 pub mod signals;
 mod site_keys;
+mod sleepers;
 mod spread;
 mod start;
 
@@ -54,5 +57,5 @@ pub use assembly::Node;
 pub use clocks::NodeClock;
 pub use error::NodeError;
 pub use handover::HandedOver;
-pub use process::{NodeArgs, ServeAny, main, main_any};
+pub use process::{NodeArgs, ServeAny, keep_files_private, main, main_any};
 pub use settings::{Member, NodeSettings};

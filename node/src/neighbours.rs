@@ -11,12 +11,14 @@ use std::time::Duration;
 use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{GhostAnswer, GhostPost, GhostRequest};
 use marchland_proto::net::{ClusterClient, Transport};
-use marchland_raft::RaftNode;
+use marchland_raft::{AddressBook, RaftNode};
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::Peers;
 use marchland_types::{GroupId, NodeId, ReplicaId};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+
+use super::members::Members;
 
 /// How long showings are gathered: the regions of a node tick at different moments.
 const GATHER: Duration = Duration::from_millis(10);
@@ -28,7 +30,7 @@ pub(super) struct Neighbours<T> {
     pub(super) raft: RaftNode,
     pub(super) regions: RegionsService,
     pub(super) peers: Peers<T>,
-    pub(super) members: BTreeMap<NodeId, String>,
+    pub(super) members: Members,
     pub(super) posts: GhostPosts,
 }
 
@@ -65,13 +67,13 @@ impl<T: Transport> Neighbours<T> {
                 }
             }
             for (node, posts) in by_node {
-                let Some(address) = this.members.get(&node) else { continue };
+                let Some(address) = this.members.address(node) else { continue };
                 // A node that has not answered yet is shown the next ones.
                 if busy.contains(&node) {
                     continue;
                 }
                 busy.insert(node);
-                let (this, address) = (this.clone(), address.clone());
+                let this = this.clone();
                 under_way.spawn(async move { (node, this.send(node, &address, posts).await) });
             }
         }
@@ -91,7 +93,7 @@ impl<T: Transport> Neighbours<T> {
                 }
             };
         }
-        told.get(&group).copied().or_else(|| self.members.keys().copied().find(|node| *node != self.raft.replica().node()))
+        told.get(&group).copied().or_else(|| self.members.inside().into_iter().find(|node| *node != self.raft.replica().node()))
     }
 
     async fn send(&self, node: NodeId, address: &str, posts: Vec<GhostPost>) -> Option<GhostAnswer> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use marchland_admin::{AdminBackend, MemberPages};
+use marchland_admin::AdminBackend;
 use marchland_types::seam::Clock;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::sync::oneshot;
@@ -87,12 +87,6 @@ pub(super) fn pages<C: Clock>(
         world: config.world_id(),
         world_name: config.world.name.clone(),
         ws: own.map_or_else(|| format!("ws://{}", config.listen.ws), |m| m.ws.clone()),
-        edges: config.members.iter().map(|member| member.ws.clone()).collect(),
-        members: config
-            .members
-            .iter()
-            .filter_map(|member| Some(MemberPages { node: member.node, http: member.http.clone()? }))
-            .collect(),
     })
 }
 

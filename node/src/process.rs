@@ -126,7 +126,7 @@ fn start_anew(config: &NodeConfig) -> anyhow::Result<ExitCode> {
 }
 
 /// What the node writes from here on is its owner's alone to read: names and accounts of players, and all that they own.
-fn keep_files_private() {
+pub fn keep_files_private() {
     // SAFETY: plain call that cannot fail; called before any other thread is started.
     unsafe { libc::umask(0o077) };
 }

@@ -3,7 +3,7 @@
 //! All regions share the game, its parameters and the ground that these describe. Each knows the map around itself.
 //! Regions are numbered without gaps and never removed, so the directory's count says which there are.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt};
@@ -13,7 +13,7 @@ use marchland_region::{GhostPosts, RegionMachineOptions, RegionUnit, RegionsServ
 use marchland_router::{DirectoryView, PeerDelivery, Peers};
 use marchland_router_core::{RegionMap, grid};
 use marchland_storage::checkpoint::Checkpoints;
-use marchland_types::{GroupId, Incarnation, MapEpoch, NodeId, RegionId, ReplicaId, point};
+use marchland_types::{GroupId, MapEpoch, RegionId, ReplicaId, point};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -22,7 +22,7 @@ use super::error::NodeError;
 use super::founding::found_later;
 use super::groups::VAULTS;
 use super::keeper::{Keeper, open_with_state};
-use super::members::Members;
+use super::members::{LocalRoutes, Members};
 use super::order::busiest_first;
 use super::settings::NodeSettings;
 use crate::seams::Seams;
@@ -50,8 +50,8 @@ pub(super) struct RegionOpener<S: Seams> {
     pub(super) first_map: RegionMap,
     pub(super) raft: RaftNode,
     pub(super) peers: Peers<S::Transport>,
-    pub(super) members: Arc<BTreeMap<NodeId, String>>,
-    pub(super) delivery: Arc<PeerDelivery<S::Transport, Members>>,
+    pub(super) members: Members,
+    pub(super) delivery: Arc<PeerDelivery<S::Transport, LocalRoutes>>,
     pub(super) directory: DirectoryView<S::Keyed>,
     pub(super) service: RegionsService,
     pub(super) checkpoints: Checkpoints<S::Disk>,
@@ -118,9 +118,7 @@ impl<S: Seams> RegionOpener<S> {
             awaits_rules: self.settings.awaits_rules,
             ghosts: self.ghosts.clone(),
         });
-        // Whichever replicas the nodes have now.
-        let replicas: Vec<_> = self.members.keys().map(|node| ReplicaId::new(*node, Incarnation(0))).collect();
-        let group = open_with_state(&self.raft, group, machine.clone(), &replicas).await?;
+        let group = open_with_state(&self.raft, group, machine.clone(), &self.members).await?;
         Ok((machine, group))
     }
 

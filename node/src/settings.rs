@@ -18,7 +18,7 @@ use marchland_types::seam::Entropy;
 use marchland_types::{Incarnation, NodeId, ReplicaId, WorldId, text};
 
 use super::error::NodeError;
-use crate::config::{GridConfig, KeyedEngineConfig, NodeConfig};
+use crate::config::{GridConfig, KeyedEngineConfig, MemberConfig, NodeConfig};
 use crate::seams::SystemEntropy;
 
 /// What a node is told, in the types of its parts.
@@ -44,6 +44,12 @@ pub struct NodeSettings {
     pub shard: bool,
     /// Every node that hosts replicas: cluster address, and address for players.
     pub members: BTreeMap<NodeId, Member>,
+    /// It comes to a world that exists, and waits to be added.
+    pub joins: bool,
+    /// What it shares failures with; may be empty.
+    pub zone: String,
+    /// The section `[world]` of its configuration, for backups.
+    pub world_section: String,
     /// Every node that hosts the realm, with its cluster address.
     pub realm: BTreeMap<NodeId, String>,
     /// Sizes of the raft log.
@@ -85,12 +91,14 @@ pub struct NodeSettings {
 }
 
 /// Another node, as this one reaches it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
     /// Cluster address.
     pub grpc: String,
     /// Address for players.
     pub ws: String,
+    /// Its pages; may be empty.
+    pub http: String,
 }
 
 impl NodeSettings {
@@ -120,6 +128,8 @@ impl NodeSettings {
             }
             None => None,
         };
+        let member =
+            |m: &MemberConfig| Member { grpc: m.grpc.clone(), ws: m.ws.clone(), http: m.http.clone().unwrap_or_default() };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
             cluster: config.cluster.clone(),
@@ -131,7 +141,10 @@ impl NodeSettings {
             listen_grpc: config.listen.grpc.clone(),
             listen_ws: config.is_edge().then(|| config.listen.ws.clone()),
             shard: config.is_shard(),
-            members: config.members.iter().map(|m| (NodeId(m.node), Member { grpc: m.grpc.clone(), ws: m.ws.clone() })).collect(),
+            members: config.members.iter().map(|m| (NodeId(m.node), member(m))).collect(),
+            joins: config.join,
+            zone: config.zone.clone(),
+            world_section: toml::to_string(&config.world).map_err(|error| NodeError::Settings(format!("world: {error}")))?,
             realm: config.realm_hosts(),
             log: LogOptions {
                 segment_bytes: mb(config.storage.segment_mb),

@@ -7,7 +7,7 @@
 //!
 //! Nothing here is needed for safety. A world of one region has nothing to spread.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ use futures::future::join_all;
 use marchland_raft::{GroupStatus, RaftNode, Role};
 use marchland_types::{GroupId, GroupKind, LogIndex, ReplicaId, Term};
 use tokio::time::{Instant, sleep};
+
+use super::members::Members;
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -32,14 +34,14 @@ const AT_ONCE: usize = 4;
 const LIVE_WITHIN: u64 = 16;
 
 /// Runs until it is dropped.
-pub(super) async fn spread(raft: RaftNode, voters: BTreeSet<ReplicaId>) {
-    let nodes: Vec<_> = voters.iter().map(|voter| voter.node()).collect();
+pub(super) async fn spread(raft: RaftNode, members: Members) {
     let mut watched: BTreeMap<GroupId, Leadership> = BTreeMap::new();
     for look in 0.. {
         sleep(LOOK_EVERY).await;
         let groups = raft.groups();
         let regions = || groups.iter().filter(|group| group.id().kind() == Some(GroupKind::Region));
-        if regions().nth(1).is_none() {
+        let nodes = Vec::from_iter(members.active());
+        if regions().nth(1).is_none() || nodes.is_empty() {
             continue;
         }
         let rarely = (regions().count() / AT_REST_AT_ONCE).clamp(*LOOKS_AT_REST.start(), *LOOKS_AT_REST.end());

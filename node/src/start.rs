@@ -1,23 +1,23 @@
 //! The steps of a node's start. [`crate::Node::start_as`] has their order.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use marchland_admin::AdminService;
-use marchland_edge::{Edge, EdgeOptions, OtherEdge, SessionConfig};
+use marchland_admin::{AdminService, add_standard_services};
+use marchland_edge::{Edge, EdgeOptions};
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::cluster::regions_server::RegionsServer;
 use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode};
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
-use marchland_router::{Peers, Registry, keep_members};
+use marchland_router::{Peers, keep_members};
 use marchland_storage::checkpoint::Checkpoints;
+use marchland_storage::disk::Disk;
 use marchland_storage::folder::{DataFolder, FolderOwner};
 use marchland_storage::log::{LogOptions, SharedLog};
 use marchland_storage::raft_log::RaftLog;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, Incarnation, LogIndex, NodeId};
+use marchland_types::{GroupId, Incarnation, LogIndex};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
@@ -27,8 +27,9 @@ use super::error::NodeError;
 use super::front::{Front, FrontRegions, RaftSlot};
 use super::groups::Opening;
 use super::incarnation;
-use super::members::Book;
+use super::members::Members;
 use super::neighbours::Neighbours;
+use super::revival::UNFINISHED;
 use super::scrubber::Scrubber;
 use super::settings::NodeSettings;
 use crate::seams::{Seams, WriterEnd};
@@ -39,13 +40,24 @@ const FOUNDERS_AT: LogIndex = LogIndex(0);
 
 /// A node's data folder, locked, with its log and its checkpoints.
 pub(super) struct Storage<S: Seams> {
-    log: SharedLog,
+    pub(super) log: SharedLog,
     writer_end: WriterEnd,
-    checkpoints: Checkpoints<S::Disk>,
-    folder: DataFolder<S::Disk>,
+    pub(super) checkpoints: Checkpoints<S::Disk>,
+    pub(super) folder: DataFolder<S::Disk>,
 }
 
 impl<S: Seams> Storage<S> {
+    pub(super) fn open(seams: &S, settings: &NodeSettings, folder: DataFolder<S::Disk>) -> Result<Self, NodeError> {
+        let disk = seams.disk();
+        let wall = seams.clock();
+        let log_options =
+            LogOptions { salt: folder.id().salt(), wall_clock: Some(Arc::new(move || wall.wall_ms())), ..settings.log.clone() };
+        let (log, writer) = SharedLog::open(disk.clone(), &folder.log_dir(), log_options)?;
+        let writer_end = seams.run_log_writer(writer)?;
+        let checkpoints = Checkpoints::open(disk, &folder.checkpoints_dir(), settings.checkpoints)?;
+        Ok(Self { log, writer_end, checkpoints, folder })
+    }
+
     /// Unlocks the folder when the log's writer has ended: the next process must not recover a log that is still written.
     pub(super) async fn close(self) {
         self.log.close();
@@ -64,7 +76,7 @@ pub(super) struct Start<'a, S: Seams> {
     front: Front<S::Keyed, NodeClock<S::Clock>>,
     raft_slot: RaftSlot,
     regions: RegionsService,
-    registry: Registry,
+    members: Members,
     ghosts: GhostPosts,
     /// They end when the groups and the port have.
     pub(super) tasks: JoinSet<()>,
@@ -95,7 +107,7 @@ impl<'a, S: Seams> Start<'a, S> {
             front,
             raft_slot: RaftSlot::default(),
             regions: RegionsService::new(RegionsServiceOptions::default()),
-            registry: Registry::default(),
+            members: source.members.clone(),
             ghosts: GhostPosts::default(),
             tasks: JoinSet::new(),
             watchers: JoinSet::new(),
@@ -104,15 +116,11 @@ impl<'a, S: Seams> Start<'a, S> {
         }
     }
 
-    fn addresses(&self) -> BTreeMap<NodeId, String> {
-        self.settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect()
-    }
-
     /// Serves the cluster port until the returned sender is used or dropped.
     pub(super) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
         let Self { seams, settings, source, ref front, ref regions, .. } = *self;
         let clock = source.clock.clone();
-        self.watchers.spawn(clock.clone().compare(self.peers.clone(), settings.node, self.addresses()));
+        self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()));
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(
             DirectoryServer::new(front.clone())
@@ -124,11 +132,12 @@ impl<'a, S: Seams> Start<'a, S> {
                 .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
                 .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
         );
-        routes.add_service(clock.server());
+        routes.add_service(clock.server(self.members.clone()));
         routes.add_service(front.realm().clone().into_server());
         routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
         routes.add_service(super::operations::server(source.clone(), settings.world));
         routes.add_service(self.raft_slot.clone().into_server());
+        add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;
         let listener = seams.transport().listen(&settings.listen_grpc).await?;
         let (security, fatal, (stop, stopped)) = (self.security.clone(), self.fatal.clone(), oneshot::channel());
         self.tasks.spawn(async move {
@@ -143,9 +152,12 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(super) async fn open_storage(&self) -> Result<Storage<S>, NodeError> {
         let Self { seams, settings, source, peers, front, .. } = self;
         let disk = seams.disk();
+        if disk.exists(&settings.data.join(UNFINISHED))? {
+            return Err(NodeError::HalfRestored(settings.data.clone()));
+        }
         // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
         if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
-            incarnation::find_world::<S>(peers, settings, &disk, |what| source.waits(Some(what))).await?;
+            incarnation::find_world::<S>(peers, settings, &self.members, &disk, |what| source.waits(Some(what))).await?;
             source.waits(Some(OPENS_FOLDER.into()));
         }
         let mut folder = DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
@@ -155,36 +167,29 @@ impl<'a, S: Seams> Start<'a, S> {
             tracing::error!(aside = %aside.display(), "the raft log is lost: what is left is put aside, and the node rejoins");
             metrics::counter!("marchland_folders_started_anew_total").increment(1);
         }
-        let wall = seams.clock();
-        let log_options =
-            LogOptions { salt: folder.id().salt(), wall_clock: Some(Arc::new(move || wall.wall_ms())), ..settings.log.clone() };
-        let (log, writer) = SharedLog::open(disk.clone(), &folder.log_dir(), log_options)?;
-        let writer_end = seams.run_log_writer(writer)?;
-        let directory = log.state(GroupId::directory(settings.world));
+        self.members.load(&disk, folder.id())?;
+        let storage = Storage::open(*seams, settings, folder)?;
+        let directory = storage.log.state(GroupId::directory(settings.world));
         front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
-        let checkpoints = Checkpoints::open(disk, &folder.checkpoints_dir(), settings.checkpoints)?;
-        Ok(Storage { log, writer_end, checkpoints, folder })
+        Ok(storage)
     }
 
     pub(super) async fn learn_incarnation(&self, storage: &mut Storage<S>) -> Result<Incarnation, NodeError> {
         let waits = |what: String| self.source.waits(Some(what));
-        incarnation::learn::<S>(&self.peers, self.settings, &mut storage.folder, waits).await
+        incarnation::learn::<S>(&self.peers, self.settings, &self.members, &mut storage.folder, waits).await
     }
 
     pub(super) fn start_raft(&mut self, storage: &Storage<S>, incarnation: Incarnation) -> Result<RaftNode, NodeError> {
-        let Self { settings, ref registry, .. } = *self;
+        let settings = self.settings;
         let options = NodeOptions {
             node: settings.node,
             incarnation,
             folder: FolderTag(storage.folder.id().salt()),
-            addresses: Arc::new(Book {
-                members: settings.members.clone(),
-                realm: settings.realm.clone(),
-                registry: registry.clone(),
-            }),
+            addresses: Arc::new(self.members.clone()),
             timings: settings.timings.clone(),
             limits: settings.limits.clone(),
         };
+        self.members.begin_as(options.replica(), options.folder);
         let raft = RaftNode::start(options, &self.seams.transport(), self.security, storage.log.clone())?;
         self.raft_slot.set(raft.service());
         let (watched, fatal) = (raft.clone(), self.fatal.clone());
@@ -206,7 +211,7 @@ impl<'a, S: Seams> Start<'a, S> {
             settings: self.settings,
             raft,
             peers: &self.peers,
-            registry: &self.registry,
+            members: &self.members,
             checkpoints: &storage.checkpoints,
             fatal: &self.fatal,
             stopping: &self.stopping,
@@ -218,8 +223,8 @@ impl<'a, S: Seams> Start<'a, S> {
 
     /// Starts what looks after the groups for as long as the node runs.
     pub(super) fn start_upkeep(&mut self, storage: &Storage<S>, raft: &RaftNode) {
-        let members = self.addresses();
-        let Self { seams, settings, source, peers, regions, registry, ghosts, tasks, watchers, fatal, .. } = self;
+        let Self { seams, settings, source, peers, regions, members, ghosts, tasks, watchers, fatal, .. } = self;
+        let registry = &members.registry;
         let Storage { log, checkpoints, folder, .. } = storage;
         let incarnation = raft.replica().incarnation();
         let scrubber = Scrubber {
@@ -232,37 +237,48 @@ impl<'a, S: Seams> Start<'a, S> {
             found: source.rot_found(),
         };
         watchers.spawn(scrubber.run());
-        let neighbours =
-            Neighbours { raft: raft.clone(), regions: regions.clone(), peers: peers.clone(), members, posts: ghosts.clone() };
+        let neighbours = Neighbours {
+            raft: raft.clone(),
+            regions: regions.clone(),
+            peers: peers.clone(),
+            members: members.clone(),
+            posts: ghosts.clone(),
+        };
         watchers.spawn(neighbours.run());
         watchers.spawn(super::handover::make_way(raft.clone()));
         watchers.spawn(super::idle_groups::let_rest(raft.clone()));
-        watchers.spawn(super::spread::spread(raft.clone(), settings.voters()));
+        watchers.spawn(super::spread::spread(raft.clone(), members.clone()));
+        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), folder.id()));
         watchers.spawn(keep_members(raft.clone(), registry.clone()));
         watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()));
-        tasks.spawn(incarnation::register::<S>(peers.clone(), settings.clone(), folder.id(), incarnation, fatal.clone()));
+        tasks.spawn(incarnation::register::<S>(
+            peers.clone(),
+            settings.clone(),
+            members.clone(),
+            folder.id(),
+            incarnation,
+            fatal.clone(),
+        ));
     }
 
     /// Returns the edge and its end, if this node serves players.
-    pub(super) async fn start_edge(&self) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+    pub(super) async fn start_edge(&mut self) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
         let Self { seams, settings, security, source, .. } = *self;
         let Some(listen) = &settings.listen_ws else { return Ok(None) };
-        let others = settings.members.iter().filter(|(node, _)| **node != settings.node);
+        let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
         let options = EdgeOptions {
             workers: settings.edge_workers,
             limits: settings.edge_limits.clone(),
             proxies: settings.proxies.clone(),
-            session: SessionConfig {
-                edges: settings.members.values().map(|m| m.ws.clone()).collect(),
-                ..SessionConfig::of_world(&settings.world_name)
-            },
             interest: settings.interest,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
-            other_edges: others.map(|(node, m)| OtherEdge { node: *node, ws: m.ws.clone() }).collect(),
-            ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, self.addresses())
+            ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
         };
         let (edge, workers) = Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
+        edge.set_peers(self.members.for_edge());
+        let told = edge.clone();
+        self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())));
         let end = seams.run_edge(workers)?;
         source.set_edge(edge.clone());
         Ok(Some((edge, end)))

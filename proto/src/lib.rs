@@ -31,3 +31,6 @@ pub use generated::storage::v1 as storage;
 pub mod codes;
 pub mod net;
 pub mod records;
+
+/// The schema of the cluster port as a `FileDescriptorSet`, for gRPC reflection.
+pub const CLUSTER_SCHEMA: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cluster.bin"));

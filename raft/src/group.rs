@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::FutureExt;
 use marchland_storage::raft_log::LogError;
 use marchland_types::limits::LOG_ENTRY_MAX_BYTES;
 use marchland_types::{GroupId, LogIndex, Position, ReplicaId, Term, planted};
@@ -14,7 +13,7 @@ use openraft::error::{
     ClientWriteError, Fatal, ForwardReason, ForwardToLeader, InitializeError, LinearizableReadError, RaftError,
 };
 use openraft::metrics::WaitError;
-use openraft::{ChangeMembers, Instant as _, RaftMetrics, ReadPolicy, ServerState};
+use openraft::{Instant as _, RaftMetrics, ReadPolicy, ServerState};
 use tokio::sync::{Semaphore, watch};
 
 use crate::api::{BoxFuture, Committed, Fit, GroupStatus, ProposeError, Role, Snapshot};
@@ -621,50 +620,6 @@ impl Group {
         })
     }
 
-    /// Adds a replica that receives entries and does not vote. Returns when that is committed, not when it caught up.
-    pub fn add_learner(&self, replica: ReplicaId) -> BoxFuture<'_, Result<(), ProposeError>> {
-        Box::pin(async move {
-            self.check_running()?;
-            let add = self.0.raft.add_learner(replica.0, openraft::EmptyNode::default(), false);
-            self.changed(add.map(|result| result.map(drop))).await
-        })
-    }
-
-    /// Replaces the voters. New ones must be learners that caught up; voters that are left out leave the group.
-    pub fn change_voters<'a>(&'a self, voters: &'a BTreeSet<ReplicaId>) -> BoxFuture<'a, Result<(), ProposeError>> {
-        Box::pin(async move {
-            self.check_running()?;
-            let status = self.status();
-            let last = status.last.map_or(0, |last| last.0);
-            if matches!(status.role, Role::Leader(_)) {
-                for new in voters.iter().filter(|id| !status.voters.contains(id)) {
-                    let matched = status.matched.iter().find(|(id, _)| id == new).and_then(|(_, matched)| *matched);
-                    if matched.is_none_or(|matched| matched.0 + CAUGHT_UP < last) {
-                        return Err(self.refused(format!("replica {new} is at {matched:?} of {last}")));
-                    }
-                }
-            }
-            let ids: BTreeSet<u64> = voters.iter().map(|id| id.0).collect();
-            let change = self.0.raft.change_membership(ChangeMembers::ReplaceAllVoters(ids), false);
-            self.changed(change.map(|result| result.map(drop))).await
-        })
-    }
-
-    /// Takes a replica out of the group, voter or learner.
-    pub fn remove(&self, replica: ReplicaId) -> BoxFuture<'_, Result<(), ProposeError>> {
-        Box::pin(async move {
-            self.check_running()?;
-            let ids = BTreeSet::from([replica.0]);
-            let change = if self.status().voters.contains(&replica) {
-                ChangeMembers::RemoveVoters(ids)
-            } else {
-                ChangeMembers::RemoveNodes(ids)
-            };
-            let change = self.0.raft.change_membership(change, false);
-            self.changed(change.map(|result| result.map(drop))).await
-        })
-    }
-
     /// Makes the applied state durable now and purges the log below. Returns what is durable.
     pub fn persist_now(&self) -> BoxFuture<'_, Result<Option<Position>, ProposeError>> {
         Box::pin(async move {
@@ -691,20 +646,7 @@ impl Group {
         })
     }
 
-    async fn changed(
-        &self,
-        change: impl Future<Output = Result<(), RaftError<TypeConfig, ClientWriteError<TypeConfig>>>>,
-    ) -> Result<(), ProposeError> {
-        self.0.wake_and_be_heard().await;
-        let deadline = Duration::from_millis(self.0.timings.install_ms);
-        match tokio::time::timeout(deadline, change).await {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(error)) => Err(self.write_error(error)),
-            Err(_) => Err(self.unknown(format!("not committed within {deadline:?}"))),
-        }
-    }
-
-    fn check_running(&self) -> Result<(), ProposeError> {
+    pub(crate) fn check_running(&self) -> Result<(), ProposeError> {
         if let Some(reason) = self.0.fault() {
             return Err(self.stopped(reason));
         }
@@ -716,7 +658,7 @@ impl Group {
         Ok(())
     }
 
-    fn write_error(&self, error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ProposeError {
+    pub(crate) fn write_error(&self, error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ProposeError {
         match error {
             // Refused before anything was appended.
             RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) => self.forward(&forward),
@@ -738,11 +680,11 @@ impl Group {
         }
     }
 
-    fn refused(&self, reason: String) -> ProposeError {
+    pub(crate) fn refused(&self, reason: String) -> ProposeError {
         ProposeError::Refused { group: self.id(), reason }
     }
 
-    fn unknown(&self, reason: String) -> ProposeError {
+    pub(crate) fn unknown(&self, reason: String) -> ProposeError {
         ProposeError::Unknown { group: self.id(), reason }
     }
 

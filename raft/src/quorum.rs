@@ -33,6 +33,8 @@ pub(crate) struct Sign {
 struct Heard {
     vote: Vote,
     said: LeaderSaid,
+    /// When a leader last named a higher commit index.
+    moved_at: Instant,
 }
 
 /// What a group's newest leader last said to this replica, whether the replica could take it in or not.
@@ -63,7 +65,13 @@ impl GroupInner {
     pub(crate) fn hear(&self, vote: Vote, said: LeaderSaid) {
         if vote >= self.raft().metrics().borrow_watched().vote {
             self.sign.seen();
-            *self.sign.leader.lock().unwrap_or_else(PoisonError::into_inner) = Some(Heard { vote, said });
+            let mut last = self.sign.leader.lock().unwrap_or_else(PoisonError::into_inner);
+            // Appends and heartbeats overtake each other.
+            let (committed, moved_at) = match &*last {
+                Some(last) if last.said.committed >= said.committed => (last.said.committed, last.moved_at),
+                _ => (said.committed, Instant::now()),
+            };
+            *last = Some(Heard { vote, said: LeaderSaid { committed, ..said }, moved_at });
         }
     }
 
@@ -92,6 +100,12 @@ impl Group {
     #[must_use]
     pub fn majority_ago(&self) -> Option<Duration> {
         self.0.majority_ago()
+    }
+
+    /// How long ago a leader last told this replica that more is committed, whether it could follow or not.
+    #[must_use]
+    pub fn commit_ago(&self) -> Option<Duration> {
+        self.0.sign.leader.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|heard| heard.moved_at.elapsed())
     }
 
     /// A leader that has spoken to this replica and that it cannot follow yet, because its disk hangs.

@@ -19,7 +19,7 @@ use marchland_types::{Incarnation, NodeId, ReplicaId};
 use crate::api::{GroupStatus, Role};
 use crate::group::CAUGHT_UP;
 
-/// The next step towards a group whose members are the newest replicas of their nodes.
+/// The next step towards the members that a group is to have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Replacement {
     /// Nothing is to be done, or not by this replica.
@@ -30,6 +30,8 @@ pub enum Replacement {
     ChangeVoters(BTreeSet<ReplicaId>),
     /// Take this learner out.
     Remove(ReplicaId),
+    /// Let one of these lead: this replica is to leave.
+    HandOver(Vec<ReplicaId>),
     /// Not yet; why, for the log.
     Wait(String),
 }
@@ -71,7 +73,7 @@ pub fn next_replacement(status: &GroupStatus, newest: impl Fn(NodeId) -> Option<
 }
 
 /// Makes these the voters, if a majority of them is there and has nearly everything.
-fn change(status: &GroupStatus, voters: BTreeSet<ReplicaId>) -> Replacement {
+pub(crate) fn change(status: &GroupStatus, voters: BTreeSet<ReplicaId>) -> Replacement {
     let last = status.last.map_or(0, |last| last.0);
     let has = |id: &ReplicaId| {
         let matched = status.matched.iter().find(|(member, _)| member == id).and_then(|(_, matched)| *matched);
@@ -88,16 +90,16 @@ fn change(status: &GroupStatus, voters: BTreeSet<ReplicaId>) -> Replacement {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use marchland_types::{LogIndex, Term};
 
-    fn id(node: u32, incarnation: u32) -> ReplicaId {
+    pub(crate) fn id(node: u32, incarnation: u32) -> ReplicaId {
         ReplicaId::new(NodeId(node), Incarnation(incarnation))
     }
 
     /// Led by 1.1. Members are given with how far they are; `None` was never heard.
-    fn led(voters: &[(ReplicaId, Option<u64>)], learners: &[(ReplicaId, Option<u64>)]) -> GroupStatus {
+    pub(crate) fn led(voters: &[(ReplicaId, Option<u64>)], learners: &[(ReplicaId, Option<u64>)]) -> GroupStatus {
         let ids = |members: &[(ReplicaId, Option<u64>)]| members.iter().map(|(id, _)| *id).collect();
         GroupStatus {
             role: Role::Leader(Term(3)),
@@ -119,7 +121,7 @@ mod tests {
         move |node| pairs.iter().find(|(n, _)| *n == node.0).map(|(_, i)| Incarnation(*i))
     }
 
-    const ALL: Option<u64> = Some(1000);
+    pub(crate) const ALL: Option<u64> = Some(1000);
 
     #[test]
     fn a_lost_replica_is_replaced_step_by_step() {

@@ -91,7 +91,7 @@ fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, grou
         Standing::Issued => Ok(()),
         Standing::Superseded => Err(refusal(
             RaftRefusal::OtherReplica,
-            format!("replica {from} was superseded: its node has another data folder now"),
+            format!("replica {from} was superseded: its node has another data folder now, or has left the world"),
         )),
         // From their own logs this node learns who was issued: it cannot know that before it is told.
         Standing::Unknown if matches!(group.kind(), Some(GroupKind::Realm | GroupKind::Directory)) => Ok(()),

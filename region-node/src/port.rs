@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use marchland_proto::cluster::{EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
-use marchland_raft::{BoxFuture, Snapshot};
+use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::{Census, RulesId};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, watch};
@@ -147,6 +148,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// What this replica held at a cut, or holds now for cut 0.
     fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply>;
+
+    /// The encoded state at a cut, and the hash that it has when it is decoded again.
+    fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>>;
 
     /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.
     fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>>;

@@ -349,10 +349,14 @@ impl<G: Game> Replica<G> {
         self.region.census()
     }
 
+    pub(crate) fn view_at(&self, cut: CutNumber) -> Option<RegionView<G>> {
+        self.cuts.iter().find(|taken| taken.number == cut).map(|taken| taken.view.clone())
+    }
+
     pub(crate) fn inspect(&mut self, cut: CutNumber) -> InspectReply {
         let kept = match cut {
             CutNumber(0) => Some(self.region.view().inspect()),
-            _ => self.cuts.iter().find(|c| c.number == cut).map(|c| c.view.inspect()),
+            _ => self.view_at(cut).map(|view| view.inspect()),
         };
         match kept {
             Some(reply) => reply,

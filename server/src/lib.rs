@@ -12,6 +12,7 @@ pub mod demo;
 pub mod dev;
 pub mod new;
 pub mod replay;
+pub mod revive;
 pub mod up;
 
 pub use marchland_node as node;

@@ -3,10 +3,12 @@
 //! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that
 //! is not sound, and a cluster that is not healthy, are failures of the command.
 
+mod nodes;
 mod operations;
 mod output;
 
 use std::io::Write;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -16,8 +18,10 @@ use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
 use marchland_types::{LogIndex, NodeId, RegionId, text};
 
+use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
-use self::output::{bar, ground, made, overview, put, renewed, told, verdict, wellness, went};
+use self::output::{backed_up, bar, ground, made, overview, put, renewed, told, verdict, wellness, went};
+use crate::backup::{BackupError, back_up};
 use crate::client::{AdminCluster, AdminEndpoint, EndpointError, Worlds, ask_all, cluster_status};
 use crate::map::{MapError, WorldMap, change_map, move_border, world_map};
 use crate::operations::OperateError;
@@ -51,6 +55,9 @@ pub enum CommandError {
     /// An operation was not ordered, or cannot be shown.
     #[error(transparent)]
     Operate(#[from] OperateError),
+    /// There is no new backup.
+    #[error("no backup was made: {0}")]
+    Backup(#[from] BackupError),
     /// A key or a ticket cannot be made.
     #[error("the system gives no random numbers")]
     NoEntropy,
@@ -123,6 +130,20 @@ enum AdminCommand {
     Region {
         #[command(subcommand)]
         command: RegionCommand,
+    },
+    /// Nodes: list, add, drain, remove, replace.
+    #[command(subcommand)]
+    Node(NodeCommand),
+    /// Write one cut of the whole world into a folder, while people play. `marchland restore` brings it back.
+    #[command(after_help = "Example:\n  marchland admin --ready-file r.json backup --out backups\n\n\
+        Exit code 0: written and checked. 1: not written, or written of a world that is not sound.")]
+    Backup {
+        /// The folder. What earlier backups in it have is not written again.
+        #[arg(long, value_name = "DIR")]
+        out: PathBuf,
+        /// Afterwards, remove all but so many of the newest backups.
+        #[arg(long, value_name = "COUNT")]
+        keep: Option<NonZeroUsize>,
     },
     /// Changes that run or have run: who ordered what, why, and how far it is.
     #[command(subcommand)]
@@ -295,7 +316,7 @@ impl EndpointArgs {
 impl VerifyArgs {
     /// Verifies the cluster and prints the verdict.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
-        let cluster = self.endpoint.connect(Worlds::Only)?;
+        let cluster = self.endpoint.connect(Worlds::Only)?.current().await;
         let report = verify(&cluster, Duration::from_secs(self.timeout_s)).await?;
         put(out, self.json, &report, verdict)?;
         Ok(if report.sound() { Outcome::Well } else { Outcome::Wrong })
@@ -305,18 +326,26 @@ impl VerifyArgs {
 impl AdminArgs {
     /// Runs the command and prints its answer.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
-        let cluster = self.endpoint.connect(match &self.command {
-            AdminCommand::Cluster { .. } | AdminCommand::Health => Worlds::All,
+        let cluster = match &self.command {
+            AdminCommand::Cluster { .. } | AdminCommand::Health => self.endpoint.connect(Worlds::All)?,
             AdminCommand::Character { .. }
             | AdminCommand::Region { .. }
             | AdminCommand::World { .. }
             | AdminCommand::Map(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
-            | AdminCommand::Dashboard(_) => Worlds::Only,
-        })?;
+            | AdminCommand::Dashboard(_)
+            | AdminCommand::Node(_)
+            | AdminCommand::Backup { .. } => self.endpoint.connect(Worlds::Only)?.current().await,
+        };
         let mut terminal = Terminal { cluster: &cluster, json: self.json, out };
         match &self.command {
+            AdminCommand::Node(command) => terminal.node(command).await,
+            AdminCommand::Backup { out: folder, keep } => {
+                let made = back_up(&cluster, folder, *keep).await?;
+                put(out, self.json, &made, backed_up)?;
+                Ok(if made.sound { Outcome::Well } else { Outcome::Wrong })
+            }
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,
             AdminCommand::Dashboard(command) => terminal.dashboard(command).await,

@@ -22,7 +22,7 @@ use crate::operations::{self, BalancerView, Mode, OperateError, OperationView, P
 use crate::tickets::MINUTES_MAX;
 
 /// Longer than an operation's two states may last under one leader.
-const WATCH_FOR: Duration = Duration::from_secs(120);
+const WATCH_FOR: Duration = Duration::from_mins(65);
 
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 pub(super) struct OrderArgs {
@@ -86,9 +86,9 @@ pub(super) enum OperationCommand {
     },
     /// One operation, with the regions before and after.
     Show { id: u64 },
-    /// Wait for an operation's end. Exit code 0: done. 1: failed, cancelled, or still running after two minutes.
+    /// Wait for an operation's end. Exit code 0: done. 1: failed, cancelled, or still running after an hour.
     Watch { id: u64 },
-    /// Cancel an operation that has not changed the map yet.
+    /// Cancel an operation that has not changed the map yet, or a change of nodes.
     Cancel {
         id: u64,
         #[command(flatten)]
@@ -162,10 +162,10 @@ pub(super) struct Terminal<'a, W> {
     pub(super) out: &'a mut W,
 }
 
-type Ended = Result<Outcome, CommandError>;
+pub(super) type Ended = Result<Outcome, CommandError>;
 
 impl<W: Write> Terminal<'_, W> {
-    fn print<T: Serialize>(&mut self, answer: &T, people: fn(&T) -> String) -> Ended {
+    pub(super) fn print<T: Serialize>(&mut self, answer: &T, people: fn(&T) -> String) -> Ended {
         put(self.out, self.json, answer, people)?;
         Ok(Outcome::Well)
     }

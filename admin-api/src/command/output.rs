@@ -7,6 +7,7 @@ use comfy_table::{Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
+use crate::backup::Made;
 use crate::client::{ClusterView, NodeAnswer};
 use crate::health::WorldHealth;
 use crate::map::WorldMap;
@@ -33,6 +34,13 @@ pub(super) fn put<T: Serialize>(out: &mut impl Write, json: bool, answer: &T, pe
         out.write_all(people(answer).as_bytes())?;
     }
     out.flush()
+}
+
+/// A backup, for people.
+pub(super) fn backed_up(made: &Made) -> String {
+    let Made { backup, cut, groups, characters, bytes, new_bytes, sound } = made;
+    let verdict = if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
+    format!("backup {backup} at cut {cut}: {groups} groups, {characters} characters, {bytes} bytes, {new_bytes} new; {verdict}\n")
 }
 
 /// Characters that were made, for people.
@@ -118,6 +126,9 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
             let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
             let _ = writeln!(text, "{what}: {}", ids.join(", "));
         }
+    }
+    for channel in &report.broken_channels {
+        let _ = writeln!(text, "messages were lost {channel}: restore a backup");
     }
     text.push_str(if report.sound() { "sound\n" } else { "NOT SOUND\n" });
     text

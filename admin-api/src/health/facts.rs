@@ -26,6 +26,8 @@ pub struct NodeFacts {
     pub node: NodeId,
     /// What it still waits for at its start; `None` when it has started.
     pub waits_for: Option<String>,
+    /// It is drained, removed, or not added yet.
+    pub is_outside: bool,
     /// The replicas on it.
     pub groups: Vec<ReplicaFacts>,
     /// Whether the directory knows this replica; `None` for a node that has none, and where it is not said.
@@ -67,6 +69,8 @@ pub struct ReplicaFacts {
     pub majority: Seen,
     /// When it last applied a tick, if it is a region's.
     pub tick: Seen,
+    /// When a leader last told it that more is committed. Only the node itself knows.
+    pub commit: Seen,
     /// A region that does not tick, because nobody wants anything of it.
     pub is_asleep: bool,
     /// Members that vote.
@@ -166,6 +170,7 @@ impl From<&StatusReply> for NodeFacts {
         };
         Self {
             node: NodeId(said.node),
+            is_outside: said.outside,
             waits_for: (!said.waits_for.is_empty()).then(|| said.waits_for.clone()),
             groups: said.groups.iter().map(|group| ReplicaFacts::of(group, is_full)).collect(),
             is_registered: (is_full && !said.groups.is_empty()).then_some(!said.unregistered),
@@ -206,6 +211,7 @@ impl ReplicaFacts {
             leads: false,
             majority: Seen::Unknown,
             tick: Seen::Unknown,
+            commit: Seen::Unknown,
             is_asleep: false,
             voters: Vec::new(),
             committed: LogIndex(0),
@@ -234,6 +240,7 @@ impl ReplicaFacts {
             leads: said.role == "leader",
             majority: seen(said.majority_ms_ago, is_full),
             tick: seen(said.tick_ms_ago, is_full),
+            commit: Seen::Unknown,
             is_asleep: said.asleep,
             voters: said.voters.iter().copied().map(ReplicaId).collect(),
             committed: LogIndex(said.committed_index),

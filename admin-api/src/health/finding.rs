@@ -117,6 +117,8 @@ pub enum Finding {
     },
     /// The directory does not know the node.
     Unregistered,
+    /// The node is drained, removed, or not added yet.
+    Outside,
     /// Regions have not ticked since the node started.
     NotBegun {
         /// All groups of which it is true.
@@ -247,6 +249,7 @@ impl Finding {
             | Self::Diverged { .. }
             | Self::Rebuilding { .. }
             | Self::Unregistered
+            | Self::Outside
             | Self::NotBegun { .. }
             | Self::StandsStill { .. }
             | Self::NobodyHasRules { .. }
@@ -279,6 +282,7 @@ impl Finding {
             Self::Diverged { groups } => format!("a replica differs from the others: {groups}"),
             Self::Rebuilding { groups } => format!("a replica is being rebuilt: {groups}"),
             Self::Unregistered => "the directory does not know this node yet".into(),
+            Self::Outside => "the node is drained, removed, or not added yet".into(),
             Self::NotBegun { groups } => format!("no tick yet: {groups}"),
             Self::StandsStill { groups, .. } => format!("no tick for some seconds: {groups}"),
             Self::NobodyHasRules { groups } => format!("no node has the rules of {groups}"),
@@ -313,7 +317,7 @@ impl Finding {
             Self::Halted { group, entry, reason } => format!("{group} halts at entry {entry}: {reason}"),
             Self::Diverged { groups } => format!("{groups}: the state here is not that of the other replicas"),
             Self::Rebuilding { groups } => format!("{groups}: being rebuilt from a peer"),
-            Self::Unregistered => self.summary(),
+            Self::Unregistered | Self::Outside => self.summary(),
             Self::NotBegun { groups } => format!("{groups}: no tick since the node started"),
             Self::StandsStill { groups, for_ms } => format!("{groups}: no tick for {}", time(*for_ms)),
             Self::NobodyHasRules { groups } => format!("{groups}: no tick, because no node that runs has the rules of the world"),
@@ -376,6 +380,7 @@ impl Finding {
             Self::Diverged { .. } => "None if a majority of the nodes is there: the replica is rebuilt by itself.".into(),
             Self::Rebuilding { .. } => "Wait. If it lasts, start the nodes that are away.".into(),
             Self::Unregistered => "Wait. If it lasts, start the nodes that are away.".into(),
+            Self::Outside => "Stop it, or add it: marchland admin … node add NODE".into(),
             Self::NotBegun { .. } => "Wait. If it lasts, start the nodes that are away, and look into the log.".into(),
             Self::StandsStill { .. } => {
                 "Look for another finding: a full disk, a halt, a node that is away. If there is none, report it.".into()

@@ -48,6 +48,8 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     }
     if let Some(waits_for) = &node.waits_for {
         findings.push(Finding::Starts { waits_for: waits_for.clone() });
+    } else if node.is_outside {
+        findings.push(Finding::Outside);
     } else {
         judge_groups(&node.groups, node.edge.as_ref().is_some_and(shows_regions), &mut findings);
         if node.is_registered == Some(false) {
@@ -99,6 +101,8 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
     let (mut alone_for, mut still_for, mut entries) = (Some(0), 0, 0);
     for replica in groups {
         let group = replica.group;
+        // A region may stand still everywhere while this replica is behind.
+        let goes_on = !is_awake_region(replica) || !is_late(replica.tick) || !is_late(replica.commit) || replica.leads;
         match &replica.state {
             ReplicaState::Failed { reason } => findings.push(Finding::Failed { group, reason: reason.clone() }),
             ReplicaState::Halted { index, reason } => {
@@ -118,11 +122,13 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
                     alone_for = alone_for.and_then(|longest: u64| ms.map(|ms| ms.max(longest)));
                 }
                 // Others go on: this one is no hot standby, but its players are served.
-                (None, lag, tick) if lag > LAG_MAX_ENTRIES || (lag >= GOES_ON_ENTRIES && is_late(tick)) => {
+                (None, lag, tick) if goes_on && (lag > LAG_MAX_ENTRIES || (lag >= GOES_ON_ENTRIES && is_late(tick))) => {
                     behind.push(group);
                     entries = entries.max(lag);
                 }
-                (None, _, tick) if shown && !replica.leads && is_late(tick) && is_awake_region(replica) => behind.push(group),
+                (None, _, tick) if goes_on && shown && !replica.leads && is_late(tick) && is_awake_region(replica) => {
+                    behind.push(group)
+                }
                 (None, _, Seen::Never) if is_awake_region(replica) => not_begun.push(group),
                 (None, _, Seen::Ago(ago)) if ago > TICK_WITHIN && is_awake_region(replica) => {
                     still.push(group);

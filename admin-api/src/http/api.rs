@@ -17,13 +17,13 @@ use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, Operat
 use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionMove, RegionSplit};
+use marchland_proto::storage::{BalancerChange, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{Backend, pages};
 use crate::AdminBackend;
-use crate::operations::{Mode, OperationView, PAGE_MAX, WorldView};
+use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView};
 use crate::operator::Operator;
 
 /// Room for a key and a reason in which every character is escaped.
@@ -34,6 +34,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .route("/openapi.json", get(|| async { pages::dashboard("openapi.json") }))
         .route("/operator", get(operator))
         .route("/world", get(world))
+        .route("/nodes", get(nodes))
         .route("/operations", get(list).post(order))
         .route("/operations/{id}", get(show))
         .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
@@ -93,6 +94,11 @@ async fn world(State(backend): Backend, headers: HeaderMap) -> Answer<WorldView>
     Ok(Json(reply.world.unwrap_or_default().into()))
 }
 
+async fn nodes(State(backend): Backend, operator: Operator) -> Answer<Vec<MemberView>> {
+    let reply = checked(operator.operate(&*backend, OperateRequest { what: Some(What::Nodes(true)) }).await)?;
+    Ok(Json(reply.nodes.into_iter().map(Into::into).collect()))
+}
+
 #[derive(Deserialize)]
 struct Page {
     up_to: Option<u64>,
@@ -140,6 +146,7 @@ enum Wanted {
     Merge { region: u32, into: u32 },
     Move { region: u32, to: Option<u32> },
     Cancel { id: u64 },
+    Nodes { add: Option<u32>, drain: Option<u32>, remove: Option<u32>, ignore_zones: Option<bool> },
     Balancer { mode: Option<Mode>, players_max: Option<u32>, pause_s: Option<u32> },
 }
 
@@ -150,6 +157,15 @@ async fn order(State(backend): Backend, operator: Operator, body: Result<Json<Or
         Wanted::Split { region, x, z } => Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }),
         Wanted::Merge { region, into } => Change::Merge(RegionMerge { region, into }),
         Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0) }),
+        Wanted::Nodes { drain: Some(_), remove: Some(_), .. } => {
+            return Err(malformed("one node leaves at a time: drain or remove"));
+        }
+        Wanted::Nodes { add, drain, remove, ignore_zones } => Change::Nodes(NodeChange {
+            add: add.unwrap_or(0),
+            remove: drain.or(remove).unwrap_or(0),
+            forget: remove.is_some(),
+            ignore_zones: ignore_zones.unwrap_or(false),
+        }),
         Wanted::Cancel { id } => Change::Cancel(id),
         Wanted::Balancer { mode, players_max, pause_s } => {
             Change::Balancer(BalancerChange { mode: mode.map(Into::into), players_max, pause_s })

@@ -2,10 +2,10 @@
 
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{RegionMerge, RegionMove, RegionSplit};
+use marchland_proto::storage::{NodeChange, RegionMerge, RegionMove, RegionSplit};
 use marchland_types::RegionId;
 
-use super::WorldView;
+use super::{MemberView, Membership, WorldView};
 use crate::map::{RegionGround, WorldMap, move_border};
 
 /// A split, merge or move. Splits stop at `regions_max`, and some are refused as too narrow. `below(n)` is a random
@@ -22,6 +22,14 @@ pub fn any_change(world: &WorldView, regions_max: usize, mut below: impl FnMut(u
         0..=3 if map.regions.len() < regions_max => Change::Split(RegionSplit { region, line: lines[below(lines.len())] }),
         _ => Change::Relocate(RegionMove { region, to: 0 }),
     }
+}
+
+/// For four machines: adds the one that is out, perhaps in another's place, or drains or removes one of the four.
+pub fn any_node_change(nodes: &[MemberView], mut below: impl FnMut(usize) -> usize) -> Change {
+    let (active, others): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.state == Membership::Active);
+    let add = others.first().map_or(0, |node| node.node);
+    let remove = if add == 0 || below(2) == 0 { active[below(active.len())].node } else { 0 };
+    Change::Nodes(NodeChange { add, remove, forget: add != 0 || below(2) == 0, ignore_zones: false })
 }
 
 /// Whether both maps cover the same ground, and `now` no place twice. Independent of the directory's own check.

@@ -11,7 +11,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::OperationOrder;
 use tokio::time::{Instant, sleep};
 
-pub use self::view::{BalancerView, Kind, Mode, OperationView, RegionView, State, WorldView, describe};
+pub use self::view::{BalancerView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView, describe};
 use crate::client::{AdminCluster, CallError};
 
 /// Operations in one answer.
@@ -91,4 +91,14 @@ pub async fn watch(
 /// The regions and the balancer, as the directory's leader sees them.
 pub async fn world(cluster: &AdminCluster) -> Result<WorldView, OperateError> {
     Ok(ask(cluster, What::Look(LookRequest::default())).await?.world.unwrap_or_default().into())
+}
+
+/// The world's nodes, and those that run and could be added.
+pub async fn nodes(cluster: &AdminCluster) -> Result<Vec<MemberView>, OperateError> {
+    Ok(ask(cluster, What::Nodes(true)).await?.nodes.into_iter().map(Into::into).collect())
+}
+
+/// The regions, with a sample of where their players stand.
+pub async fn world_with_players(cluster: &AdminCluster) -> Result<WorldView, OperateError> {
+    Ok(ask(cluster, What::Look(LookRequest { positions: true, local: false })).await?.world.unwrap_or_default().into())
 }

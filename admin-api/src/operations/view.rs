@@ -1,10 +1,12 @@
 //! The JSON documents of operations, the same for `--json` and for HTTP.
 #![allow(missing_docs, reason = "http/assets/openapi.json describes every field")]
 
-use marchland_proto::cluster::{RegionLook, WorldLook};
+use marchland_proto::cluster::{NodeLook, RegionLook, WorldLook};
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{BalancerMode, Operation, OperationState, RegionMerge, RegionMove, RegionSplit};
+use marchland_proto::storage::{
+    BalancerMode, NodeChange, NodeState, Operation, OperationState, RegionMerge, RegionMove, RegionSplit,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::map::RegionGround;
@@ -20,6 +22,10 @@ pub fn describe(change: Option<Change>) -> String {
         Change::Merge(RegionMerge { region, into }) => format!("merge region {region} into {into}"),
         Change::Relocate(RegionMove { region, to: 0 }) => format!("move region {region} to another node"),
         Change::Relocate(RegionMove { region, to }) => format!("move region {region} to node {to}"),
+        Change::Nodes(NodeChange { add, remove: 0, .. }) => format!("add node {add}"),
+        Change::Nodes(NodeChange { add: 0, remove, forget: false, .. }) => format!("drain node {remove}"),
+        Change::Nodes(NodeChange { add: 0, remove, .. }) => format!("remove node {remove}"),
+        Change::Nodes(NodeChange { add, remove, .. }) => format!("replace node {remove} with node {add}"),
         Change::Cancel(id) => format!("cancel operation {id}"),
         Change::Balancer(wanted) => {
             let parts = [
@@ -40,6 +46,7 @@ pub enum Kind {
     Move,
     Cancel,
     Balancer,
+    Nodes,
     /// Of a later version.
     Other,
 }
@@ -96,6 +103,7 @@ impl From<Operation> for OperationView {
             Some(Change::Relocate(_)) => Kind::Move,
             Some(Change::Cancel(_)) => Kind::Cancel,
             Some(Change::Balancer(_)) => Kind::Balancer,
+            Some(Change::Nodes(_)) => Kind::Nodes,
             None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
@@ -190,5 +198,42 @@ impl From<WorldLook> for WorldView {
         let WorldLook { map_epoch, regions, spares, players_max, paused_s, advice, .. } = look;
         let balancer = BalancerView { mode, players_max, paused_s, advice };
         Self { map_epoch, regions: regions.into_iter().map(Into::into).collect(), spares, balancer }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Membership {
+    Outside,
+    Joining,
+    Active,
+    Leaving,
+    Drained,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct MemberView {
+    pub node: u32,
+    pub state: Membership,
+    pub zone: String,
+    pub grpc: String,
+    pub ws: String,
+    pub answers: bool,
+    pub regions_led: u32,
+    pub players: u32,
+}
+
+impl From<NodeLook> for MemberView {
+    fn from(look: NodeLook) -> Self {
+        let state = match look.state() {
+            NodeState::Removed => Membership::Outside,
+            NodeState::Joining => Membership::Joining,
+            NodeState::Active => Membership::Active,
+            NodeState::Leaving => Membership::Leaving,
+            NodeState::Drained => Membership::Drained,
+        };
+        let NodeLook { card, answers, regions_led, players, .. } = look;
+        let card = card.unwrap_or_default();
+        Self { node: card.node, state, zone: card.zone, grpc: card.grpc, ws: card.ws, answers, regions_led, players }
     }
 }

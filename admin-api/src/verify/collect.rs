@@ -72,15 +72,15 @@ pub enum VerifyError {
 
 /// A group as its owner describes it.
 #[derive(Clone)]
-struct Described {
-    owner: NodeId,
-    replicas: BTreeSet<ReplicaId>,
+pub(crate) struct Described {
+    pub(crate) owner: NodeId,
+    pub(crate) replicas: BTreeSet<ReplicaId>,
 }
 
 /// What is known of the cluster in one attempt.
-struct Survey<'a> {
-    nodes: BTreeMap<NodeId, &'a AdminNode>,
-    groups: BTreeMap<GroupId, Described>,
+pub(crate) struct Survey<'a> {
+    pub(crate) nodes: BTreeMap<NodeId, &'a AdminNode>,
+    pub(crate) groups: BTreeMap<GroupId, Described>,
     /// Replicas that exist on the nodes, with whether they are reported as diverged and what stopped them.
     present: BTreeMap<(GroupId, ReplicaId), (bool, String)>,
 }
@@ -111,27 +111,30 @@ pub async fn verify(cluster: &AdminCluster, within: Duration) -> Result<VerifyRe
 async fn attempt(cluster: &AdminCluster, end: Instant) -> Result<VerifyReport, VerifyError> {
     let mut survey = survey(cluster).await?;
     let cut = take_one_cut(&mut survey).await?;
-    let end = end.min(Instant::now() + REACH_WITHIN);
-    let answers = futures::stream::iter(&survey.groups)
-        .map(|(group, described)| look_at_group(&survey, *group, described, cut, end))
-        .buffered(ASKED_AT_ONCE)
-        .try_collect::<Vec<_>>()
-        .await?;
-    let report = judge(&answers);
-    // What a split handed to a region that it made after the survey only seems to be lost.
-    if !report.sound()
-        && let Some(group) = self::survey(cluster).await?.groups.into_keys().find(|group| is_new(group, &survey))
-    {
-        return Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() });
+    let report = judge(&look_at_all(&survey, cut, end).await?);
+    if !report.sound() {
+        no_new_region(cluster, &survey).await?;
     }
     Ok(report)
 }
 
-fn is_new(group: &GroupId, survey: &Survey<'_>) -> bool {
-    group.kind() == Some(GroupKind::Region) && !survey.groups.contains_key(group)
+pub(crate) async fn look_at_all(survey: &Survey<'_>, cut: CutNumber, end: Instant) -> Result<Vec<GroupAnswers>, VerifyError> {
+    let end = end.min(Instant::now() + REACH_WITHIN);
+    let looks =
+        futures::stream::iter(&survey.groups).map(|(group, described)| look_at_group(survey, *group, described, cut, end));
+    looks.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
-async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
+/// Fails if a split has made a region since the survey. What was handed to that one only seems to be lost.
+pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -> Result<(), VerifyError> {
+    let is_new = |group: &GroupId| group.kind() == Some(GroupKind::Region) && !before.groups.contains_key(group);
+    match survey(cluster).await?.groups.into_keys().find(is_new) {
+        Some(group) => Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() }),
+        None => Ok(()),
+    }
+}
+
+pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
     let mut survey = Survey { nodes: BTreeMap::new(), groups: BTreeMap::new(), present: BTreeMap::new() };
     let (mut seen, mut realm_hosts) = (BTreeSet::new(), BTreeSet::new());
     for node in &cluster.nodes {
@@ -173,9 +176,7 @@ async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
 /// One fresh cut with one number in every group: above the highest that any of them has taken.
 async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError> {
     survey.groups.retain(|_, described| !described.replicas.is_empty());
-    // The first cut of all is asked for: whoever has taken it answers with the highest that it has.
-    let known = take_everywhere(survey, CutNumber(1)).await?;
-    let mut highest = known.into_values().max().unwrap_or_default();
+    let mut highest = highest_cut(survey).await?;
     for _ in 0..CUT_ATTEMPTS {
         let asked = highest.next();
         let taken = take_everywhere(survey, asked).await?;
@@ -192,8 +193,13 @@ async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError>
     Err(VerifyError::NoCut { group, code: Code::Ok as u32, reason })
 }
 
+/// Asks for the first cut of all: whoever has taken it answers with the highest that it has.
+pub(crate) async fn highest_cut(survey: &Survey<'_>) -> Result<CutNumber, VerifyError> {
+    Ok(take_everywhere(survey, CutNumber(1)).await?.into_values().max().unwrap_or_default())
+}
+
 /// Has every group take this cut, and says the highest that each has taken then.
-async fn take_everywhere(survey: &Survey<'_>, number: CutNumber) -> Result<BTreeMap<GroupId, CutNumber>, VerifyError> {
+pub(crate) async fn take_everywhere(survey: &Survey<'_>, number: CutNumber) -> Result<BTreeMap<GroupId, CutNumber>, VerifyError> {
     let asked = futures::stream::iter(&survey.groups)
         .map(|(group, described)| async move { Ok((*group, take_cut(survey, *group, described.owner, number).await?)) });
     asked.buffered(ASKED_AT_ONCE).try_collect().await

@@ -80,6 +80,9 @@ pub struct VerifyReport {
     pub doubled_character_ids: Vec<u64>,
     /// Which characters are missing: at most [`LISTED_MAX`] of them.
     pub missing_character_ids: Vec<u64>,
+    /// Channels whose two ends do not fit, as after `marchland recover`: at most [`LISTED_MAX`] of them.
+    #[serde(default)]
+    pub broken_channels: Vec<String>,
 }
 
 /// Ids that a report lists of each kind.
@@ -113,6 +116,7 @@ impl VerifyReport {
             && self.unexplained_items == 0
             && self.characters_in_two_places == 0
             && self.characters_missing == 0
+            && self.broken_channels.is_empty()
     }
 }
 
@@ -167,7 +171,18 @@ pub fn judge(groups: &[GroupAnswers]) -> VerifyReport {
     report.duplicated_item_ids = duplicated_items.into_iter().take(LISTED_MAX).collect();
     report.doubled_character_ids = doubled_characters.into_iter().take(LISTED_MAX).collect();
     report.missing_character_ids = missing_characters.into_iter().take(LISTED_MAX).collect();
+    report.broken_channels = broken_channels(&accepted).take(LISTED_MAX).collect();
     report
+}
+
+/// At a cut, a receiver has taken all that its sender has forgotten, and nothing that its sender has not posted.
+fn broken_channels(accepted: &BTreeMap<GroupId, &InspectReply>) -> impl Iterator<Item = String> {
+    let ends = accepted.iter().flat_map(|(from, state)| state.sent.iter().map(move |sent| (from, sent)));
+    ends.filter_map(|(from, sent)| {
+        let to = GroupId(sent.to_group);
+        let taken = accepted.get(&to)?.taken.iter().find(|taken| taken.from_group == from.0).map_or(0, |taken| taken.seq);
+        (!(sent.acked_seq..=sent.posted_seq).contains(&taken)).then(|| format!("from {from} to {to}"))
+    })
 }
 
 /// The state that a group is taken to have; which of its replicas differ goes into the report.
@@ -203,7 +218,7 @@ fn divergence(group: GroupId, replica: &ReplicaAnswer, components: Vec<String>) 
 
 /// The state that most replicas have; of equally many, the one that was named first. What nodes report of themselves has no
 /// weight here: when the owner is the odd one, it is the others that find themselves to differ from it.
-fn majority(replicas: &[ReplicaAnswer]) -> Option<&InspectReply> {
+pub(crate) fn majority(replicas: &[ReplicaAnswer]) -> Option<&InspectReply> {
     let states: Vec<_> = replicas.iter().filter_map(|replica| replica.state.as_ref()).collect();
     let agreeing = |state: &InspectReply| states.iter().filter(|other| differences(other, state).is_empty()).count();
     // Reversed: of equal ones, `max_by_key` returns the last.
@@ -254,7 +269,7 @@ fn taken(reply: &InspectReply) -> BTreeMap<u64, u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use marchland_proto::cluster::{ComponentHash, Taken};
+    use marchland_proto::cluster::{ComponentHash, Sent, Taken};
     use marchland_types::{Incarnation, NodeId, RegionId, WorldId};
 
     fn state(items: &[u64], characters: &[u64]) -> InspectReply {
@@ -295,6 +310,16 @@ mod tests {
         assert_eq!((report.regions, report.replicas, report.items, report.characters), (2, 6, 4, 2));
         assert_eq!(report.applied_commands, 20);
         assert!(!judge(&[]).sound(), "nothing was looked at");
+    }
+
+    #[test]
+    fn a_channel_whose_ends_do_not_fit_is_found() {
+        let [one, two] = [1, 2].map(|serial| GroupId::region(WorldId(1), RegionId(serial)).0);
+        let sender = InspectReply { sent: vec![Sent { to_group: two, acked_seq: 5, posted_seq: 7 }], ..state(&[1], &[9]) };
+        for (seq, is_sound) in [(4, false), (5, true), (7, true), (8, false)] {
+            let receiver = InspectReply { taken: vec![Taken { from_group: one, seq }], ..state(&[2], &[8]) };
+            assert_eq!(judge(&[region(1, three(&sender)), region(2, three(&receiver))]).sound(), is_sound, "{seq}");
+        }
     }
 
     #[test]

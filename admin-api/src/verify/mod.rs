@@ -8,3 +8,6 @@ mod judge;
 
 pub use collect::{VerifyError, verify};
 pub use judge::{Divergence, GroupAnswers, LISTED_MAX, ReplicaAnswer, VerifyReport, judge};
+
+pub(crate) use collect::{Survey, highest_cut, look_at_all, no_new_region, survey, take_everywhere};
+pub(crate) use judge::majority;

@@ -333,3 +333,14 @@ fn facts_cross_the_wire_whole_and_an_old_build_is_believed() {
     let findings = judge_node(&NodeFacts::from(&silent));
     assert_eq!(findings, [Finding::NoMajority { groups: Groups(vec![REGION]), for_ms: None }], "it looked, and saw none");
 }
+
+#[test]
+fn a_replica_that_is_behind_serves_nobody_when_nothing_is_committed() {
+    let ago = |seconds| Seen::Ago(Duration::from_secs(seconds));
+    let region = ReplicaFacts::of_group(GroupId::region(1.into(), 1.into()));
+    let behind = ReplicaFacts { majority: ago(0), tick: ago(20), lag: Some(700), ..region };
+    let serves = |commit| {
+        is_served(&judge_node(&NodeFacts { groups: vec![ReplicaFacts { commit, ..behind.clone() }], ..NodeFacts::default() }))
+    };
+    assert_eq!([ago(0), ago(20)].map(serves), [true, false]);
+}

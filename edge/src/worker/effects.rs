@@ -26,7 +26,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         event: impl FnOnce(&mut Session, Duration, &SessionConfig, &mut Vec<Effect>),
     ) {
         let mut effects = Vec::new();
-        event(&mut conn.borrow_mut().session, self.clock.monotonic(), &self.shared.options.session, &mut effects);
+        event(&mut conn.borrow_mut().session, self.clock.monotonic(), &self.session.borrow(), &mut effects);
         self.perform(conn, effects);
     }
 

@@ -66,7 +66,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     unserved_since = Some(unserved_since.map_or(since, |longest| longest.min(since)));
                 }
                 is_slow |= !region.players.is_empty() && view.time_rate() < FULL_RATE;
-                if let Some(change) = region.route.handle_time(now, view.time_rate(), &self.nodes) {
+                if let Some(change) = region.route.handle_time(now, view.time_rate(), &self.nodes.borrow()) {
                     region.subscribed = false;
                     asked.push((group, change));
                 }
@@ -112,7 +112,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
 
     /// Regions that hear no owner: is there anybody at all?
     fn look_after_reach(self: &Rc<Self>, now: Duration, silent: &[GroupId]) {
-        let look = self.state.borrow_mut().reach.look(now, !silent.is_empty(), &self.nodes);
+        let look = self.state.borrow_mut().reach.look(now, !silent.is_empty(), &self.nodes.borrow());
         match look {
             Look::Wait => {}
             Look::Ask => {
@@ -156,7 +156,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
         for region in state.regions.values_mut().filter(|region| region.route.target() == Some(node)) {
             region.subscribed = false;
-            region.route.lost(now, None, &self.nodes);
+            region.route.lost(now, None, &self.nodes.borrow());
         }
         self.sweep_soon.notify_one();
     }

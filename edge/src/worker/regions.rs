@@ -113,14 +113,15 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let now = self.clock.monotonic();
         let State { regions, views, owners, .. } = state;
         let region = regions.entry(group).or_insert_with(|| {
-            let any = || self.nodes[group.serial() as usize % self.nodes.len()];
+            let nodes = self.nodes.borrow();
+            let any = || nodes[group.serial() as usize % nodes.len()];
             self.group_named(group);
             Region {
                 view: views.open(group),
                 uplink: Uplink::new(group),
                 leave_by: None,
                 beat: Beat::default(),
-                route: Route::new(now, owners.of(group).unwrap_or_else(any)),
+                route: Route::new(now, owners.of(group).filter(|owner| nodes.contains(owner)).unwrap_or_else(any)),
                 subscribed: false,
                 sessions: BTreeMap::new(),
                 players: BTreeMap::new(),

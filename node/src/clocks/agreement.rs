@@ -63,6 +63,11 @@ impl Agreement {
         Self { nodes, is_one, peers: BTreeMap::new(), ahead_ms: None, offset_ms: None }
     }
 
+    /// The world has so many nodes from here on.
+    pub(super) fn count(&mut self, nodes: usize, is_one: bool) {
+        (self.nodes, self.is_one) = (nodes, is_one);
+    }
+
     /// A peer has answered at `now`.
     pub(super) fn answered(&mut self, node: NodeId, now: Duration, heard: Option<Heard>) {
         let before = self.peers.get(&node).and_then(|peer| peer.heard);

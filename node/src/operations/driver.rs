@@ -28,6 +28,12 @@ const STEP_EVERY: Duration = Duration::from_millis(50);
 const BALANCE_EVERY: Duration = Duration::from_secs(1);
 /// An operation ends when one leader has waited so long in one state. It must not hold its regions for ever.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// A new node may have gigabytes to fetch.
+const NODES_PATIENCE: Duration = Duration::from_mins(30);
+/// Each look asks every node about all of its groups.
+const NODES_STEP_EVERY: Duration = Duration::from_millis(250);
+/// Edges without replicas ask for the roster every two seconds. They must know a new node before it owns a region.
+const EDGES_KNOW_AFTER: Duration = Duration::from_millis(2_200);
 /// The balancer follows advice that has stood for so long. A merge is never urgent.
 const ADVICE_STANDS: Duration = Duration::from_secs(3);
 const MERGE_STANDS: Duration = Duration::from_secs(15);
@@ -40,31 +46,26 @@ struct Seen {
 }
 
 impl<S: Seams> Operations<S> {
-    /// Runs until the node stops.
-    pub(crate) async fn run(self: Arc<Self>, mut changed: watch::Receiver<()>, mut stopping: watch::Receiver<bool>) {
-        let work = async {
-            let mut seen = Seen::default();
-            loop {
-                let pause = self.turn(&mut seen).await.unwrap_or_else(|error| {
-                    tracing::warn!(%error, "operations wait");
-                    Some(BALANCE_EVERY)
-                });
-                tokio::select! {
-                    Ok(()) = changed.changed() => {}
-                    () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
-                    else => return,
-                }
+    /// Runs until it is dropped.
+    pub(crate) async fn run(self: Arc<Self>, mut changed: watch::Receiver<()>) {
+        let mut seen = Seen::default();
+        loop {
+            let pause = self.turn(&mut seen).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "operations wait");
+                Some(BALANCE_EVERY)
+            });
+            tokio::select! {
+                Ok(()) = changed.changed() => {}
+                () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
+                else => return,
             }
-        };
-        tokio::select! {
-            () = work => {}
-            () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => {}
         }
     }
 
     /// Does what can be done now. Returns when to look again, if the record does not change before.
     async fn turn(&self, seen: &mut Seen) -> Result<Option<Duration>, Unanswered> {
         let all = self.directory.view().operations().await?;
+        all.roster.iter().for_each(|roster| self.members.registry.adopt(roster));
         let balances = all.mode() == BalancerMode::Automatic;
         for operation in &all.running {
             self.hand_over(operation).await;
@@ -73,7 +74,7 @@ impl<S: Seams> Operations<S> {
             seen.operations.retain(|(id, _), _| all.running.iter().any(|running| running.id == *id));
             for operation in &all.running {
                 let since = seen.operations.entry((operation.id, operation.state())).or_insert_with(Instant::now);
-                self.advance(operation, &all, since.elapsed() > PATIENCE).await?;
+                self.advance(operation, &all, since.elapsed()).await?;
             }
             let advice = seen.advice.take();
             if balances && all.running.is_empty() {
@@ -82,7 +83,11 @@ impl<S: Seams> Operations<S> {
         } else {
             *seen = Seen::default();
         }
-        Ok(if all.running.is_empty() { balances.then_some(BALANCE_EVERY) } else { Some(STEP_EVERY) })
+        Ok(match all.running.first().map(change_of) {
+            None => balances.then_some(BALANCE_EVERY),
+            Some(Some(Change::Nodes(_))) => Some(NODES_STEP_EVERY),
+            Some(_) => Some(STEP_EVERY),
+        })
     }
 
     async fn hand_over(&self, operation: &Operation) {
@@ -97,15 +102,22 @@ impl<S: Seams> Operations<S> {
         }
     }
 
-    async fn advance(&self, operation: &Operation, all: &DirectoryOperations, is_late: bool) -> Result<(), Unanswered> {
+    async fn advance(&self, operation: &Operation, all: &DirectoryOperations, waited: Duration) -> Result<(), Unanswered> {
+        let prepares = operation.state() == OperationState::Preparing;
+        let (patience, may_fail) = match change_of(operation) {
+            Some(Change::Nodes(wanted)) if prepares && wanted.add != 0 && waited < EDGES_KNOW_AFTER => return Ok(()),
+            Some(Change::Nodes(_)) => (NODES_PATIENCE, true),
+            _ => (PATIENCE, prepares),
+        };
+        let is_late = waited > patience;
         let step = match self.next(operation, all).await {
             Next::Propose(step @ Step::Create(_)) => {
                 self.other_rules().await.map_or(step, |why| Step::Failed(format!("{why}: finish the upgrade first")))
             }
             Next::Propose(step) => step,
             Next::Wait(_) if !is_late => return Ok(()),
-            Next::Wait(what) if operation.state() == OperationState::Preparing => {
-                Step::Failed(format!("{what} after {} s: see `health`, and order it again", PATIENCE.as_secs()))
+            Next::Wait(what) if may_fail => {
+                Step::Failed(format!("{what} after {} s: see `health`, and order it again", patience.as_secs()))
             }
             Next::Wait(what) => Step::Done(format!("the map has changed, but {what}: the regions go on by themselves")),
         };
@@ -150,6 +162,7 @@ impl<S: Seams> Operations<S> {
             reason: advice.why,
             by_balancer: true,
             change: advice.change,
+            known: Vec::new(),
         })
         .await?;
         Ok(None)

@@ -42,10 +42,11 @@ impl<S: Seams> Operations<S> {
         tokio::time::timeout(CENSUS_WITHIN, self.regions.region(self.group_id(region))?.census()).await.ok()?
     }
 
-    /// Nodes that answer.
+    /// Nodes that answer, and may own regions.
     fn nodes(&self) -> Vec<NodeId> {
+        let active = self.members.active();
         let others = self.clock.peers().into_iter().filter(|peer| peer.answered_ago < REACHED_WITHIN);
-        others.map(|peer| peer.node).chain([self.raft.replica().node()]).collect()
+        others.map(|peer| peer.node).chain([self.members.own()]).filter(|node| active.contains(node)).collect()
     }
 
     /// Divides the players, unless they are few and the step's time is what counts: then all entities.
@@ -86,12 +87,14 @@ impl<S: Seams> Operations<S> {
     pub(super) async fn complete(&self, mut order: OperationOrder) -> Result<OperationOrder, Unanswered> {
         let (map, all) = (self.map().await?, self.directory.view().operations().await?);
         match &mut order.change {
+            // While another operation runs, the directory refuses it for that.
+            Some(Change::Nodes(wanted)) if all.running.is_empty() => order.known = self.check_nodes(*wanted, &all).await?,
             Some(Change::Split(split)) => {
                 if let (None, Some(ground)) = (split.line, map.region(RegionId(split.region))) {
                     split.line = self.division(ground, &all).await.map(|division| division.line);
                 }
             }
-            Some(Change::Relocate(_)) if self.members.len() == 1 => {
+            Some(Change::Relocate(_)) if self.members.active().len() == 1 => {
                 return Err(Unanswered::Refused("the world has only one node".into()));
             }
             Some(Change::Relocate(wanted)) if wanted.to == 0 => {
@@ -100,13 +103,10 @@ impl<S: Seams> Operations<S> {
                 let least = loads.into_iter().min_by_key(|(_, load)| *load).map(|(node, _)| node.0);
                 wanted.to = least.ok_or_else(|| Unanswered::Unavailable("no other node answers: see `health`".into()))?;
             }
-            Some(Change::Relocate(wanted)) if !self.members.contains_key(&NodeId(wanted.to)) => {
-                return Err(Unanswered::Refused(format!(
-                    "node {} has no replicas of this world: see `cluster status`",
-                    wanted.to
-                )));
+            Some(Change::Relocate(wanted)) if !self.members.active().contains(&NodeId(wanted.to)) => {
+                return Err(Unanswered::Refused(format!("node {} has no replicas of this world: see `node list`", wanted.to)));
             }
-            Some(Change::Relocate(_) | Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_)) | None => {}
+            Some(Change::Relocate(_) | Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_)) | None => {}
         }
         Ok(order)
     }

@@ -1,28 +1,32 @@
-//! Operations on a node: answers to operators here, the work in `driver.rs` and `steps.rs`, the load in `load.rs`.
+//! Operations on a node: answers to operators here, the work in `driver.rs` and `steps.rs`, the load in `load.rs`,
+//! changes of nodes in `nodes.rs`.
 //!
 //! Every node has a replica of every region, so the directory's leader sees all that it needs without asking anybody.
 
 mod driver;
 mod load;
+mod nodes;
 mod steps;
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use marchland_admin::Answer;
 use marchland_admin::operations::PAGE_MAX;
+use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
-use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
+use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Role as PeerRole, peer_of};
 use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{Operation, OperationOrder};
 use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
-use marchland_router::{DirectoryService, OrderError, Peers, ReadError, Registry};
+use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
 use marchland_router_core::operation::{Objection, check_text, preview};
 use marchland_types::seam::Clock;
@@ -32,6 +36,7 @@ use tonic::{Request, Response, Status};
 use self::steps::Next;
 use super::admin::NodeAdmin;
 use super::clocks::NodeClock;
+use super::members::Members;
 use crate::seams::Seams;
 
 /// How long another node may take to answer.
@@ -83,14 +88,18 @@ pub(super) struct Operations<S: Seams> {
     pub(super) directory: Arc<Directory<S>>,
     pub(super) raft: RaftNode,
     pub(super) regions: RegionsService,
-    pub(super) registry: Registry,
+    pub(super) edge: Arc<OnceLock<Edge>>,
     pub(super) peers: Peers<S::Transport>,
-    pub(super) members: Arc<BTreeMap<NodeId, String>>,
+    pub(super) members: Members,
     pub(super) clock: NodeClock<S::Clock>,
 }
 
 impl<S: Seams> Operate for Operations<S> {
     fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        if self.members.is_outside() {
+            let why = Unanswered::Unavailable(format!("node {} is no member of the world: ask one that is", self.members.own()));
+            return Box::pin(std::future::ready(why.into()));
+        }
         if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
             return self.answer_here(request);
         }
@@ -112,13 +121,17 @@ impl<S: Seams> Operations<S> {
         matches!(self.directory.group().status().role, Role::Leader(_))
     }
 
+    fn others(&self) -> BTreeSet<NodeId> {
+        &self.members.inside() - &[self.members.own()].into()
+    }
+
     async fn map(&self) -> Result<RegionMap, Unanswered> {
         self.directory.view().map().await?.ok_or_else(|| Unanswered::Unavailable("the world has not begun".into()))
     }
 
     async fn ask(&self, node: NodeId, request: OperateRequest) -> Result<OperateReply, Unanswered> {
         let silent = || Unanswered::Unavailable(format!("node {node} does not answer"));
-        let mut client = OperationsClient::over(self.peers.channel(node, self.members.get(&node).ok_or_else(silent)?));
+        let mut client = OperationsClient::over(self.peers.channel(node, &self.members.card(node).ok_or_else(silent)?.grpc));
         match tokio::time::timeout(ANSWER_WITHIN, client.operate(request)).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
@@ -136,7 +149,7 @@ impl<S: Seams> Operations<S> {
             }
             return Ok(reply);
         };
-        if !matches!(what, What::Look(look) if look.local) {
+        if !matches!(what, What::Look(LookRequest { local: true, .. }) | What::Own(_)) {
             let current = self.directory.group().read_barrier().await;
             current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
         }
@@ -146,16 +159,22 @@ impl<S: Seams> Operations<S> {
                 let (order, all) = (self.complete(order).await?, self.directory.view().operations().await?);
                 reply.operations.push(preview(&self.map().await?, &all, order)?);
             }
+            What::Own(change) => reply.nodes.push(self.own_look(change).await?),
+            What::Nodes(_) => reply.nodes = self.list_nodes().await,
             What::List(page) => reply.operations = self.list(page).await?,
             What::Look(look) => reply.world = Some(self.look(look.positions).await?),
         }
         Ok(reply)
     }
 
-    async fn order(&self, order: OperationOrder) -> Result<Option<Operation>, Unanswered> {
+    async fn order(&self, mut order: OperationOrder) -> Result<Option<Operation>, Unanswered> {
         check_text(&order)?;
-        let order = self.complete(order).await?;
-        if self.directory.view().operations().await?.last_id == 0 {
+        order.known.clear();
+        // An order that is given again is answered with its operation, whatever has become of the nodes since.
+        if !self.directory.view().knows_key(&order.key).await? {
+            order = self.complete(order).await?;
+        }
+        if self.directory.view().operations().await?.last_id == 0 && !matches!(order.change, Some(Change::Nodes(_))) {
             self.check_versions().await?;
         }
         let operation = self.commit(Body::Operation(order)).await?;
@@ -165,7 +184,7 @@ impl<S: Seams> Operations<S> {
 
     /// A replica of an earlier version would stop at the first entry about an operation.
     async fn check_versions(&self) -> Result<(), Unanswered> {
-        for node in self.members.keys().filter(|node| **node != self.raft.replica().node()) {
+        for node in &self.others() {
             self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
                 Unanswered::Unavailable(why) => {
                     Unanswered::Unavailable(format!("{why}, and a world's first operation needs all nodes"))
@@ -178,8 +197,8 @@ impl<S: Seams> Operations<S> {
 
     /// A node ends when it meets a new region whose rules it lacks, so none is made during an upgrade.
     async fn other_rules(&self) -> Option<String> {
-        let others = self.members.keys().filter(|node| **node != self.raft.replica().node());
-        let replies = futures::future::join_all(others.map(|node| self.ask(*node, OperateRequest::default()))).await;
+        let others = self.others().into_iter();
+        let replies = futures::future::join_all(others.map(|node| self.ask(node, OperateRequest::default()))).await;
         replies.into_iter().flatten().find(|reply| reply.code == Code::Refused as u32).map(|reply| reply.reason)
     }
 

@@ -31,6 +31,7 @@ impl<S: Seams> Operations<S> {
                 Ok(Step::Done(String::new()))
             }
             Some(Change::Relocate(wanted)) => Err(format!("node {} has not taken region {} over", wanted.to, wanted.region)),
+            Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
             Some(Change::Cancel(_) | Change::Balancer(_)) | None => Ok(Step::Failed("this version cannot carry it out".into())),
         };
         step.map_or_else(Next::Wait, Next::Propose)
@@ -57,8 +58,8 @@ impl<S: Seams> Operations<S> {
                 return Ok(Step::Reuse(spare.region));
             }
         }
-        let newest = |node: &NodeId| ReplicaId::new(*node, self.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
-        Ok(Step::Create(NewRegion { replicas: self.members.keys().map(newest).collect(), model: Some(model) }))
+        let newest = |node: &NodeId| ReplicaId::new(*node, self.members.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
+        Ok(Step::Create(NewRegion { replicas: self.members.active().iter().map(newest).collect(), model: Some(model) }))
     }
 
     async fn merge(&self, RegionMerge { region, into }: RegionMerge) -> Result<Step, String> {

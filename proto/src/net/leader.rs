@@ -114,13 +114,15 @@ impl LeaderFinder {
     ) -> Result<R, NoAnswer> {
         let (deadline, nodes) = (Instant::now() + within, members.nodes());
         let mut none = NoAnswer { last: "no member was asked".into(), ..NoAnswer::default() };
-        let is_there = |node: &NodeId| nodes.contains(node) && members.may_answer(*node);
         let first = self.next().filter(|node| nodes.contains(node)).or(nodes.first().copied());
         let Some(first) = first else { return Err(none) };
-        let mut node = if is_there(&first) { first } else { after(first, &nodes, is_there) };
+        let mut node = if members.may_answer(first) { first } else { after(first, &nodes, |node| members.may_answer(*node)) };
         *self.next() = Some(node);
         let (mut pause, mut hints) = (self.backoff.pause, 0);
         while wanted() && Instant::now() < deadline {
+            // The leader may be a node that the caller has only just heard of.
+            let nodes = members.nodes();
+            let is_there = |node: &NodeId| nodes.contains(node) && members.may_answer(*node);
             let (mut named, mut retry_after) = (None, Duration::ZERO);
             let end = deadline.min(Instant::now() + self.backoff.attempt);
             none.last = match timeout_at(end, call(members.channel_to(node))).await {
@@ -184,7 +186,7 @@ mod tests {
 
     const MS: fn(u64) -> Duration = Duration::from_millis;
 
-    /// Three members, and who was called.
+    /// Three members, and who was called. A fourth becomes known after 20 calls.
     #[derive(Default)]
     struct Three {
         away: Option<NodeId>,
@@ -193,7 +195,7 @@ mod tests {
 
     impl GroupMembers for Three {
         fn nodes(&self) -> Vec<NodeId> {
-            [1, 2, 3].map(NodeId).into()
+            (1..=3).chain((self.called.borrow().len() >= 20).then_some(4)).map(NodeId).collect()
         }
 
         fn channel_to(&self, node: NodeId) -> Channel {
@@ -208,7 +210,7 @@ mod tests {
     }
 
     /// Each member names a leader, or is silent with 0. Returns whether one answered within a second, and who was called.
-    async fn ask(finder: &LeaderFinder, away: Option<NodeId>, leaders: [u32; 3]) -> (bool, Vec<u32>) {
+    async fn ask<const N: usize>(finder: &LeaderFinder, away: Option<NodeId>, leaders: [u32; N]) -> (bool, Vec<u32>) {
         let members = Three { away, ..Three::default() };
         let call = |_| {
             let node = *members.called.borrow().last().unwrap();
@@ -242,6 +244,12 @@ mod tests {
         let finder = finder();
         assert_eq!(ask(&finder, None, [0, 2, 2]).await, (false, vec![1]));
         assert_eq!(ask(&finder, None, [0, 2, 2]).await, (true, vec![2]));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_that_becomes_known_during_a_call_is_asked() {
+        let finder = LeaderFinder::new(None, Backoff { attempt: MS(100), pause: MS(1), pause_max: MS(1) });
+        assert!(ask(&finder, None, [4, 4, 4, 4]).await.0);
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,6 +1,6 @@
 //! What a split or a merge needs to know of a region.
 
-use marchland_proto::storage::Genesis;
+use marchland_proto::storage::{Genesis, Neighbour};
 use marchland_types::MapEpoch;
 
 use crate::channel::Body;
@@ -18,6 +18,8 @@ pub struct Census {
     pub model: Genesis,
     /// The map that it goes by.
     pub map_epoch: MapEpoch,
+    /// What it knows of that map.
+    pub map: Vec<Neighbour>,
     /// A sample of where players stand: east, south.
     pub players: Vec<[f32; 2]>,
     /// The same of all entities.
@@ -52,6 +54,7 @@ impl<G: Game> Region<G> {
                 ..self.genesis_entry()?.clone()
             },
             map_epoch: world.map().0,
+            map: world.map().1.to_vec(),
             players: sample(world.session_count(), true),
             entities: sample(world.entity_count(), false),
             leaving: self.left_behind() + under_way.count(),

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use marchland_proto::cluster::Sent;
 use marchland_proto::storage::ChannelMessage;
 use marchland_types::limits::{CHANNEL_MESSAGE_MAX_BYTES, CHANNEL_MESSAGES_MAX};
 use marchland_types::{EntityId, GroupId, level, planted};
@@ -70,6 +71,11 @@ impl Channels {
     /// Number of the last message that was taken, by sender.
     pub(crate) fn taken(&self) -> impl Iterator<Item = (GroupId, u64)> {
         self.inboxes.iter().map(|(from, inbox)| (*from, inbox.taken))
+    }
+
+    pub(crate) fn sent(&self) -> impl Iterator<Item = Sent> {
+        let acked = |outbox: &Outbox| outbox.last.saturating_sub(outbox.messages.len() as u64);
+        self.outboxes.iter().map(move |(to, outbox)| Sent { to_group: to.0, acked_seq: acked(outbox), posted_seq: outbox.last })
     }
 
     pub(crate) fn inbox_mut(&mut self, from: GroupId) -> &mut Inbox {

@@ -18,6 +18,12 @@ pub struct RegionView<G: Game> {
     pub(crate) state: State,
 }
 
+impl<G: Game> Clone for RegionView<G> {
+    fn clone(&self) -> Self {
+        Self { game: self.game.clone(), state: self.state.share() }
+    }
+}
+
 impl<G: Game> RegionView<G> {
     /// The game whose rules made this state.
     #[must_use]
@@ -65,6 +71,7 @@ impl<G: Game> RegionView<G> {
             items_minted: self.state.core.ledger.minted,
             items_destroyed: self.state.core.ledger.destroyed,
             in_flight: self.in_flight(),
+            sent: self.state.channels.sent().collect(),
             taken: self.state.channels.taken().map(|(from, seq)| cluster::Taken { from_group: from.0, seq }).collect(),
             ..cluster::InspectReply::default()
         };

@@ -225,6 +225,18 @@ impl Layout {
     pub fn open(asked: impl Into<Asked>, entropy: &impl Entropy) -> Result<Self, LayoutError> {
         Claimed::take(asked.into(), entropy)?.write(entropy)
     }
+
+    /// Writes the files of one more node, which joins the first world. A later `up` does not start it.
+    pub(super) fn add_node(&mut self) -> Result<(PathBuf, NodeConfig), LayoutError> {
+        let (first, node) = (&self.nodes[0].1, self.nodes.len() as u32 + 1);
+        let tls = first.edge.tls.is_some();
+        let members = first.members.iter().cloned().chain([member(&self.cluster, node, tls)]).collect();
+        let config =
+            NodeConfig { node, join: true, listen: listen(&self.cluster, node), ..node_config(&self.cluster, 1, members, tls) };
+        let written = write_node(&self.data, &authority(&self.data, &self.cluster.cluster)?, &config)?;
+        self.nodes.push(written.clone());
+        Ok(written)
+    }
 }
 
 /// What may lie in a folder whose cluster was never finished: its maker died between the lock and `cluster.toml`.
@@ -292,24 +304,25 @@ impl Claimed {
         let admin_token = secret(&data.join("admin.token"), entropy)?;
         secret(&data.join("token.key"), entropy)?;
         certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
-        let mut nodes = Vec::new();
-        for config in configs {
-            let folder = data.join(format!("node-{}", config.node));
-            create_dir(&folder)?;
-            let roles = [Role::Shard, Role::Edge].into();
-            certificate(&folder.join("node"), &authority, || {
-                identity(&cluster.cluster, config.node, roles, Some([config.world_id()].into()))
-            })?;
-            if config.edge.tls.is_some() {
-                signed(&folder.join("players"), || make_server_certificate(&authority, &cluster.cluster, &PLAYERS_NAMES))?;
-            }
-            let path = folder.join("node.toml");
-            let text = toml::to_string(&config).map_err(|e| LayoutError::Invalid(e.to_string()))?;
-            write(&path, text.as_bytes(), false)?;
-            nodes.push((path.clone(), NodeConfig::load(&path).map_err(|e| LayoutError::Invalid(e.to_string()))?));
-        }
+        let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
         Ok(Layout { data, cluster, nodes, admin_token, _claim: claim })
     }
+}
+
+fn write_node(data: &Path, authority: &Authority, config: &NodeConfig) -> Result<(PathBuf, NodeConfig), LayoutError> {
+    let folder = data.join(format!("node-{}", config.node));
+    create_dir(&folder)?;
+    let roles = [Role::Shard, Role::Edge].into();
+    certificate(&folder.join("node"), authority, || {
+        identity(&config.cluster, config.node, roles, Some([config.world_id()].into()))
+    })?;
+    if config.edge.tls.is_some() {
+        signed(&folder.join("players"), || make_server_certificate(authority, &config.cluster, &PLAYERS_NAMES))?;
+    }
+    let path = folder.join("node.toml");
+    let text = toml::to_string(config).map_err(|e| LayoutError::Invalid(e.to_string()))?;
+    write(&path, text.as_bytes(), false)?;
+    Ok((path.clone(), NodeConfig::load(&path).map_err(|e| LayoutError::Invalid(e.to_string()))?))
 }
 
 /// Whether the cluster served players by TLS when it ran last. That is no part of its shape, so it stands in its nodes' configurations alone.
@@ -327,30 +340,27 @@ fn identity(
     PeerIdentity { cluster: cluster.to_owned(), node: NodeId(node), roles, worlds }
 }
 
+fn listen(cluster: &ClusterFile, k: u32) -> ListenConfig {
+    let [grpc, http, ws] = [100, 200, 300].map(|offset| format!("127.0.0.1:{}", cluster.base_port + offset + k as u16));
+    ListenConfig { grpc, http, ws }
+}
+
 fn member(cluster: &ClusterFile, k: u32, tls: bool) -> MemberConfig {
-    let port = |offset: u16| cluster.base_port + offset + k as u16;
-    MemberConfig {
-        node: k,
-        grpc: format!("127.0.0.1:{}", port(100)),
-        ws: format!("{}://127.0.0.1:{}", if tls { "wss" } else { "ws" }, port(300)),
-        http: Some(format!("http://127.0.0.1:{}", port(200))),
-    }
+    let ListenConfig { grpc, http, ws } = listen(cluster, k);
+    MemberConfig { node: k, grpc, ws: format!("{}://{ws}", if tls { "wss" } else { "ws" }), http: Some(format!("http://{http}")) }
 }
 
 fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: bool) -> NodeConfig {
     let (id, name) = cluster.world_of(k);
-    let port = |offset: u16| cluster.base_port + offset + k as u16;
     let realm = realm(cluster, &members, tls);
     NodeConfig {
         cluster: cluster.cluster.clone(),
         node: k,
         data: "data".into(),
         roles: vec!["shard".into(), "edge".into()],
-        listen: ListenConfig {
-            grpc: format!("127.0.0.1:{}", port(100)),
-            http: format!("127.0.0.1:{}", port(200)),
-            ws: format!("127.0.0.1:{}", port(300)),
-        },
+        join: false,
+        zone: String::new(),
+        listen: listen(cluster, k),
         tls: TlsConfig {
             authority: "../authority.pem".into(),
             certificate: "node.pem".into(),

@@ -163,6 +163,13 @@ impl LocalCluster {
         Ok(Self { layout, nodes, ready_file })
     }
 
+    /// Starts one more node, which waits to be added. Returns its number.
+    pub(crate) fn start_newcomer(&mut self) -> anyhow::Result<u32> {
+        let (path, config) = self.layout.add_node()?;
+        self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, false)?);
+        Ok(config.node)
+    }
+
     /// The cluster as tools see it.
     pub fn ready(&self) -> ReadyFile {
         let data = &self.layout.data;

@@ -73,6 +73,7 @@ fn smallest() -> &'static str {
 fn fullest() -> NodeConfig {
     let mut config: NodeConfig = toml::from_str(smallest()).expect("the example is a configuration");
     config.edge.tls = Some(EdgeTlsConfig { certificate: "c".into(), key: "k".into() });
+    (config.join, config.zone) = (true, "z".into());
     config.tls.denied = Some("d".into());
     config.realm = Some(RealmConfig { nodes: vec![3], addresses: vec![RealmAddress { node: 3, grpc: "g".into() }] });
     config.admin = Some(AdminConfig { token_file: "t".into() });

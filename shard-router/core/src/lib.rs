@@ -42,6 +42,7 @@ mod names;
 pub mod operation;
 mod realm;
 mod records;
+pub mod roster;
 #[cfg(test)]
 mod testing;
 mod token;
@@ -55,7 +56,7 @@ pub use directory::{
     encode_entry,
 };
 pub use group::inbox::SET_ASIDE_MAX;
-pub use group::{ApplyFault, NotApplied, Transition};
+pub use group::{ApplyFault, NotApplied, Transition, Writes};
 pub use jwt::{BadJwt, BadKeys, JWT_MAX_BYTES, Jwt, KEYS_MAX, KeySet, NOT_BEFORE_LEEWAY_MS, TrustedIssuer, account_of};
 pub use keys::{BadKey, Key, RequestDigest};
 pub use map::{BadChange, BadMap, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};

@@ -7,6 +7,7 @@ use marchland_types::limits::SESSIONS_PER_REGION_MAX;
 use marchland_types::{GroupId, RegionId};
 
 use crate::map::{MapRegion, RegionMap};
+use crate::roster::{self, Unwise};
 
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
@@ -49,6 +50,10 @@ pub enum Objection {
     PlayersMax,
     #[error("a pause lasts at most 7 days: set the mode to off instead")]
     Pause,
+    #[error("nodes change only while nothing else does: wait with `operation watch {0}`, or cancel that operation")]
+    Exclusive(u64),
+    #[error(transparent)]
+    Nodes(#[from] Unwise),
 }
 
 /// What an operation was ordered to do.
@@ -74,13 +79,21 @@ pub fn check_text(order: &OperationOrder) -> Result<(), Objection> {
 pub fn preview(map: &RegionMap, operations: &DirectoryOperations, order: OperationOrder) -> Result<Operation, Objection> {
     check_text(&order)?;
     let change = order.change.ok_or(Objection::NoChange)?;
+    let is_of_nodes = |change| matches!(change, Some(Change::Nodes(_)));
+    // A region that a split makes meanwhile could begin with a node that has left all others.
+    if !matches!(change, Change::Cancel(_) | Change::Balancer(_))
+        && let Some(other) = operations.running.iter().find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
+    {
+        return Err(Objection::Exclusive(other.id));
+    }
     let regions = match change {
+        Change::Nodes(wanted) => roster::begin(operations.roster.as_ref(), &order.known, wanted).map(|_| Vec::new())?,
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
         Change::Relocate(relocate) => vec![relocate.region],
-        Change::Cancel(id) => match operations.running.iter().find(|running| running.id == id).map(Operation::state) {
+        Change::Cancel(id) => match operations.running.iter().find(|running| running.id == id) {
             None => return Err(Objection::NotRunning(id)),
-            Some(OperationState::Preparing) => Vec::new(),
+            Some(other) if other.state() == OperationState::Preparing || is_of_nodes(change_of(other)) => Vec::new(),
             Some(_) => return Err(Objection::TooLate(id)),
         },
         Change::Balancer(wanted) => {
@@ -118,7 +131,7 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
             (vec![gone, kept], vec![joined(&kept, &gone).ok_or(Objection::NoEdge(region, into))?])
         }
         Change::Relocate(relocate) => (vec![find(relocate.region)?], vec![find(relocate.region)?]),
-        Change::Cancel(_) | Change::Balancer(_) => (Vec::new(), Vec::new()),
+        Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => (Vec::new(), Vec::new()),
     };
     Ok([before, after].map(|regions| regions.iter().map(MapRegion::record).collect()))
 }

@@ -8,10 +8,10 @@ use marchland_proto::storage::{
     DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld, VaultCharacter,
     VaultStub,
 };
-use marchland_types::{CharacterId, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
+use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
 use prost::Message;
 
-use crate::group::{Abort, ApplyFault};
+use crate::group::{Abort, ApplyFault, Writes};
 use crate::keys::{Key, RequestDigest};
 use crate::records::{encode, record_hash};
 
@@ -58,7 +58,8 @@ pub(crate) struct Sender {
 /// What a transition has done so far. Cloned as a savepoint.
 #[derive(Clone, Default)]
 pub(crate) struct Changes {
-    writes: BTreeMap<Bytes, Option<Bytes>>,
+    writes: Writes,
+    cuts: Vec<(CutNumber, Writes)>,
     pub(crate) posted: BTreeSet<GroupId>,
 }
 
@@ -216,17 +217,25 @@ impl<'a> Txn<'a> {
         if missing.is_empty() { Ok(hash) } else { Err(Abort::Missing(missing)) }
     }
 
+    /// Notes what was written up to a cut, which has this hash.
+    pub(crate) fn mark_cut(&mut self, number: CutNumber, state_hash: u64) {
+        let mut writes = self.changes.writes.clone();
+        writes.insert(Key::Counters.encode(), Some(encode(&DirectoryCounters { state_hash, ..self.counters })));
+        self.changes.cuts.push((number, writes));
+    }
+
     /// The writes of the transition, counters included, in the order of keys.
     pub(crate) fn finish(mut self) -> Result<Written, Abort> {
         self.counters.state_hash = self.state_hash()?;
         let counters = encode(&self.counters);
         self.put_bytes(&Key::Counters, counters);
-        Ok(Written { writes: self.changes.writes.into_iter().collect(), posted: self.changes.posted })
+        Ok(Written { writes: self.changes.writes.into_iter().collect(), posted: self.changes.posted, cuts: self.changes.cuts })
     }
 }
 
 /// What a finished transition leaves.
 pub(crate) struct Written {
+    pub(crate) cuts: Vec<(CutNumber, Writes)>,
     pub(crate) writes: Vec<(Bytes, Option<Bytes>)>,
     pub(crate) posted: BTreeSet<GroupId>,
 }

@@ -73,6 +73,11 @@ impl<K: KeyedStore, C: Clock> Directory<K, C> {
         self.service.clone()
     }
 
+    /// Its state machine.
+    pub fn machine(&self) -> Arc<KeyedMachine<K>> {
+        self.machine.clone()
+    }
+
     /// The group.
     pub fn group(&self) -> &Group {
         self.service.group()

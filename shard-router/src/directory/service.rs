@@ -17,10 +17,10 @@ use marchland_proto::storage::{
     ChannelAck, CharacterSeed, Cut, DirectoryAnswer, MapOrder, NodeRegistration, RealmNode, SignInOrder,
 };
 use marchland_raft::BoxFuture;
-use marchland_router_core::{TOKEN_PREFIX, TokenVerifier, encode_entry};
+use marchland_router_core::{TOKEN_PREFIX, TokenVerifier, encode_entry, roster};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
-use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, ReplicaId, WorldId};
+use marchland_types::{CharacterId, CutNumber, GroupId, Incarnation, NodeId, ReplicaId, WorldId};
 
 use crate::channels::outbox::KeyedService;
 use crate::directory::accounts::Accounts;
@@ -253,8 +253,18 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             Ok(node) => node,
             Err((code, leader, reason)) => return refused(code, reason, leader),
         };
-        match self.order(Body::Node(node)).await {
-            Ok(answer) => RegisterReply {
+        let claimed = (node.incarnation != 0).then(|| ReplicaId::new(peer.node, Incarnation(node.incarnation)));
+        // The roster is read after the order: a leader that has just started may not have applied its revival before.
+        let ordered = async {
+            let answer = self.order(Body::Node(node)).await?;
+            let known = self.view.operations().await.map_err(|error| OrderError::Fault(error.to_string()))?;
+            Ok::<_, OrderError>((answer, known.roster.unwrap_or_default()))
+        };
+        match ordered.await {
+            Ok((_, known)) if claimed.is_some_and(|replica| roster::is_fenced(&known, replica)) => {
+                refused(Code::Superseded, "the world was restored or recovered without this one: use --rejoin".into(), 0)
+            }
+            Ok((answer, _)) => RegisterReply {
                 code: answer.code,
                 incarnation: answer.node.map_or(0, |node| node.incarnation),
                 leader: 0,
@@ -270,24 +280,24 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
     /// A folder that asks for an incarnation and has none yet gets the one that the realm issues: it is recorded with the folder.
     async fn with_issued(&self, mut node: NodeRegistration) -> Result<NodeRegistration, (Code, u64, String)> {
         node.issued = 0;
-        let Some(issuer) = self.issuer.as_ref().filter(|_| node.incarnation == 0) else { return Ok(node) };
-        // What is malformed is refused where it is applied.
-        let Ok(folder) = <[u8; 16]>::try_from(&node.folder_id[..]) else { return Ok(node) };
         let failed = |error: OrderError| {
             let (code, leader) = error.reply();
             (code, leader, error.to_string())
         };
         let unreadable = |error: ReadError| failed(OrderError::Fault(error.to_string()));
+        let id = NodeId(node.node);
+        let Some(issuer) = self.issuer.as_ref().filter(|_| node.incarnation == 0) else { return Ok(node) };
+        // What is malformed is refused where it is applied.
+        let Ok(folder) = <[u8; 16]>::try_from(&node.folder_id[..]) else { return Ok(node) };
         // A leader that was just elected may not have applied yet what the last one recorded.
         self.read_barrier().await.map_err(failed)?;
-        let id = NodeId(node.node);
         if self.view.folder(id, folder).await.map_err(unreadable)?.is_some() {
             return Ok(node);
         }
         let newest = self.view.node(id).await.map_err(unreadable)?.map_or(0, |known| known.incarnation);
-        let plan = self.view.plan(self.orders.id).await.map_err(unreadable)?;
-        let founding = plan.iter().flat_map(|plan| &plan.replicas).map(|id| ReplicaId(*id)).find(|founder| founder.node() == id);
-        let taken = newest.max(founding.map_or(0, |founder| founder.incarnation().0));
+        let floor = self.view.operations().await.map_err(unreadable)?.roster.map_or(0, |known| known.floor);
+        // Only founders have the first incarnation, so a node that comes later never founds anything.
+        let taken = newest.max(floor).max(Incarnation::FIRST.0);
         let order = RealmNode { world: self.world.0, node: Some(node.clone()), at_least: taken.saturating_add(1) };
         match issuer.issue(order).await {
             Ok(issued) => Ok(NodeRegistration { issued: issued.0, ..node }),

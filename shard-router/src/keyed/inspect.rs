@@ -6,7 +6,7 @@
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, InspectCode, InspectReply, SeedCharactersReply, SeedCharactersRequest, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, InspectCode, InspectReply, SeedCharactersReply, SeedCharactersRequest, Sent, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{ChannelMessage, DirectoryCharacter, DirectoryCut};
@@ -190,7 +190,9 @@ fn restless(id: GroupId) -> Failed {
 }
 
 fn reply(cut: &DirectoryCut) -> InspectReply {
-    InspectReply { index: cut.index, state_hash: cut.state_hash, taken: taken_at(cut), ..InspectReply::default() }
+    let sent =
+        cut.channels.iter().map(|c| Sent { to_group: c.group, acked_seq: c.acked_seq, posted_seq: c.posted_seq }).collect();
+    InspectReply { sent, index: cut.index, state_hash: cut.state_hash, taken: taken_at(cut), ..InspectReply::default() }
 }
 
 fn full(cut: &DirectoryCut, state: &VaultAtCut) -> InspectReply {

@@ -11,18 +11,21 @@
 //! entry 9 (membership) ────────────────── ┘
 //! ```
 
+pub(crate) mod at_cut;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
 use marchland_proto::storage::DirectoryApplied;
 use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot};
-use marchland_router_core::{KEYED_FORMAT, Key, Lookup, NotApplied, Read, apply, apply_realm, apply_vault};
+use marchland_router_core::{KEYED_FORMAT, Key, Lookup, NotApplied, Read, Transition, apply, apply_realm, apply_vault};
 use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
 use marchland_types::{GroupId, LogIndex, Position, Term, point};
 use prost::Message;
 use tokio::sync::watch;
 
+use self::at_cut::Undo;
 use crate::keyed::records::Records;
 use crate::keyed::snapshot::{Incoming, Outgoing};
 use crate::realm::registry::Registry;
@@ -42,9 +45,6 @@ enum Kind {
     Realm(Registry),
 }
 
-/// What an entry did: writes, its answer's bytes, whether anything was posted.
-type Step = (Vec<(Bytes, Option<Bytes>)>, Bytes, bool);
-
 /// The state machine of one keyed group on one node.
 pub struct KeyedMachine<K> {
     group: GroupId,
@@ -60,6 +60,8 @@ pub struct KeyedMachine<K> {
     role: watch::Sender<Role>,
     posted: watch::Sender<u64>,
     operations: watch::Sender<()>,
+    /// Lives as long as a backup reads.
+    undo: Mutex<Weak<Mutex<Undo>>>,
 }
 
 /// What a batch has fetched and written.
@@ -76,20 +78,14 @@ impl Read for Known {
 }
 
 impl Kind {
-    fn apply(&self, group: GroupId, view: &dyn Read, index: LogIndex, command: &[u8]) -> Result<Step, NotApplied> {
+    fn apply(&self, group: GroupId, view: &dyn Read, index: LogIndex, command: &[u8]) -> Result<Transition<Bytes>, NotApplied> {
+        fn encoded(Transition { writes, answer, posted, cuts }: Transition<impl Message>) -> Transition<Bytes> {
+            Transition { writes, answer: answer.encode_to_vec().into(), posted, cuts }
+        }
         match self {
-            Self::Directory(_) => {
-                let done = apply(view, index, command)?;
-                Ok((done.writes, done.answer.encode_to_vec().into(), !done.posted.is_empty()))
-            }
-            Self::Vault => {
-                let done = apply_vault(view, group, index, command)?;
-                Ok((done.writes, done.answer.encode_to_vec().into(), !done.posted.is_empty()))
-            }
-            Self::Realm(_) => {
-                let done = apply_realm(view, index, command)?;
-                Ok((done.writes, done.answer.encode_to_vec().into(), !done.posted.is_empty()))
-            }
+            Self::Directory(_) => apply(view, index, command).map(encoded),
+            Self::Vault => apply_vault(view, group, index, command).map(encoded),
+            Self::Realm(_) => apply_realm(view, index, command).map(encoded),
         }
     }
 
@@ -150,6 +146,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
             role: watch::Sender::new(Role::Learner { leader: None }),
             posted: watch::Sender::new(0),
             operations: watch::Sender::new(()),
+            undo: Mutex::default(),
         })
     }
 
@@ -232,12 +229,13 @@ impl<K: KeyedStore> KeyedMachine<K> {
     async fn transition(&self, known: &mut Known, index: LogIndex, command: &[u8]) -> Result<(Bytes, bool), MachineFault> {
         loop {
             match self.kind.apply(self.group, known, index, command) {
-                Ok((writes, answer, posted)) => {
-                    for (key, value) in writes {
+                Ok(done) => {
+                    self.with_undo(|undo| undo.note(&done, &known.records));
+                    for (key, value) in done.writes {
                         known.changed.insert(key.clone());
                         known.records.insert(key, value);
                     }
-                    return Ok((answer, posted));
+                    return Ok((done.answer, !done.posted.is_empty()));
                 }
                 Err(NotApplied::Fault(fault)) => return Err(self.fault(fault)),
                 Err(NotApplied::Missing(keys)) => {
@@ -286,6 +284,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
     async fn take_install(&self, snapshot: Snapshot) -> Result<(), MachineFault> {
         let _gate = self.gate.lock().await;
         self.recent().clear();
+        self.with_undo(|undo| *undo = Undo::Lost("this replica was given another state"));
         let source = Incoming::new(self.group, snapshot.body, encode_applied(&snapshot.applied));
         point!("directory.before_install");
         self.store.install(Box::new(source)).await.map_err(|e| self.fault(e))?;

@@ -62,6 +62,11 @@ impl<K: KeyedStore> DirectoryView<K> {
         self.records.read(Key::Operation(id)).await
     }
 
+    /// Whether an operation was ordered with this key.
+    pub async fn knows_key(&self, key: &str) -> Result<bool, ReadError> {
+        Ok(self.records.bytes(&Key::OperationKey(key.to_owned())).await?.is_some())
+    }
+
     /// The members of a group.
     pub async fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, ReadError> {
         self.records.read(Key::Plan(group)).await

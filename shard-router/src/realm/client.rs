@@ -49,6 +49,11 @@ impl<T: Transport> RealmClient<T> {
         Self(KeyedClient::new(peers, hosts, start, options))
     }
 
+    /// The realm has other hosts, or these have other addresses.
+    pub fn set_hosts(&self, hosts: Vec<(NodeId, String)>) {
+        self.0.set_members(hosts);
+    }
+
     /// Records a world with the members of its directory.
     pub async fn record_world(&self, world: RealmWorld, within: Duration) -> Result<(), RealmError> {
         let request = RecordWorldRequest { world: Some(world) };

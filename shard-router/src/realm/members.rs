@@ -1,15 +1,15 @@
-//! Puts new replicas into the place of lost ones.
+//! Puts new replicas into the place of lost ones, and gives groups the members that the roster names.
 //!
 //! Every node runs this. It acts in the groups that its replica leads, one step at a time ([`next_replacement`]), from
 //! the newest incarnations that this node's directory knows: nothing is remembered here, so a leader that dies half-way
 //! is followed by one that goes on. A directory that is behind only makes it act later, for incarnations never go back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::future::join_all;
-use marchland_raft::{Group, ProposeError, RaftNode, Replacement, next_replacement};
-use marchland_types::GroupId;
+use futures::StreamExt;
+use marchland_raft::{Group, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating};
+use marchland_types::{GroupId, point};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::realm::registry::Registry;
@@ -20,12 +20,14 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 const LOOKS_AT_REST: usize = 50;
 /// How long one step is waited for. It is not withdrawn: the next look finds it done, or under way.
 const STEP_WITHIN: Duration = Duration::from_secs(10);
+/// Each step wakes its group, and a handover stops it for a moment.
+const STEPS_AT_ONCE: usize = 16;
 
 /// Keeps the members of every group that is led here at the newest replicas of their nodes. Runs until it is dropped.
 pub async fn keep_members(raft: RaftNode, registry: Registry) {
     // What was said last about a group, so that waiting is told once.
     let mut said: BTreeMap<GroupId, Replacement> = BTreeMap::new();
-    let mut news = registry.news();
+    let mut news = registry.watch();
     for look in 0.. {
         let next_look = Instant::now() + LOOK_EVERY;
         let is_news = news.has_changed().unwrap_or(false);
@@ -38,32 +40,52 @@ pub async fn keep_members(raft: RaftNode, registry: Registry) {
             if group.is_at_rest() && !is_turn() && !goes_on() {
                 continue;
             }
-            let step = next_replacement(&group.status(), |node| registry.newest(node));
+            let step = next_step(group, &registry);
             let before = said.insert(group.id(), step.clone());
             let new = before.as_ref() != Some(&step);
             match step {
                 Replacement::None => {}
                 Replacement::Wait(reason) => {
                     if new {
-                        tracing::warn!(group = %group.id(), %reason, "a lost replica is not replaced yet");
+                        tracing::warn!(group = %group.id(), %reason, "the members of a group are not changed yet");
                     }
                 }
                 step => steps.push(perform(group.clone(), step, new)),
             }
         }
-        join_all(steps).await;
+        futures::stream::iter(steps).for_each_concurrent(STEPS_AT_ONCE, |step| step).await;
         let open = raft.groups();
         said.retain(|id, _| open.binary_search_by_key(id, Group::id).is_ok());
         sleep_until(next_look).await;
     }
 }
 
+fn next_step(group: &Group, registry: &Registry) -> Replacement {
+    let status = group.status();
+    if !matches!(status.role, Role::Leader(_)) {
+        return Replacement::None;
+    }
+    let seats = registry.seats(group.id());
+    let stays = |node| seats.get(&node) != Some(&Seat::None);
+    match next_replacement(&status, |node| registry.newest(node).filter(|_| stays(node))) {
+        idle @ (Replacement::None | Replacement::Wait(_)) if !seats.is_empty() => {
+            let step = group.joint_goal().map_or_else(|| next_seating(&status, &seats), Replacement::ChangeVoters);
+            if step == Replacement::None { idle } else { step }
+        }
+        step => step,
+    }
+}
+
 async fn perform(group: Group, step: Replacement, new: bool) {
+    let nodes = |group: &Group| group.status().voters.iter().map(|voter| voter.node()).collect::<BTreeSet<_>>();
+    let before = nodes(&group);
+    point!("members.before_change");
     let done = timeout(STEP_WITHIN, take(&group, &step)).await;
+    point!("members.changed");
     match done {
         Ok(Ok(())) => {
-            tracing::warn!(group = %group.id(), ?step, "members of a group change: a data folder was lost or replaced");
-            if matches!(step, Replacement::ChangeVoters(_)) {
+            tracing::warn!(group = %group.id(), ?step, "members of a group change");
+            if matches!(step, Replacement::ChangeVoters(_)) && nodes(&group) == before {
                 metrics::counter!("marchland_replicas_replaced_total", "group" => group.id().to_string()).increment(1);
             }
         }
@@ -79,5 +101,19 @@ async fn take(group: &Group, step: &Replacement) -> Result<(), ProposeError> {
         Replacement::AddLearner(replica) => group.add_learner(*replica).await,
         Replacement::ChangeVoters(voters) => group.change_voters(voters).await,
         Replacement::Remove(replica) => group.remove(*replica).await,
+        Replacement::HandOver(staying) => {
+            let mut heirs = group.heirs();
+            heirs.retain(|heir| staying.contains(heir));
+            // Each group begins with another heir, so that they spread.
+            let first = group.id().serial() as usize % heirs.len().max(1);
+            heirs.rotate_left(first);
+            for heir in heirs {
+                match group.transfer_leadership(heir).await {
+                    Err(ProposeError::Refused { .. }) => {}
+                    handed => return handed,
+                }
+            }
+            Err(ProposeError::Refused { group: group.id(), reason: "no other voter answers and has caught up".into() })
+        }
     }
 }

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
-use marchland_proto::storage::DirectoryNode;
-use marchland_raft::{FolderTag, Standing};
-use marchland_router_core::Key;
+use marchland_proto::storage::{DirectoryNode, NodeState, Roster};
+use marchland_raft::{FolderTag, Seat, Standing};
+use marchland_router_core::{Key, roster};
 use marchland_storage::keyed::KeyedStore;
-use marchland_types::{Incarnation, NodeId, ReplicaId};
+use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId};
 use prost::Message;
 use tokio::sync::watch;
 
@@ -25,6 +25,8 @@ pub struct Registry {
     newest: Arc<watch::Sender<BTreeMap<NodeId, Incarnation>>>,
     /// As they are bound: none is ever bound anew.
     folders: Arc<RwLock<BTreeMap<ReplicaId, FolderTag>>>,
+    /// Of epoch 0 while the world has the nodes that it began with.
+    roster: Arc<watch::Sender<Roster>>,
 }
 
 impl Registry {
@@ -40,25 +42,67 @@ impl Registry {
         self.folders.read().unwrap_or_else(PoisonError::into_inner).get(&replica).copied().unwrap_or_default()
     }
 
-    /// Changes whenever something is learnt.
-    pub(crate) fn news(&self) -> watch::Receiver<BTreeMap<NodeId, Incarnation>> {
-        self.newest.subscribe()
-    }
-
     /// What is known of a replica.
     #[must_use]
     pub fn standing(&self, replica: ReplicaId) -> Standing {
         match self.newest(replica.node()) {
+            _ if roster::is_fenced(&self.roster(), replica) => Standing::Superseded,
             Some(newest) if newest == replica.incarnation() => Standing::Issued,
             Some(newest) if newest > replica.incarnation() => Standing::Superseded,
             Some(_) | None => Standing::Unknown,
         }
     }
 
-    /// Changes when a node has a new incarnation.
+    /// Changes when a node has a new incarnation, and with the roster.
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<BTreeMap<NodeId, Incarnation>> {
         self.newest.subscribe()
+    }
+
+    /// The newest roster that is known here. Do not keep it: it blocks [`Registry::adopt`].
+    #[must_use]
+    pub fn roster(&self) -> watch::Ref<'_, Roster> {
+        self.roster.borrow()
+    }
+
+    /// Changes with the roster.
+    #[must_use]
+    pub fn watch_roster(&self) -> watch::Receiver<Roster> {
+        self.roster.subscribe()
+    }
+
+    /// Takes a roster that the directory has committed, unless a newer one is known.
+    pub fn adopt(&self, roster: &Roster) {
+        let take = |known: &mut Roster| {
+            let is_newer = (roster.floor, roster.epoch) > (known.floor, known.epoch);
+            if is_newer {
+                known.clone_from(roster);
+            }
+            is_newer
+        };
+        if self.roster.send_if_modified(take) {
+            // Standings may have changed.
+            self.newest.send_modify(|_| ());
+        }
+    }
+
+    /// What the roster's nodes are to have in a group. One without a data folder that counts is left out.
+    #[must_use]
+    pub fn seats(&self, group: GroupId) -> BTreeMap<NodeId, Seat> {
+        let known = self.roster().clone();
+        let concerned = known.nodes.iter().filter(|entry| entry.realm || group != GroupId::realm());
+        let seats = concerned.filter_map(|entry| {
+            let node = NodeId(entry.node);
+            let replica =
+                self.newest(node).map(|newest| ReplicaId::new(node, newest)).filter(|id| !roster::is_fenced(&known, *id));
+            let seat = match entry.state() {
+                NodeState::Active => Seat::Voter(replica?),
+                NodeState::Joining => Seat::Learner(replica?),
+                NodeState::Leaving | NodeState::Drained | NodeState::Removed => Seat::None,
+            };
+            Some((node, seat))
+        });
+        seats.collect()
     }
 
     fn enter(&self, node: NodeId, incarnation: Incarnation) {

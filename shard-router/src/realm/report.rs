@@ -41,7 +41,7 @@ pub async fn report_to_realm<K: KeyedStore, C: Clock, T: Transport>(
     registry: Registry,
 ) {
     let mut status = service.group().watch();
-    let mut news = registry.news();
+    let mut news = registry.watch();
     let mut told = Told::default();
     let mut pause = PAUSE;
     // The term for which everything is told that was known.

@@ -48,6 +48,11 @@ impl<K: KeyedStore, C: Clock> Vault<K, C> {
         self.service.clone()
     }
 
+    /// Its state machine.
+    pub fn machine(&self) -> Arc<KeyedMachine<K>> {
+        self.machine.clone()
+    }
+
     /// The group.
     pub fn group(&self) -> &Group {
         self.service.group()

@@ -1,11 +1,16 @@
 //! The machine over a store that loses power.
 
+use std::sync::Arc;
+
 use crate::support::*;
 use bytes::Bytes;
-use marchland_proto::storage::DirectoryApplied;
+use futures::TryStreamExt;
+use marchland_proto::cluster::cut_piece::Piece;
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{ChannelMessage, ChannelMessages, DirectoryApplied};
 use marchland_raft::{Applied, Machine, Payload, Snapshot, SnapshotBody};
-use marchland_router::core::{Key, check};
-use marchland_router::{KeyedMachine, Registry};
+use marchland_router::core::{Key, check, encode_entry};
+use marchland_router::{AtCut, KeyedMachine, Records, Registry, restore_records};
 use marchland_storage::disk::SimDisk;
 use marchland_storage::keyed::{Batch, KeyedStore};
 use marchland_types::GroupId;
@@ -79,6 +84,32 @@ proptest! {
             assert_eq!(rest[..], expected_answers[next..]);
             drop(machine);
             assert_eq!(records(&store(&disk)).await, expected);
+        });
+    }
+
+    /// Whatever is applied after a cut, by its own entry too, a backup has the records that give the cut's hash.
+    #[test]
+    fn a_backup_is_the_state_at_its_cut(numbers in numbers(), at in any::<prop::sample::Index>()) {
+        const CUT: u64 = 1_000;
+        run(async {
+            let (mut log, source) = (script(&numbers), Arc::new(open(&SimDisk::new(1)).await));
+            let at = 3 + at.index(log.len() - 2);
+            source.apply(entries(&log[..at], 0)).await.unwrap();
+            let next = source.records().channel(region(1)).await.unwrap().unwrap_or_default().taken_seq + 1;
+            let message = |seq, cut| ChannelMessage { from_group: region(1).0, seq, cut, ..ChannelMessage::default() };
+            let delivery = Body::Messages(ChannelMessages { messages: vec![message(next, 0), message(next + 1, CUT)] });
+            log.insert(at, Payload::Command(encode_entry(2, delivery)));
+            let (overtaken, mut pieces) = (source.clone().read_cut(CUT.into()), source.clone().read_cut(CUT.into()));
+            source.apply(entries(&log, at)).await.unwrap();
+            let cut = source.records().cut(CUT.into()).await.unwrap().unwrap();
+            assert!(overtaken.try_collect::<Vec<_>>().await.is_err());
+            let (target, mut state_hash) = (store(&SimDisk::new(2)), 0_u64);
+            while let Some(Piece::Chunk(chunk)) = pieces.try_next().await.unwrap() {
+                state_hash = state_hash.wrapping_add(restore_records(&target, chunk, &Applied::default()).await.unwrap());
+            }
+            assert_eq!(cut.state_hash, state_hash);
+            check(records(&target).await).unwrap();
+            assert_eq!(Records::new(target).channel(region(1)).await.unwrap().unwrap().taken_seq, next);
         });
     }
 

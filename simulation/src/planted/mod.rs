@@ -68,6 +68,8 @@ pub const ALL: &[Bug] = &[
     bug("migration-skipped", "upgrade", 50, "new rules take a region over without their migration"),
     bug("spare-keeps-entities", "rebalance", 50, "a region that was merged hands nothing off"),
     bug("order-obeyed-twice", "rebalance", 50, "an order that is given again is taken for a new one"),
+    bug("leaving-leader-stays", "rebalance", 50, "a node that is drained keeps the groups that it leads"),
+    bug("drained-too-early", "rebalance", 100, "a node is called safe to stop while it still votes"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug("hash-map-order", "standard", 50, "a step goes through a hash map, whose order is another one on every replica"),
 ];

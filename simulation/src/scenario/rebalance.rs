@@ -15,7 +15,7 @@ use crate::studio::{Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "rebalance",
-    purpose: "the whole stack: regions are split, merged and moved under their players, the standard faults",
+    purpose: "the whole stack: regions are split, merged and moved and nodes come and go under the players, the standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 1, points: OPERATION_POINTS }),
     run: |seed, plan, outcome| run_game::<Plain>(seed, plan, outcome, &VARIATION),
     expects,
@@ -28,7 +28,12 @@ const SIDE_M: f32 = 200.0;
 
 fn expects() -> Vec<Expected> {
     let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
-    let rare = OPERATION_POINTS.iter().map(|point| point.name).chain(["operations cancelled", "operations of the balancer"]);
+    let rare = OPERATION_POINTS.iter().map(|point| point.name).chain([
+        "operations cancelled",
+        "operations of the balancer",
+        "nodes added",
+        "nodes taken out",
+    ]);
     let often = ["regions split", "regions merged", "regions moved", "orders refused", "borders crossed"];
     rare.map(|name| expected(name, 200)).chain(often.map(|name| expected(name, 20))).collect()
 }

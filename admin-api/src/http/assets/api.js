@@ -5,7 +5,7 @@
  * @typedef {Ground & { owner: number | null, players: number, entities: number, step_us: number,
  *   load_percent: number, handoffs: number, asleep: boolean, positions?: [number, number][] }} Region
  * @typedef {{ map_epoch: number, regions: Region[], balancer: { mode: string, advice: string } }} World
- * @typedef {{ id: number, what: string, state: string, note: string, actor: string, reason: string,
+ * @typedef {{ id: number, kind: string, what: string, state: string, note: string, actor: string, reason: string,
  *   ordered_ms: number, before: Ground[], after: Ground[] }} Operation
  */
 

@@ -82,7 +82,7 @@ function showOperations(operations, givesOrders) {
       row.insertCell().textContent = text;
     }
     row.classList.toggle('bad', state === 'failed');
-    if (state === 'preparing' && givesOrders) {
+    if (givesOrders && (state === 'preparing' || (state === 'handing_off' && operation.kind === 'nodes'))) {
       const onclick = () => propose({ kind: 'cancel', id });
       row.cells[2].append(' ', Object.assign(document.createElement('button'), { textContent: 'Cancel', onclick }));
     }
@@ -100,6 +100,9 @@ async function refresh() {
   if (!operator) return;
   element('operator').textContent = `Signed in as ${operator.name}`;
   showOperations(await call('operations?count=20'), operator.gives_orders);
+  /** @type {{ node: number, state: string, zone: string }[]} */
+  const nodes = await call('nodes');
+  element('members').textContent = nodes.map((n) => `${n.node}: ${n.state}${n.zone && ` in ${n.zone}`}`).join(' · ');
 }
 
 element('map').onpointerdown = ({ target }) => {
@@ -116,6 +119,9 @@ element('split').onclick = () =>
   propose({ kind: 'split', region: number('region'), [input('axis').value]: number('line') });
 element('merge').onclick = () => propose({ kind: 'merge', region: number('region'), into: number('into') });
 element('move').onclick = () => propose({ kind: 'move', region: number('region'), to: number('to') });
+for (const verb of ['add', 'drain', 'remove']) {
+  element(verb).onclick = () => propose({ kind: 'nodes', [verb]: number('node') });
+}
 element('set-mode').onclick = () => propose({ kind: 'balancer', mode: input('mode').value, pause_s: 0 });
 element('pause').onclick = () => propose({ kind: 'balancer', pause_s: 600 });
 

@@ -162,6 +162,10 @@ impl Node {
 }
 
 impl AdminBackend for Node {
+    fn read_cut(&self, _group: GroupId, _cut: CutNumber) -> marchland_admin::Pieces {
+        Box::pin(futures::stream::empty())
+    }
+
     fn status(&self) -> Answer<'_, StatusReply> {
         let world = self.world.lock().unwrap();
         let status = GroupStatus {

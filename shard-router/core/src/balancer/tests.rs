@@ -61,7 +61,7 @@ impl Model {
                     assert!(nodes.contains(&NodeId(to)));
                     self.owners[region as usize - 1] = NodeId(to);
                 }
-                Change::Cancel(_) | Change::Balancer(_) => panic!("{change:?}"),
+                Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => panic!("{change:?}"),
             }
         }
         panic!("the balancer does not come to an end");

@@ -7,6 +7,7 @@ mod node;
 mod operation;
 mod place;
 mod plan;
+mod revival;
 mod seed;
 mod sign_in;
 
@@ -80,6 +81,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Map(order)) => borders::handle(txn, order),
         Some(Body::Operation(order)) => operation::order(txn, order),
         Some(Body::Step(step)) => operation::step(txn, step),
+        Some(Body::Revival(revival)) => revival::handle(txn, revival),
         None => refuse(Code::Malformed, "no body"),
     }
 }

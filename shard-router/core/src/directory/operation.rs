@@ -13,7 +13,7 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
     BalancerChange, DirectoryAnswer, DirectoryGenesis, DirectoryOperations, GroupPlan, MapChange, Neighbour, NewRegion,
-    Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit,
+    Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit, Roster,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{GroupId, MapEpoch, RegionId, WorldId, planted};
@@ -25,6 +25,7 @@ use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
 use crate::operation::{OPERATIONS_KEPT, REGIONS_MAX, change_of, grounds, holds, preview};
+use crate::roster;
 use crate::txn::Txn;
 
 /// The records that operations change.
@@ -48,7 +49,7 @@ fn gist(change: Change) -> Change {
     match change {
         Change::Split(split) => Change::Split(RegionSplit { line: None, ..split }),
         Change::Relocate(wanted) => Change::Relocate(RegionMove { to: 0, ..wanted }),
-        Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) => change,
+        Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => change,
     }
 }
 
@@ -82,6 +83,10 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
             end(&mut operation, OperationState::Done, String::new());
         }
         Some(Change::Balancer(wanted)) => end(&mut operation, OperationState::Done, desk.set_balancer(wanted)),
+        Some(Change::Nodes(wanted)) => {
+            let known = operation.order.as_mut().map(|order| std::mem::take(&mut order.known)).unwrap_or_default();
+            desk.all.roster = Some(roster::begin(desk.all.roster.as_ref(), &known, wanted).map_err(refused)?);
+        }
         Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_)) | None => {}
     }
     desk.store(&mut operation);
@@ -95,16 +100,32 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
     let prepares = operation.state() == OperationState::Preparing;
     let lacks_spare = matches!(change, Change::Split(_)) && operation.spare == 0;
     let is_move = matches!(change, Change::Relocate(_));
+    let is_of_nodes = matches!(change, Change::Nodes(_));
     match step {
+        Step::Redraw(_) if prepares && is_of_nodes => operation.set_state(OperationState::HandingOff),
         Step::Reuse(region) if lacks_spare && desk.is_free_spare(region) => operation.spare = region,
         Step::Create(new) if lacks_spare => operation.spare = desk.create(new, operation.before[0])?,
         Step::Redraw(_) if prepares && !lacks_spare && !is_move => desk.redraw(&mut operation, change)?,
         Step::Done(note) if !prepares || is_move => end(&mut operation, OperationState::Done, note),
-        Step::Failed(note) if prepares => end(&mut operation, OperationState::Failed, note),
+        Step::Failed(note) if prepares || is_of_nodes => end(&mut operation, OperationState::Failed, note),
         Step::Reuse(_) | Step::Create(_) | Step::Redraw(_) | Step::Done(_) | Step::Failed(_) => return answer(None),
     }
     desk.store(&mut operation);
     answer(Some(operation))
+}
+
+/// Gives a revived world its nodes. What ran at the time of the backup or the loss was ordered for other ones.
+pub(super) fn revive(txn: &mut Txn<'_>, roster: Roster) -> Result<(), Abort> {
+    let mut desk = Desk::open(txn)?;
+    for mut operation in desk.all.running.clone() {
+        if matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_))) {
+            end(&mut operation, OperationState::Cancelled, "the world was restored or recovered".into());
+            desk.store(&mut operation);
+        }
+    }
+    desk.all.roster = Some(roster);
+    desk.txn.put(&Key::Operations, &desk.all);
+    Ok(())
 }
 
 fn end(operation: &mut Operation, state: OperationState, note: String) {
@@ -132,6 +153,14 @@ impl<'t, 'a> Desk<'t, 'a> {
 
     fn store(&mut self, operation: &mut Operation) {
         operation.changed_ms = self.txn.counters.now_ms;
+        if let (Some(Change::Nodes(wanted)), Some(nodes)) = (change_of(operation), &mut self.all.roster) {
+            match operation.state() {
+                OperationState::Preparing => {}
+                OperationState::HandingOff => roster::switch(nodes, wanted),
+                OperationState::Done => roster::finish(nodes, wanted),
+                OperationState::Cancelled | OperationState::Failed => roster::undo(nodes, wanted),
+            }
+        }
         self.all.running.retain(|running| running.id != operation.id);
         if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
             self.all.running.push(operation.clone());

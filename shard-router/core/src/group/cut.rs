@@ -39,6 +39,7 @@ pub(crate) fn take(txn: &mut Txn<'_>, number: CutNumber) -> Result<(), Abort> {
         channels,
         undo_end: txn.counters.undo_end,
     };
+    txn.mark_cut(number, record.state_hash);
     txn.put(&Key::Cut(number), &record);
     txn.counters.cut = number.0;
     txn.counters.cut_undo = txn.counters.undo_end;

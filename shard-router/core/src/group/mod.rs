@@ -11,11 +11,11 @@ pub(crate) mod node;
 pub(crate) mod plan;
 pub(crate) mod post;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;
-use marchland_types::{GroupId, LogIndex};
+use marchland_types::{CutNumber, GroupId, LogIndex};
 
 use crate::keys::Key;
 use crate::records::KEYED_FORMAT;
@@ -30,7 +30,12 @@ pub struct Transition<A> {
     pub answer: A,
     /// Groups that there are new messages for.
     pub posted: BTreeSet<GroupId>,
+    /// Cuts that it took, each with the writes that came before: a message takes its cut in the middle of an entry.
+    pub cuts: Vec<(CutNumber, Writes)>,
 }
+
+/// Keys with their new values, or `None` for those that go.
+pub type Writes = BTreeMap<Bytes, Option<Bytes>>;
 
 /// Why a replica cannot apply an entry. It stops: going on would make it differ from the others.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -114,7 +119,7 @@ pub(crate) fn run<A>(
             Err(halt) => return Err(halt),
         };
         let written = txn.finish()?;
-        Ok(Transition { writes: written.writes, answer, posted: written.posted })
+        Ok(Transition { writes: written.writes, answer, posted: written.posted, cuts: written.cuts })
     };
     body().map_err(|halt| match halt {
         Abort::Missing(keys) => NotApplied::Missing(keys),

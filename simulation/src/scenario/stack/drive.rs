@@ -110,7 +110,7 @@ pub(super) fn drive(
     let all = stage.holders.get();
     let told = || {
         let finals = stage.finals.borrow();
-        finals.len() == SHARDS as usize && finals.values().all(|regions| regions.len() == all)
+        finals.len() == stage.voters.get().unwrap_or(SHARDS as usize) && finals.values().all(|regions| regions.len() == all)
     };
     until(world, CONCLUDE_WITHIN_MS, told, || {
         let have: Vec<(u32, usize)> = stage.finals.borrow().iter().map(|(node, regions)| (*node, regions.len())).collect();

@@ -28,6 +28,10 @@ pub(super) async fn tell_health<C: Clock>(node: NodeId, admin: Arc<NodeAdmin<C>>
             continue;
         }
         let findings = admin.findings();
+        // It is not meant to serve anybody.
+        if findings.contains(&Finding::Outside) {
+            continue;
+        }
         let reasons = findings.iter().filter(|finding| finding.level() == Level::NotServed).map(Finding::summary);
         let because = reasons.collect::<Vec<_>>().join("; ");
         let ready = is_served(&findings);

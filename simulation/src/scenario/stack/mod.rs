@@ -80,7 +80,7 @@ pub(super) struct Variation {
     pub(super) is_operated: bool,
     /// An operator gives the world the next edition of the demo's rules: machine `admin`.
     pub(super) is_upgraded: bool,
-    /// An operator splits, merges and moves regions: machine `admin`.
+    /// An operator splits, merges and moves regions: machine `admin`. In half of the seeds, nodes come and go too.
     pub(super) is_rebalanced: bool,
     /// How long the run is.
     pub(super) phases: Phases,
@@ -139,6 +139,8 @@ pub(super) const REGION: GroupId = region(1);
 pub(super) const DIRECTORY: GroupId = GroupId::directory(WORLD);
 /// Nodes that host replicas: machines `n1` to `n3`.
 pub(super) const SHARDS: u32 = 3;
+/// A fourth machine, which waits to be added. The numbers between are those of edges.
+const NEWCOMER: u32 = 9;
 /// How long a plan of short faults has, from the moment at which everyone is in the world.
 pub(super) const LOAD_MS: u64 = 9_000;
 
@@ -180,7 +182,8 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     let plot = move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules };
     let stage: Rc<Stage> = Rc::default();
     stage.may_be_odd.set(variation.one_goes_wrong);
-    for number in 1..=SHARDS {
+    let grows = variation.is_rebalanced && seed.stream("growth").random_bool(0.5);
+    for number in (1..=SHARDS).chain(grows.then_some(NEWCOMER)) {
         let stage = stage.clone();
         world.add(&format!("n{number}"), move |boot| node::run_shard::<S>(boot, plot(number), stage.clone()));
     }
@@ -215,7 +218,7 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     }
     if variation.is_rebalanced {
         let (stage, random) = (stage.clone(), seed.stream("reshaping"));
-        world.add("admin", move |boot| reshaping::reshape(boot, stage.clone(), random.clone()));
+        world.add("admin", move |boot| reshaping::reshape(boot, stage.clone(), random.clone(), grows));
     }
     for name in world.site() {
         let disk = world.hardware(&name).disk;

@@ -27,9 +27,9 @@ use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Node
 
 use super::doors::Doors;
 use super::health::tell_health;
-use super::registers;
 use super::rollout::{Build, installed_edition};
 use super::seams::SimSeams;
+use super::{NEWCOMER, registers};
 use super::{SHARDS, Weather};
 use crate::fact::{Fact, tell};
 use crate::studio::{Studio, Watched, odd};
@@ -52,7 +52,7 @@ pub(super) const LAST_CUT: CutNumber = CutNumber(1_000_000);
 /// So many looks apart the records of folders are read.
 const LOOKS_AT_FOLDERS: u32 = 20;
 /// How often watchers look.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(10);
 /// What a node says at its end whose data folder was replaced by another one meanwhile: see the page on operations.
 const TAKEN_OVER: &str = "another data folder took this node over";
 
@@ -111,6 +111,8 @@ pub(super) struct Stage {
     pub(super) rolls_out: Cell<bool>,
     /// Operations are to come, or under way.
     pub(super) reshapes: Cell<bool>,
+    /// How many nodes have replicas at the end, if an operator has changed that.
+    pub(super) voters: Cell<Option<usize>>,
     /// By node.
     pub(super) builds: RefCell<BTreeMap<u32, Build>>,
     /// Upgrades that came to their end.
@@ -151,9 +153,10 @@ pub(super) struct Plot {
 
 fn settings(node: NodeId, plot: Plot) -> NodeSettings {
     let Plot { seed, weather, grid, doors, .. } = plot;
-    let shard = node.0 <= SHARDS;
+    let joins = node.0 == NEWCOMER;
+    let shard = node.0 <= SHARDS || joins;
     let serves = !shard || doors == Doors::Nodes;
-    let member = |n: u32| (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300") });
+    let member = |n: u32| (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300"), http: String::new() });
     NodeSettings {
         cluster: CLUSTER.to_owned(),
         node,
@@ -164,7 +167,10 @@ fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         listen_grpc: "0.0.0.0:7100".to_owned(),
         listen_ws: serves.then(|| "0.0.0.0:7300".to_owned()),
         shard,
-        members: (1..=SHARDS).map(member).collect(),
+        members: (1..=SHARDS).chain(joins.then_some(NEWCOMER)).map(member).collect(),
+        joins,
+        zone: String::new(),
+        world_section: String::new(),
         realm: (1..=REALM_HOSTS).map(|n| (NodeId(n), format!("n{n}:7100"))).collect(),
         // Small segments and frequent checkpoints, so that everything that happens once an hour happens in seconds.
         log: LogOptions {
@@ -261,7 +267,7 @@ pub(super) async fn run_shard<S: Studio>(boot: Boot, plot: Plot, stage: Rc<Stage
 async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Stage) -> anyhow::Result<()> {
     let admin = node.admin();
     let mut seen: BTreeMap<GroupId, Known> = BTreeMap::new();
-    if registers::tell_own(node)? > Incarnation(1) {
+    if registers::tell_own(node).await? > Incarnation(1) {
         stage.replaced.set(stage.replaced.get() + 1);
     }
     let mut is_checked = false;

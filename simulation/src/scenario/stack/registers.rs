@@ -14,14 +14,20 @@ use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId};
 use prost::Message;
 
 use super::DIRECTORY;
-use super::node::DATA;
+use super::node::{DATA, LOOK_EVERY};
 use super::seams::SimSeams;
 use crate::fact::{Fact, tell};
 use crate::oracle::{self, Violation};
 
 /// Tells what the folder of a node that has just started says of itself; returns its incarnation.
-pub(super) fn tell_own(node: &Node<SimSeams>) -> anyhow::Result<Incarnation> {
-    let owner = FolderOwner::read(&node.seams().disk(), Path::new(DATA))?;
+pub(super) async fn tell_own(node: &Node<SimSeams>) -> anyhow::Result<Incarnation> {
+    let owner = loop {
+        match FolderOwner::read(&node.seams().disk(), Path::new(DATA)) {
+            // The watcher shares the machine's descriptors, and their lack is no fault of the node.
+            Err(error) if error.is_refusal() => tokio::time::sleep(LOOK_EVERY).await,
+            owner => break owner?,
+        }
+    };
     let incarnation = owner.incarnation.unwrap_or_default();
     bound(ReplicaId::new(owner.node, incarnation), owner.id.0);
     Ok(incarnation)

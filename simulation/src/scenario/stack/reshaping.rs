@@ -1,14 +1,19 @@
 //! An operator who orders splits, merges and moves without waiting for them, cancels some, and gives each order twice.
+//! With a fourth machine, nodes are added, drained, removed and replaced in between.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use marchland_admin::client::AdminCluster;
-use marchland_admin::operations::drill::{any_change, covers_exactly};
-use marchland_admin::operations::{self, Kind, Mode, OperateError, OperationView, PAGE_MAX, State, WorldView};
+use marchland_admin::operations::drill::{any_change, any_node_change, covers_exactly};
+use marchland_admin::operations::{
+    self, Kind, MemberView, Membership, Mode, OperateError, OperationView, PAGE_MAX, State, WorldView,
+};
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{BalancerChange, OperationOrder};
+use marchland_types::ReplicaId;
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 use tokio::time::{Instant, sleep};
@@ -31,7 +36,7 @@ struct Operator {
     begun: BTreeSet<u64>,
 }
 
-pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg) -> anyhow::Result<()> {
+pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, grows: bool) -> anyhow::Result<()> {
     let mut operator = Operator { cluster: connect(&boot)?, stage: stage.clone(), orders: 0, begun: BTreeSet::new() };
     stage.reshapes.set(true);
     while !stage.is_loaded.get() {
@@ -45,6 +50,10 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg) 
         sleep(Duration::from_secs(5)).await;
     }
     while Instant::now() < end {
+        if grows && random.random_bool(0.6) {
+            operator.change_nodes(&mut random).await;
+            continue;
+        }
         let world = operator.world().await;
         if !covers_exactly(&world, &first) {
             oracle::report(Violation::new("map-covers", format!("{world:?}")));
@@ -63,6 +72,7 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg) 
         }
         sleep(AGAIN).await;
     }
+    stage.voters.set(Some(operator.nodes().await.iter().filter(|node| node.state == Membership::Active).count()));
     stage.reshapes.set(false);
     std::future::pending().await
 }
@@ -78,6 +88,40 @@ impl Operator {
                 Ok(world) => return world,
                 Err(_) => sleep(AGAIN).await,
             }
+        }
+    }
+
+    async fn nodes(&self) -> Vec<MemberView> {
+        loop {
+            match operations::nodes(&self.cluster).await {
+                Ok(nodes) => return nodes,
+                Err(_) => sleep(AGAIN).await,
+            }
+        }
+    }
+
+    async fn change_nodes(&mut self, random: &mut Pcg64Mcg) {
+        let change = any_node_change(&self.nodes().await, |below| random.random_range(0..below));
+        let (Some(id), Change::Nodes(nodes)) = (self.order(change).await, change) else { return sleep(AGAIN).await };
+        let patience = Duration::from_millis(if random.random_bool(0.2) { random.random_range(0..3_500) } else { LOAD_MS });
+        match operations::watch(&self.cluster, id, patience, |_| ()).await {
+            Ok(OperationView { state: State::Done, .. }) => self.check_left(nodes.remove).await,
+            _ if random.random_bool(0.7) => drop(self.order(Change::Cancel(id)).await),
+            _ => {}
+        }
+        self.cluster = self.cluster.current().await;
+    }
+
+    /// A node that is safe to stop has no vote. It does not know that itself, and one other replica may be behind.
+    async fn check_left(&self, node: u32) {
+        let mut believers = BTreeMap::<u64, usize>::new();
+        let said = join_all(self.cluster.nodes.iter().map(|asked| asked.status())).await;
+        for group in said.iter().flatten().filter(|status| status.node != node).flat_map(|status| &status.groups) {
+            *believers.entry(group.group).or_default() +=
+                usize::from(group.voters.iter().any(|id| ReplicaId(*id).node().0 == node));
+        }
+        if believers.values().any(|count| *count > 1) {
+            oracle::report(Violation::new("drained-is-out", format!("node {node} is safe to stop, and votes: {believers:?}")));
         }
     }
 
@@ -116,6 +160,8 @@ impl Operator {
                 (State::Done, Kind::Split) => self.count("regions split"),
                 (State::Done, Kind::Merge) => self.count("regions merged"),
                 (State::Done, Kind::Move) => self.count("regions moved"),
+                (State::Done, Kind::Nodes) if operation.note.ends_with("safe to stop") => self.count("nodes taken out"),
+                (State::Done, Kind::Nodes) => self.count("nodes added"),
                 (State::Done, _) => {}
                 (State::Cancelled, _) => self.count("operations cancelled"),
                 _ => oracle::report(Violation::new("operations-end", format!("{operation:?}"))),

@@ -28,7 +28,7 @@ thread_local! {
 
 /// The build on the machine whose turn it is.
 pub(in crate::scenario) fn installed_edition() -> Edition {
-    machine::current_name().node().map_or(Edition::FIRST, |node| INSTALLED.get()[node.0 as usize - 1])
+    machine::current_name().node().and_then(|node| INSTALLED.get().get(node.0 as usize - 1).copied()).unwrap_or(Edition::FIRST)
 }
 
 /// Before any node starts.

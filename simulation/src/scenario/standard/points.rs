@@ -189,6 +189,8 @@ pub(in crate::scenario) const OPERATION_POINTS: &[CrashPoint] = &[
     rarely("operation.stepped", NODES),
     rarely("operation.region_opened", NODES),
     rarely("operation.before_hand_over", OWNER),
+    rarely("members.before_change", NODES),
+    rarely("members.changed", NODES),
     rarely("raft.vote_saved", NODES),
     rarely("directory.stored", NODES),
     rarely("region.handed_off", NODES),

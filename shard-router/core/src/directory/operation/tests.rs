@@ -1,8 +1,8 @@
 //! Operations as entries of a directory's log.
 
-use marchland_proto::storage::RegionSplit;
 use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::region_split::Line;
+use marchland_proto::storage::{NodeChange, NodeState, RegionSplit, RosterNode};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -129,4 +129,28 @@ proptest! {
         }
         directory.check();
     }
+}
+
+#[test]
+fn nodes_change_while_nothing_else_does_and_can_be_called_back_until_the_end() {
+    let mut directory = begun();
+    let mut known: Vec<_> = (1..=4).map(|node| RosterNode { node, ..RosterNode::default() }).collect();
+    known[3].set_state(NodeState::Removed);
+    let change = Some(Change::Nodes(NodeChange { add: 4, remove: 1, forget: true, ignore_zones: false }));
+    let replace = Entry::Operation(OperationOrder { change, known, ..OperationOrder::default() });
+    let states = |directory: &Directory| {
+        let nodes = directory.read::<DirectoryOperations>(Key::Operations).roster.unwrap();
+        [1, 4].map(|node| roster::entry(&nodes, node.into()).unwrap().state())
+    };
+    directory.apply(replace.clone());
+    assert_eq!(states(&directory), [NodeState::Active, NodeState::Joining]);
+    assert!(directory.order("", split(1, Line::X(100.0))).unwrap_err().contains("operation watch 1"));
+    assert!(directory.apply(replace.clone()).reason.contains("operation watch 1"));
+    directory.steps(1, &[Step::Redraw(true)]);
+    assert_eq!(states(&directory), [NodeState::Leaving, NodeState::Active]);
+    assert_eq!(directory.order("", Change::Cancel(1)), Ok(2));
+    assert_eq!(states(&directory), [NodeState::Active, NodeState::Active]);
+    directory.apply(replace);
+    directory.steps(3, &[Step::Redraw(true), Step::Done(String::new())]);
+    assert_eq!(states(&directory), [NodeState::Removed, NodeState::Active]);
 }

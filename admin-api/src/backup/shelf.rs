@@ -1,0 +1,258 @@
+//! A folder of backups.
+//!
+//! ```text
+//! backup-000007.json   the manifest: each group's chunks and its state hash. Written last
+//! chunks/SHA-256       shared by all backups that have these bytes
+//! lock                 held by whoever writes
+//! ```
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Write};
+use std::num::NonZeroUsize;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use marchland_types::{GroupId, text};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+pub(super) const FORMAT: u32 = 1;
+const CHUNKS: &str = "chunks";
+
+/// Why a folder of backups cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum ShelfError {
+    #[error("{0}: {1}")]
+    Io(PathBuf, io::Error),
+    #[error("{0} is in use by another backup")]
+    InUse(PathBuf),
+    #[error("{0} holds no backup")]
+    Empty(PathBuf),
+    #[error("{0} is damaged: {1}")]
+    Damaged(PathBuf, String),
+    #[error("{0} has format {1}, and this version reads up to {FORMAT}")]
+    Newer(PathBuf, u32),
+}
+
+/// What one backup consists of.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manifest {
+    /// Of this file and its chunks.
+    pub format: u32,
+    /// Unix time of the cut.
+    pub taken_ms: u64,
+    /// Its number.
+    pub cut: u64,
+    /// In the world, logged in or not.
+    pub characters: u64,
+    /// The verdict of `verify` at the cut.
+    pub sound: bool,
+    /// The section `[world]` of a node's configuration.
+    pub world: String,
+    /// Directory, vaults and regions.
+    pub groups: Vec<GroupState>,
+}
+
+/// One group at the cut.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupState {
+    group: u64,
+    /// The state knows of no later entry of the group's log.
+    pub index: u64,
+    /// In hex, because JSON's numbers are too short for it.
+    state_hash: String,
+    /// Their names, in order.
+    pub chunks: Vec<String>,
+}
+
+impl GroupState {
+    pub(super) fn new(group: GroupId, state_hash: u64, chunks: Vec<String>) -> Self {
+        Self { group: group.0, index: 0, state_hash: format!("{state_hash:016x}"), chunks }
+    }
+
+    /// Whose state it is.
+    #[must_use]
+    pub fn id(&self) -> GroupId {
+        GroupId(self.group)
+    }
+
+    /// Whether the replicas had this hash at the cut.
+    #[must_use]
+    pub fn has_hash(&self, state_hash: u64) -> bool {
+        u64::from_str_radix(&self.state_hash, 16) == Ok(state_hash)
+    }
+}
+
+/// A folder of backups.
+pub struct Shelf {
+    folder: PathBuf,
+    /// Sizes of the chunks that this process wrote.
+    written: RefCell<BTreeMap<String, u64>>,
+    _lock: Option<File>,
+}
+
+fn at(path: &Path) -> impl Fn(io::Error) -> ShelfError {
+    move |error| ShelfError::Io(path.to_owned(), error)
+}
+
+fn name_of(chunk: &[u8]) -> String {
+    Sha256::digest(chunk).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn is_chunk_name(name: &str) -> bool {
+    name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+fn names(folder: &Path) -> Result<Vec<String>, ShelfError> {
+    let entries = fs::read_dir(folder).map_err(at(folder))?;
+    entries.map(|entry| Ok(entry.map_err(at(folder))?.file_name().to_string_lossy().into_owned())).collect()
+}
+
+fn sync(folder: &Path) -> Result<(), ShelfError> {
+    File::open(folder).and_then(|folder| folder.sync_all()).map_err(at(folder))
+}
+
+impl Shelf {
+    /// For reading.
+    #[must_use]
+    pub fn at(folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), written: RefCell::default(), _lock: None }
+    }
+
+    /// For writing. What is made is its owner's alone: it has players' accounts.
+    pub(super) fn create(folder: &Path) -> Result<Self, ShelfError> {
+        DirBuilder::new().recursive(true).mode(0o700).create(folder.join(CHUNKS)).map_err(at(folder))?;
+        let lock = File::options().create(true).append(true).open(folder.join("lock")).map_err(at(folder))?;
+        lock.try_lock().map_err(|_| ShelfError::InUse(folder.to_owned()))?;
+        Ok(Self { _lock: Some(lock), ..Self::at(folder) })
+    }
+
+    fn manifest_path(&self, number: u32) -> PathBuf {
+        self.folder.join(format!("backup-{number:06}.json"))
+    }
+
+    fn numbers(&self) -> Result<BTreeSet<u32>, ShelfError> {
+        let number = |name: &String| name.strip_prefix("backup-")?.strip_suffix(".json")?.parse().ok();
+        Ok(names(&self.folder)?.iter().filter_map(number).collect())
+    }
+
+    /// The number of the newest backup.
+    pub fn newest(&self) -> Result<u32, ShelfError> {
+        self.numbers()?.pop_last().ok_or_else(|| ShelfError::Empty(self.folder.clone()))
+    }
+
+    /// What a backup consists of.
+    pub fn manifest(&self, number: u32) -> Result<Manifest, ShelfError> {
+        #[derive(Deserialize)]
+        struct Head {
+            format: u32,
+        }
+        let path = self.manifest_path(number);
+        let text = text::read(&path).map_err(at(&path))?;
+        let damaged = |error: serde_json::Error| ShelfError::Damaged(path.clone(), error.to_string());
+        match serde_json::from_str(&text).map_err(damaged)? {
+            Head { format: FORMAT } => serde_json::from_str(&text).map_err(damaged),
+            Head { format } => Err(ShelfError::Newer(path.clone(), format)),
+        }
+    }
+
+    /// A chunk, checked against its name.
+    pub fn chunk(&self, name: &str) -> Result<Bytes, ShelfError> {
+        if !is_chunk_name(name) {
+            return Err(ShelfError::Damaged(self.folder.clone(), format!("{name:?} is no name of a chunk")));
+        }
+        let path = self.folder.join(CHUNKS).join(name);
+        let bytes = fs::read(&path).map_err(at(&path))?;
+        if name_of(&bytes) == name { Ok(bytes.into()) } else { Err(ShelfError::Damaged(path, "its checksum differs".into())) }
+    }
+
+    /// Reads every chunk of a backup. Returns their bytes.
+    pub fn check(&self, manifest: &Manifest) -> Result<u64, ShelfError> {
+        manifest.groups.iter().flat_map(|group| &group.chunks).map(|name| Ok(self.chunk(name)?.len() as u64)).sum()
+    }
+
+    /// Writes a chunk unless the folder has it whole. Returns its name.
+    pub(super) fn put(&self, chunk: &[u8]) -> Result<String, ShelfError> {
+        let name = name_of(chunk);
+        if self.chunk(&name).is_err() {
+            self.write(&self.folder.join(CHUNKS).join(&name), chunk)?;
+            self.written.borrow_mut().insert(name.clone(), chunk.len() as u64);
+        }
+        Ok(name)
+    }
+
+    /// What was written for this backup, without attempts that failed.
+    pub(super) fn new_bytes(&self, manifest: &Manifest) -> u64 {
+        let written = self.written.borrow();
+        manifest.groups.iter().flat_map(|group| &group.chunks).filter_map(|name| written.get(name)).sum()
+    }
+
+    /// Makes a backup count. Returns its number.
+    pub(super) fn add(&self, manifest: &Manifest) -> Result<u32, ShelfError> {
+        sync(&self.folder.join(CHUNKS))?;
+        let number = self.numbers()?.pop_last().unwrap_or(0).saturating_add(1);
+        let text = serde_json::to_vec_pretty(manifest).map_err(io::Error::other).map_err(at(&self.folder))?;
+        self.write(&self.manifest_path(number), &text)?;
+        sync(&self.folder).map(|()| number)
+    }
+
+    /// Removes older backups, and then the chunks that no other one has.
+    pub(super) fn keep(&self, count: NonZeroUsize) -> Result<(), ShelfError> {
+        let remove = |path: PathBuf| fs::remove_file(&path).map_err(at(&path));
+        let (mut numbers, mut used) = (self.numbers()?.into_iter().rev(), BTreeSet::new());
+        for number in numbers.by_ref().take(count.get()) {
+            used.extend(self.manifest(number)?.groups.into_iter().flat_map(|group| group.chunks));
+        }
+        numbers.try_for_each(|number| remove(self.manifest_path(number)))?;
+        sync(&self.folder)?;
+        let chunks = self.folder.join(CHUNKS);
+        names(&chunks)?
+            .iter()
+            .filter(|name| is_chunk_name(name) && !used.contains(*name))
+            .try_for_each(|name| remove(chunks.join(name)))
+    }
+
+    /// Whole or not at all.
+    fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), ShelfError> {
+        let part = self.folder.join(CHUNKS).join("part");
+        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&part).map_err(at(&part))?;
+        file.write_all(bytes).and_then(|()| file.sync_data()).and_then(|()| fs::rename(&part, path)).map_err(at(path))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add(shelf: &Shelf, chunks: &[&str]) -> Manifest {
+        let chunks = chunks.iter().map(|chunk| shelf.put(chunk.as_bytes()).unwrap()).collect();
+        let manifest = Manifest { format: FORMAT, groups: vec![GroupState::new(GroupId(1), 7, chunks)], ..Manifest::default() };
+        assert_eq!(shelf.manifest(shelf.add(&manifest).unwrap()).unwrap(), manifest);
+        manifest
+    }
+
+    #[test]
+    fn backups_share_chunks_and_rot_is_found_and_mended() {
+        let folder = tempfile::tempdir().unwrap();
+        let shelf = Shelf::create(folder.path()).unwrap();
+        assert!(matches!(Shelf::create(folder.path()), Err(ShelfError::InUse(_))));
+        let first = add(&shelf, &["same", "old"]);
+        shelf.written.take();
+        shelf.put(b"of an attempt that failed").unwrap();
+        let second = add(&shelf, &["same", "new"]);
+        assert_eq!(shelf.new_bytes(&second), 3);
+        fs::write(folder.path().join(CHUNKS).join(name_of(b"same")), "sane").unwrap();
+        assert!(matches!(shelf.check(&second), Err(ShelfError::Damaged(..))));
+        add(&shelf, &["same"]);
+        shelf.keep(NonZeroUsize::new(2).unwrap()).unwrap();
+        assert_eq!((shelf.numbers().unwrap(), shelf.check(&second).unwrap()), ([2, 3].into(), 7));
+        assert!(matches!(shelf.check(&first), Err(ShelfError::Io(..))));
+        assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("no name of a chunk"));
+        fs::write(shelf.manifest_path(4), r#"{"format": 2}"#).unwrap();
+        assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 2))));
+    }
+}

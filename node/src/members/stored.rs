@@ -1,0 +1,105 @@
+//! The file `members` of a data folder. A world whose nodes are as configured has none.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use marchland_proto::storage::{KnownNode, StoredMembers};
+use marchland_region::Executor;
+use marchland_router_core::roster::ROSTER_MAX;
+use marchland_storage::disk::{Disk, read_small_file, replace_file};
+use marchland_storage::folder::FolderId;
+use marchland_types::{GroupId, NodeId};
+use prost::Message;
+use tokio::sync::oneshot;
+
+use super::greeting::CARD_MAX_BYTES;
+use super::{Members, Peer};
+
+const FILE: &str = "members";
+const FORMAT: u32 = 1;
+const FILE_MAX_BYTES: usize = 4 * ROSTER_MAX * CARD_MAX_BYTES;
+const AGAIN: Duration = Duration::from_secs(5);
+
+pub(crate) fn write(disk: &impl Disk, data: &Path, stored: &StoredMembers) -> io::Result<()> {
+    let bytes = stored.encode_to_vec();
+    replace_file(disk, &data.join(FILE), &[&crc32fast::hash(&bytes).to_le_bytes(), &bytes[..]].concat())
+}
+
+fn decode(bytes: &[u8]) -> Option<StoredMembers> {
+    let (_, body) = bytes.split_first_chunk().filter(|(crc, body)| u32::from_le_bytes(**crc) == crc32fast::hash(body))?;
+    StoredMembers::decode(body).ok().filter(|stored| stored.format == FORMAT)
+}
+
+impl Members {
+    pub(crate) fn load(&self, disk: &impl Disk, folder: FolderId) -> io::Result<()> {
+        let path = self.settings.data.join(FILE);
+        if !disk.exists(&path)? {
+            return Ok(());
+        }
+        let Some(stored) = decode(&read_small_file(disk, &path, FILE_MAX_BYTES as u64)?) else {
+            tracing::error!(path = %path.display(), "the file is damaged: the node learns its peers anew");
+            return Ok(());
+        };
+        if let Some(roster) = stored.roster.filter(|_| stored.folder == folder.salt()) {
+            self.registry.adopt(&roster);
+        }
+        self.learnt.send_modify(|learnt| {
+            for (card, settled) in stored.nodes.into_iter().filter_map(|known| Some((known.card?, known.settled))) {
+                learnt.peers.entry(NodeId(card.node)).or_insert(Peer { card, ..Peer::default() }).settled = settled;
+            }
+        });
+        Ok(())
+    }
+
+    pub(crate) fn stored(&self, folder: FolderId) -> StoredMembers {
+        let roster = self.have_changed().then(|| self.registry.roster().clone());
+        let learnt = self.learnt.borrow();
+        let is_news = |(node, peer): &(&NodeId, &Peer)| self.settings.members.get(node).is_none_or(|m| m.grpc != peer.card.grpc);
+        let known = |(_, peer): (_, &Peer)| KnownNode { card: Some(peer.card.clone()), settled: peer.settled.clone() };
+        StoredMembers {
+            format: FORMAT,
+            folder: folder.salt(),
+            roster,
+            nodes: learnt.peers.iter().filter(is_news).map(known).collect(),
+        }
+    }
+
+    /// Keeps the file up to date. Runs until it is dropped.
+    pub(crate) async fn keep(self, disk: impl Disk, executor: impl Executor, folder: FolderId) {
+        let mut news = self.news();
+        let mut written = StoredMembers { format: FORMAT, folder: folder.salt(), ..StoredMembers::default() };
+        loop {
+            let stored = self.stored(folder);
+            if stored == written {
+                news.changed().await;
+                continue;
+            }
+            let (disk, data, (done, result)) = (disk.clone(), self.settings.data.clone(), oneshot::channel());
+            let job = Box::new(move || drop(done.send(write(&disk, &data, &stored).map(|()| stored))));
+            // A job that is not taken drops its sender.
+            let _ = executor.submit_background(GroupId::directory(self.settings.world), job);
+            match result.await.map_err(io::Error::other).flatten() {
+                Ok(stored) => written = stored,
+                Err(error) => {
+                    tracing::warn!(%error, "the world's nodes cannot be noted in the data folder for now");
+                    tokio::time::sleep(AGAIN).await;
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_of_format_1_is_read_and_a_damaged_one_is_not() {
+        let bytes = include_bytes!("../../fixtures/members-v1");
+        let stored = decode(bytes).unwrap();
+        assert_eq!(stored.roster.unwrap().nodes.iter().map(|entry| entry.node).collect::<Vec<_>>(), [1, 2, 4, 3]);
+        assert_eq!(stored.nodes[0].card.as_ref().unwrap().grpc, "127.0.0.1:7104");
+        assert!((0..bytes.len()).all(|length| decode(&bytes[..length]).is_none()));
+    }
+}

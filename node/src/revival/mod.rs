@@ -1,0 +1,140 @@
+//! A world goes on from one data folder: one that a backup is restored into, or the last survivor's.
+//!
+//! The node is stopped meanwhile. It becomes the only voter of every group, and other nodes join it with empty folders.
+//! The roster's floor keeps out every other folder from before, whose log would contradict the new one.
+
+mod restore;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use bytes::Bytes;
+use futures::future::try_join_all;
+use marchland_proto::cluster::ClockRequest;
+use marchland_proto::cluster::clocks_client::ClocksClient;
+use marchland_proto::net::{ClusterClient, ClusterSecurity, TokioTransport, node_channel};
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{NodeState, Revival, Roster, RosterNode};
+use marchland_raft::go_on_alone;
+use marchland_router::DirectoryView;
+use marchland_router_core::encode_entry;
+use marchland_storage::disk::RealDisk;
+use marchland_storage::folder::{DataFolder, FolderOwner};
+use marchland_storage::keyed::{DiskKeyed, DiskKeyedNode, KeyedNode};
+use marchland_storage::raft_log::{LogOp, RaftLog};
+use marchland_types::{GroupId, NodeId, ReplicaId};
+use tokio::sync::oneshot;
+
+pub use self::restore::{check, restore};
+use crate::config::NodeConfig;
+use crate::members::{Members, stored};
+use crate::seams::{Production, Seams};
+use crate::settings::NodeSettings;
+use crate::start::Storage;
+
+/// Lies in a data folder until its restore is done.
+pub(crate) const UNFINISHED: &str = "restoring";
+/// The lost nodes may have issued incarnations of which this folder has not heard, but not half as many as this.
+const FLOOR_STEP: u32 = 100;
+const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+
+/// The data folder of a node that does not run.
+struct Stopped {
+    seams: Production,
+    settings: NodeSettings,
+    storage: Storage<Production>,
+    keyed: DiskKeyedNode,
+    members: Members,
+}
+
+impl Stopped {
+    async fn open(settings: NodeSettings) -> anyhow::Result<Self> {
+        ensure!(settings.shard, "node {} has not the role shard", settings.node);
+        let seams = Production::start()?;
+        let folder = DataFolder::open(RealDisk, &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
+        ensure!(!folder.has_lost_log()?, "{} has lost its log: restore a backup", settings.data.display());
+        let members = Members::new(&settings);
+        members.load(&RealDisk, folder.id())?;
+        let keyed = seams.open_keyed(&folder.keyed_dir(), settings.keyed).await?;
+        Ok(Self { storage: Storage::open(&seams, &settings, folder)?, seams, settings, keyed, members })
+    }
+
+    fn directory(&self) -> DirectoryView<DiskKeyed> {
+        DirectoryView::new(self.keyed.namespace(GroupId::directory(self.settings.world)))
+    }
+
+    /// Above every incarnation that the world may have had.
+    async fn floor(&self) -> anyhow::Result<u32> {
+        let issued = self.directory().nodes().await?.iter().map(|node| node.incarnation).max().unwrap_or(0);
+        let floor =
+            self.directory().operations().await?.roster.unwrap_or_default().floor.max(self.members.registry.roster().floor);
+        (issued.max(floor).checked_add(FLOOR_STEP / 2).and_then(|least| least.checked_next_multiple_of(FLOOR_STEP)))
+            .context("the world has used up its incarnations")
+    }
+
+    async fn log(&self, group: GroupId, op: LogOp) -> anyhow::Result<()> {
+        let (done, result) = oneshot::channel();
+        self.storage.log.submit(group, op, Box::new(move |outcome| drop(done.send(outcome))));
+        Ok(result.await??)
+    }
+
+    /// Makes `own` the only voter. The other members get this state. Harmless to repeat, also after a crash.
+    async fn revive(&self, own: ReplicaId, others: NodeState) -> anyhow::Result<()> {
+        let Self { settings, storage, members, .. } = self;
+        let seat = |entry: RosterNode| match NodeId(entry.node) == own.node() {
+            true => RosterNode { state: NodeState::Active.into(), realm: entry.realm || members.own_the_realm(), ..entry },
+            false => RosterNode { state: others.into(), ..entry },
+        };
+        let nodes = members.entries().into_iter().map(seat).collect();
+        let roster = Roster { epoch: 1, nodes, floor: self.floor().await?, survivor: own.0 };
+        // First, so that no start of the node has the new logs without the floor.
+        members.registry.adopt(&roster);
+        stored::write(&RealDisk, &settings.data, &members.stored(storage.folder.id()))?;
+        let revival = Revival {
+            roster: Some(roster),
+            folder_id: Bytes::copy_from_slice(&storage.folder.id().0),
+            name: settings.world_name.clone(),
+            token_key: Bytes::copy_from_slice(&settings.token_key),
+        };
+        let entry = encode_entry(0, Body::Revival(revival));
+        let mut groups: BTreeSet<_> = storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
+        groups.extend(members.own_the_realm().then(GroupId::realm));
+        let alone = async |group: &GroupId| {
+            let command = (*group == GroupId::directory(settings.world)).then_some(&entry[..]);
+            for op in go_on_alone(&storage.log.state(*group), own, command)? {
+                self.log(*group, op).await?;
+            }
+            anyhow::Ok(())
+        };
+        try_join_all(groups.iter().map(&alone)).await.map(drop)
+    }
+}
+
+/// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing changes.
+pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
+    let incarnation = FolderOwner::read(&RealDisk, &config.data)?.incarnation;
+    let own = ReplicaId::new(config.node_id(), incarnation.context("this data folder was never part of a world")?);
+    let stopped = Stopped::open(NodeSettings::from_config(config)?).await?;
+    let members = &stopped.members;
+    stopped.directory().operations().await?.roster.iter().for_each(|roster| members.registry.adopt(roster));
+    ensure!(
+        members.state(own.node()) == NodeState::Active,
+        "node {} was joining or had left, so it has only a part of the world: take another node, or a backup",
+        own.node()
+    );
+    let (lost, security) = (&members.inside() - &[own.node()].into(), ClusterSecurity::load(&config.tls_files())?);
+    for (node, address) in members.addresses(lost.clone()) {
+        let mut client = ClocksClient::over(node_channel(&TokioTransport, &security, node, &address));
+        let answer = tokio::time::timeout(ANSWER_WITHIN, client.tell(ClockRequest::default())).await;
+        ensure!(
+            !matches!(answer, Ok(Ok(_))),
+            "node {node} answers at {address}. If it has its data, start this node again. If not, stop it first"
+        );
+    }
+    if accept_loss {
+        stopped.revive(own, NodeState::Removed).await?;
+    }
+    stopped.storage.close().await;
+    Ok(lost.into_iter().collect())
+}

@@ -1,0 +1,155 @@
+//! What a node's services ask of a region's replica. Each call is a job on the region's worker.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_proto::cluster::{EdgePlayers, EdgeToRegion, InspectCode, InspectReply, NodeToEdge};
+use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
+use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
+use marchland_region_core::{Census, Game, Region};
+use marchland_storage::disk::Disk;
+use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
+use tokio::sync::{mpsc, watch};
+
+use super::{RegionMachine, lock};
+use crate::arrivals::Arrival;
+use crate::backlog::BacklogGauge;
+use crate::executor::Executor;
+use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RegionPort, RulesFacts};
+use crate::replica::Replica;
+
+/// How long a delivery waits for its commit before the sender is told to try again.
+const DELIVER_WITHIN: Duration = Duration::from_secs(2);
+
+impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
+    fn group(&self) -> GroupId {
+        self.group
+    }
+
+    fn region(&self) -> RegionId {
+        self.region
+    }
+
+    fn backlog(&self) -> BacklogGauge {
+        self.outlets.gauge.clone()
+    }
+
+    fn edge_joined(self: Arc<Self>, edge: EdgeId, node: NodeId, out: mpsc::Sender<NodeToEdge>) {
+        lock(&self.edges).insert(edge, (node, out.clone()));
+        self.outlets.arrivals.push(edge, Arrival::Joined(node, out));
+        self.post(Replica::look_at_arrivals);
+    }
+
+    fn edge_left(self: Arc<Self>, edge: EdgeId) {
+        lock(&self.edges).remove(&edge);
+        self.outlets.arrivals.push(edge, Arrival::Left);
+        self.post(Replica::look_at_arrivals);
+    }
+
+    fn edge_message(self: Arc<Self>, edge: EdgeId, message: EdgeToRegion) {
+        self.outlets.arrivals.push(edge, Arrival::Message(message));
+        self.outlets.demand.notify_one();
+        // An owner looks when it ticks. One that stops owning looks once more after it said so.
+        if !self.outlets.ownership.borrow().owner {
+            self.post(Replica::look_at_arrivals);
+        }
+    }
+
+    fn deliver(self: Arc<Self>, messages: Vec<ChannelMessage>) -> BoxFuture<'static, DeliverOutcome> {
+        Box::pin(async move {
+            let Ok(waiting) = self.run(move |replica| replica.deliver(messages)).await else { return DeliverOutcome::Busy };
+            self.outlets.demand.notify_one();
+            match waiting {
+                Ok(taken) => tokio::time::timeout(DELIVER_WITHIN, taken).await.map_or(DeliverOutcome::Busy, |taken| {
+                    taken.map_or(DeliverOutcome::Busy, |(taken, cut)| DeliverOutcome::Taken(taken, cut))
+                }),
+                Err(outcome) => outcome,
+            }
+        })
+    }
+
+    fn receivers(self: Arc<Self>) -> BoxFuture<'static, Vec<GroupId>> {
+        let receivers = self.run(|replica| replica.receivers());
+        Box::pin(async move { receivers.await.unwrap_or_default() })
+    }
+
+    fn pending(self: Arc<Self>, to: GroupId, limit: usize) -> BoxFuture<'static, Vec<ChannelMessage>> {
+        let messages = self.run(move |replica| replica.pending(to, limit));
+        Box::pin(async move { messages.await.unwrap_or_default() })
+    }
+
+    fn acked(self: Arc<Self>, ack: ChannelAck) {
+        self.post(move |replica| replica.acked(ack));
+        self.outlets.demand.notify_one();
+    }
+
+    fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>> {
+        if self.outlets.ownership.borrow().owner {
+            let wakes = ghosts.lively;
+            self.outlets.ghosts.put(ghosts, players);
+            if wakes {
+                self.outlets.demand.notify_one();
+            }
+            return Ok(());
+        }
+        Err(match *self.outlets.roles.borrow() {
+            Role::Follower { leader, .. } | Role::Learner { leader } => leader,
+            Role::Leader(_) | Role::Stopped => None,
+        })
+    }
+
+    fn order(self: Arc<Self>, order: AdminOrder) {
+        self.post(move |replica| replica.order(order));
+        self.outlets.demand.notify_one();
+    }
+
+    fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply> {
+        let reply = self.run(move |replica| replica.inspect(cut));
+        Box::pin(async move {
+            reply.await.unwrap_or_else(|e| InspectReply {
+                code: InspectCode::NoReplica.into(),
+                reason: e.to_string(),
+                ..InspectReply::default()
+            })
+        })
+    }
+
+    fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>> {
+        Box::pin(async move {
+            let view = self.run(move |replica| replica.view_at(cut)).await?;
+            let view = view.ok_or_else(|| self.fault(format!("cut {cut} is not kept here")))?;
+            let encoded = self.in_background(move || {
+                let bytes = Bytes::from(view.encode());
+                Region::decode(view.game().clone(), &bytes).map(|region| (bytes, region.state_hash()))
+            });
+            encoded.await?.map_err(|error| self.fault(error))
+        })
+    }
+
+    fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>> {
+        let compared = self.run(move |replica| replica.compare(tick, hash));
+        Box::pin(async move { compared.await.ok() })
+    }
+
+    fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>> {
+        let census = self.run(|replica| replica.census());
+        Box::pin(async move { census.await.ok().flatten() })
+    }
+
+    fn facts(&self) -> RegionFacts {
+        self.outlets.facts.borrow().clone()
+    }
+
+    fn rules(&self) -> watch::Receiver<RulesFacts> {
+        self.outlets.rules.subscribe()
+    }
+
+    fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<(), String>> {
+        Box::pin(async move {
+            let state = state.map_or_else(|| self.as_it_came(), Ok).map_err(|fault| fault.reason)?;
+            let bytes = self.collect(state.body).await.map_err(|fault| fault.reason)?;
+            self.tries(bytes).await
+        })
+    }
+}

@@ -1,0 +1,135 @@
+//! `marchland restore` and `marchland recover`: both work on the data folder of a node that does not run.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, bail, ensure};
+use clap::{ArgGroup, Args};
+use marchland_admin::backup::Shelf;
+use serde_json::json;
+
+use crate::command::block_on;
+use crate::config::{NodeConfig, WorldConfig};
+use crate::node::{ServeAny, keep_files_private, revival};
+use crate::seams::SystemEntropy;
+use crate::up::layout::{Asked, Layout, OwnMap};
+
+/// Arguments of `marchland restore`.
+#[derive(Args, Clone, Debug)]
+#[command(group = ArgGroup::new("target").args(["config", "data", "check"]).required(true))]
+#[command(after_help = "Examples:\n  marchland restore --from backups --config node.toml\n  \
+    marchland restore --from backups --data yesterday --name yesterday && marchland up --data yesterday")]
+pub struct RestoreArgs {
+    /// The folder that `marchland admin backup` wrote.
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    /// The backup's number. [default: the newest]
+    #[arg(long, value_name = "NUMBER")]
+    backup: Option<u32>,
+    /// Restore into the empty data folder of this node, and of no other: the others start empty and copy from it.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Make a new cluster for `marchland up` in this folder.
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// Only check that the backup is whole and fits this build.
+    #[arg(long, visible_alias = "dry-run")]
+    check: bool,
+    /// The world's name in the new cluster. With --config it is `world.name`. [default: as it was]
+    #[arg(long, conflicts_with = "config")]
+    name: Option<String>,
+    /// The world's map, if its file has moved.
+    #[arg(long, value_name = "FILE", conflicts_with = "config")]
+    map: Option<PathBuf>,
+    /// Print one JSON document and nothing else.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Arguments of `marchland recover`.
+#[derive(Args, Clone, Debug)]
+#[command(after_help = "Example: marchland recover --config node.toml --accept-loss")]
+pub struct RecoverArgs {
+    /// The survivor's configuration.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Do it. Without this, the command only says what would be lost.
+    #[arg(long)]
+    accept_loss: bool,
+}
+
+pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
+    keep_files_private();
+    let shelf = Shelf::at(&args.from);
+    let number = args.backup.map_or_else(|| shelf.newest(), Ok)?;
+    let backup = shelf.manifest(number)?;
+    let restore = |config: &NodeConfig| block_on(revival::restore(config, &serve(&config.world)?, &shelf, &backup));
+    let (name, next) = if let Some(file) = &args.config {
+        let config = NodeConfig::load(file)?;
+        restore(&config)?;
+        (config.world.name, "Start this node, and the other members with empty data folders.".to_owned())
+    } else {
+        let mut world: WorldConfig = toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
+        world.name = args.name.clone().unwrap_or(world.name);
+        world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
+        let served = serve(&world)?;
+        revival::check(&world, &served, &shelf, &backup)?;
+        if let Some(data) = &args.data {
+            restore(&new_cluster(data.clone(), &world, served.game.content_hash())?.nodes[0].1)?;
+        }
+        (world.name, args.data.as_ref().map(|data| format!("Run: marchland up --data {}", data.display())).unwrap_or_default())
+    };
+    let (cut, groups, characters, sound) = (backup.cut, backup.groups.len(), backup.characters, backup.sound);
+    if args.json {
+        let said = json!({
+            "backup": number, "world": name, "cut": cut, "groups": groups, "characters": characters, "sound": sound,
+            "restored": !args.check,
+        });
+        println!("{said}");
+        return Ok(());
+    }
+    match args.check {
+        true => println!("backup {number} of {name:?} is whole and fits this build: {groups} groups, {characters} characters"),
+        false => println!("backup {number} is restored as {name:?}: {groups} groups have their hashes of cut {cut}\n{next}"),
+    }
+    if !sound {
+        println!("The world was NOT SOUND when this backup was made.");
+    }
+    Ok(())
+}
+
+fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow::Result<Layout> {
+    ensure!(!data.join("cluster.toml").exists(), "{} holds a cluster already: choose a new folder", data.display());
+    ensure!(world.id == 1, "`up` numbers its worlds from 1, and this is world {}: restore it with --config", world.id);
+    let asked = Asked {
+        data,
+        worlds: Some(vec![world.name.clone()]),
+        ground: Some(world.ground),
+        map: world.map.clone().map(|file| OwnMap { file, content: format!("{content_hash:#018x}") }),
+        grid: Some(world.grid),
+        animals: Some(world.animals),
+        ..Asked::default()
+    };
+    Ok(Layout::open(asked, &SystemEntropy)?)
+}
+
+pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
+    keep_files_private();
+    let config = NodeConfig::load(&args.config)?;
+    let lost: Vec<_> = block_on(revival::recover(&config, args.accept_loss))?.iter().map(ToString::to_string).collect();
+    let (node, lost) = (config.node, if lost.is_empty() { "none".to_owned() } else { lost.join(", ") });
+    if !args.accept_loss {
+        bail!(
+            "nothing was changed. The world would go on with node {node} alone, and give up these nodes for good: {lost}.\n\
+             What only they had is lost, although players were told that it was done: the last moments if node {node} ran\n\
+             to the end, or else all since it stopped. Characters that were changing regions may be lost or doubled.\n\
+             If one of them can come back with its data, start it instead. If not, give this command --accept-loss."
+        );
+    }
+    println!(
+        "The world goes on with node {node} alone, on one disk. Given up: {lost}.\n\
+         1. Start node {node}, and run `marchland verify`. If the world is not sound, restore a backup.\n\
+         2. Start two nodes with empty data folders, and run `marchland admin node add` for each.\n\
+         Never start the old data folders again: together they would be a second world."
+    );
+    Ok(())
+}
