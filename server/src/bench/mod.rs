@@ -2,6 +2,7 @@
 //!
 //! Machines differ and are noisy; the ratio to a baseline that ran beside the measurement is what can be compared.
 
+mod backup;
 mod bare;
 mod border;
 mod commit;
@@ -17,6 +18,7 @@ mod ports;
 mod process;
 mod rebalance;
 mod spread;
+mod surge;
 mod upgrade;
 mod watchers;
 
@@ -29,12 +31,17 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use marchland_admin::client::{AdminCluster, cluster_status};
+use marchland_admin::verify::verify;
 use marchland_types::GroupId;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use crate::bots::{Behaviour, BotOptions, Bots, Report, Target};
 use crate::cluster::Cluster;
+use crate::seams::SystemEntropy;
+use crate::up::LocalCluster;
+use crate::up::layout::{Asked, Layout};
 
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]
@@ -68,8 +75,12 @@ enum What {
     Move(failover::MoveArgs),
     /// How long players wait when their world gets other rules while nodes are killed, beside how long they wait without.
     Upgrade(upgrade::UpgradeArgs),
-    /// How long players wait while regions are split, merged and moved, beside how long they wait without.
+    /// How long players wait while regions and nodes are changed, beside how long they wait without.
     Rebalance(rebalance::RebalanceArgs),
+    /// What the balancer makes of a crowd that walks into one corner and leaves again.
+    Surge(surge::SurgeArgs),
+    /// How much later frames come during a backup than between two. The last backup is restored, and verified.
+    Backup(backup::BackupArgs),
     /// What coming into another region costs a player, beside what it may cost.
     Handoff(handoff::HandoffArgs),
     /// What characters cost that are logged out, and a log-in among them, beside one without any.
@@ -165,6 +176,8 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
             let scratch = Scratch::new(args.dir.as_ref(), "rebalance")?;
             rebalance::run(orders, &scratch.0, !args.json).await?
         }
+        What::Surge(crowd) => surge::run(crowd, &Scratch::new(args.dir.as_ref(), "surge")?.0).await?,
+        What::Backup(backups) => backup::run(backups, &Scratch::new(args.dir.as_ref(), "backup")?.0).await?,
         What::Handoff(crossing) => {
             let scratch = Scratch::new(args.dir.as_ref(), "handoff")?;
             handoff::run(crossing, &scratch.0, !args.json).await?
@@ -195,6 +208,36 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
         false => print_outcome(&outcome),
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Measures on a cluster that is ready, and stops it whatever comes of that.
+async fn on_cluster<T>(asked: Asked, measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let mut servers = LocalCluster::start(Layout::open(asked, &SystemEntropy)?, None, None)?;
+    let outcome = match servers.until_ready().await {
+        Ok(()) => measure(&mut servers).await,
+        Err(error) => Err(error),
+    };
+    ensure!(servers.stop().await || outcome.is_err(), "a node did not stop cleanly");
+    outcome
+}
+
+/// Players on all edges, once they are in the world and its regions have settled.
+async fn players(servers: &LocalCluster, count: u32, behaviour: Behaviour) -> anyhow::Result<Bots> {
+    let ready = servers.ready();
+    let targets = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let bots = Bots::start(BotOptions { count: count as usize, targets, behaviour, ..BotOptions::default() })?;
+    bots.until_here(SETTLED_WITHIN).await?;
+    settled_owners(&Cluster::of(&ready)?, servers.layout.cluster.grid.regions() as usize).await?;
+    Ok(bots)
+}
+
+/// Ends the players. Fails unless the world is sound and they have lost nothing.
+async fn conclude(admin: &AdminCluster, bots: Bots) -> anyhow::Result<Report> {
+    let verdict = verify(&admin.current().await, SETTLED_WITHIN).await.context("the world cannot be verified")?;
+    let report = bots.stop().await;
+    ensure!(verdict.sound(), "not sound: {verdict:?}");
+    ensure!(report.sound(), "lost, doubled or taken back: {}", report.complaints.join("; "));
+    Ok(report)
 }
 
 /// The node that owns the region.

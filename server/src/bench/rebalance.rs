@@ -1,19 +1,19 @@
-//! Random splits, merges and moves under players who cross borders. Now and then a node is killed in the middle of one.
+//! Random splits, merges, moves and changes of nodes under players who cross borders. Now and then a node is killed in
+//! the middle of one.
 //!
 //! What counts is each player's longest gap between two frames during each operation. The run fails if anything is lost
-//! or doubled, if an operation does not end, or if a connection ends whose edge was not killed.
+//! or doubled, if an operation does not end, or if a connection ends whose edge was not killed or drained.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use clap::{Args, value_parser};
 use indicatif::ProgressBar;
 use marchland_admin::client::AdminCluster;
-use marchland_admin::operations::drill::{any_change, covers_exactly};
+use marchland_admin::operations::drill::{any_change, any_node_change, covers_exactly};
 use marchland_admin::operations::{self, Kind, OperateError, OperationView, State};
-use marchland_admin::verify::verify;
 use marchland_proto::storage::OperationOrder;
 use marchland_types::seam::Entropy;
 use serde_json::json;
@@ -21,17 +21,19 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::failover::plan;
 use super::handoff::kill;
-use super::{Outcome, settled_owners};
-use crate::bots::{Behaviour, BotOptions, Bots, Target, Times, Window, histogram};
+use super::{Outcome, conclude, on_cluster, players};
+use crate::bots::{Behaviour, Bots, Times, Window, histogram};
 use crate::cluster::Cluster;
 use crate::config::GridConfig;
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
-use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::layout::ClusterPlan;
 
 const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
 const REGIONS_MAX: usize = 8;
-/// For players to join, for an operation to end, and for `verify`.
+/// Three or four of them have replicas at a time.
+const MACHINES: u32 = 4;
+/// For players to come back, and for an operation to end.
 const WITHIN: Duration = Duration::from_secs(60);
 /// The baseline is measured for so long.
 const QUIET: Duration = Duration::from_secs(3);
@@ -44,10 +46,10 @@ const KILLED_WITHIN_MS: u64 = 300;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench rebalance --players 100 --operations 20 --seconds 30 --json")]
 pub(super) struct RebalanceArgs {
-    /// Players, on all three edges.
+    /// Players, on all edges.
     #[arg(long, default_value_t = 300, value_parser = value_parser!(u32).range(1..=2000))]
     players: u32,
-    /// Splits, merges and moves.
+    /// Splits, merges and moves. Every tenth adds, drains, removes or replaces a node.
     #[arg(long, default_value_t = 200, value_parser = value_parser!(u32).range(1..=100_000))]
     operations: u32,
     /// They are spread over this time.
@@ -69,41 +71,26 @@ struct Tally {
 
 pub(super) async fn run(args: &RebalanceArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GRID, ..plan("rebalance", dir)? };
-    let mut servers = LocalCluster::start(Layout::open(&plan, &SystemEntropy)?, None, None)?;
-    let outcome = measure(args, &mut servers, talk).await;
-    let clean = servers.stop().await;
-    let outcome = outcome?;
-    ensure!(clean, "a node did not stop cleanly");
-    Ok(outcome)
+    on_cluster((&plan).into(), async |servers| measure(args, servers, talk).await).await
 }
 
 async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Outcome> {
-    servers.until_ready().await?;
-    let ready = servers.ready();
-    let cluster = Cluster::of(&ready)?;
-    let targets = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
-    let bots =
-        Bots::start(BotOptions { count: args.players as usize, targets, behaviour: Behaviour::Cross, ..BotOptions::default() })?;
-    bots.until_here(WITHIN).await?;
-    settled_owners(&cluster, GRID.regions() as usize).await?;
+    servers.start_newcomer()?;
+    let cluster = Cluster::of(&servers.ready())?;
+    let bots = players(servers, args.players, Behaviour::Cross).await?;
     bots.begin_window(Window::Quiet);
     sleep(QUIET).await;
     let tally = operate(args, servers, cluster.admin(), &bots, talk).await?;
     bots.begin_window(Window::Quiet);
     sleep(AFTERMATH).await;
-    let [quiet, moved, redrawn, killed] =
-        [Window::Quiet, Window::Struck, Window::Redrawn, Window::Killed].map(|window| bots.gaps(window));
-    let verdict = verify(cluster.admin(), WITHIN).await.context("the world cannot be verified")?;
-    let report = bots.stop().await;
-    ensure!(verdict.sound(), "not sound: {verdict:?}");
+    let [quiet, moved, redrawn, killed, of_nodes] =
+        [Window::Quiet, Window::Struck, Window::Redrawn, Window::Killed, Window::Nodes].map(|window| bots.gaps(window));
+    let sent_away = bots.sent_away();
+    let report = conclude(cluster.admin(), bots).await?;
     let complaints = report.complaints.join("; ");
     ensure!(
-        report.commands_lost + report.commands_duplicated + report.rollbacks == 0,
-        "lost, doubled or taken back: {complaints}"
-    );
-    ensure!(
-        report.disconnects <= tally.cut_off,
-        "{} disconnects, {} of killed edges: {complaints}",
+        report.disconnects <= tally.cut_off + sent_away,
+        "{} disconnects, {} of killed edges, {sent_away} of drained ones: {complaints}",
         report.disconnects,
         tally.cut_off
     );
@@ -120,13 +107,13 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, talk: bool) -
             "operations": args.operations,
             "seconds": args.seconds,
             "kill_every": args.kill_every,
-            "nodes": 3,
+            "nodes": MACHINES,
             "fsync": true,
         }),
         results: json!({
             "operations": kinds,
             "took_ms": Times::of(&took),
-            "longest_gap_ms": { "move": moved, "split_or_merge": redrawn, "kill": killed },
+            "longest_gap_ms": { "move": moved, "split_or_merge": redrawn, "nodes": of_nodes, "kill": killed },
             "kills": tally.kills,
             "handoffs": report.handoffs,
             "commands_acked": report.commands_acked,
@@ -134,6 +121,7 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, talk: bool) -
             "commands_duplicated": report.commands_duplicated,
             "disconnects": report.disconnects,
             "players_of_killed_edges": tally.cut_off,
+            "players_of_drained_edges": sent_away,
         }),
         baseline: json!({ "longest_gap_ms": quiet }),
         ratios: [
@@ -159,19 +147,23 @@ async fn operate(
         bots.begin_window(match kind {
             _ if kills => Window::Killed,
             Kind::Move => Window::Struck,
+            Kind::Nodes => Window::Nodes,
             _ => Window::Redrawn,
         });
+        let sent_away = bots.sent_away();
         let id = operations::order(admin, order, false).await?.id;
         if kills {
             sleep(Duration::from_millis(SystemEntropy.next_u64() % KILLED_WITHIN_MS)).await;
-            tally.cut_off += u64::from(admin.nodes[tally.kills as usize % 3].status().await?.clients);
-            kill(servers, tally.kills % 3 + 1).await?;
+            tally.cut_off += u64::from(admin.nodes[(tally.kills % MACHINES) as usize].status().await?.clients);
+            kill(servers, tally.kills % MACHINES + 1).await?;
+            // Those of a drained edge may have come to the killed one after it was asked.
+            tally.cut_off += bots.sent_away() - sent_away;
             tally.kills += 1;
             servers.until_ready().await?;
             bots.until_here(WITHIN).await?;
         }
         let ended = operations::watch(admin, id, WITHIN, |_| ()).await?;
-        ensure!(ended.state == State::Done && ended.note.is_empty(), "{ended:?}");
+        ensure!(ended.state == State::Done && (ended.note.is_empty() || kind == Kind::Nodes), "{ended:?}");
         let world = operations::world(admin).await?;
         ensure!(covers_exactly(&world, &first), "the map does not cover the ground: {world:?}");
         tally.done.push(ended);
@@ -187,7 +179,11 @@ async fn operate(
 async fn possible_order(admin: &AdminCluster, number: u32) -> anyhow::Result<(OperationOrder, Kind)> {
     let (world, began) = (operations::world(admin).await?, Instant::now());
     loop {
-        let change = any_change(&world, REGIONS_MAX, |below| SystemEntropy.next_u64() as usize % below);
+        let below = |below| SystemEntropy.next_u64() as usize % below;
+        let change = match number % 10 {
+            5 => any_node_change(&operations::nodes(admin).await?, below),
+            _ => any_change(&world, REGIONS_MAX, below),
+        };
         let order = OperationOrder { key: number.to_string(), change: Some(change), ..OperationOrder::default() };
         match operations::order(admin, order.clone(), true).await {
             Err(OperateError::Refused(_)) if began.elapsed() < WITHIN => {}

@@ -9,7 +9,8 @@ mod ways;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep};
 
 use self::player::Player;
 pub use self::report::{Counters, Report, Times, Window};
-use self::report::{LongestGap, Shared};
+use self::report::{LongestGap, Shared, times_in};
 pub(crate) use self::token::fetch as fetch_token;
 pub(crate) use self::truth::histogram;
 use crate::seams::SystemClock;
@@ -212,7 +213,22 @@ impl Bots {
 
     /// What was measured in all windows of a kind that have ended, in milliseconds.
     pub fn gaps(&self, window: Window) -> Times {
-        self.shared.gaps(window)
+        times_in(&self.shared.gaps, window)
+    }
+
+    /// From tick to client, of all frames in windows of a kind.
+    pub fn delays(&self, window: Window) -> Times {
+        times_in(&self.shared.delays, window)
+    }
+
+    /// Connections that an edge ended because it stops or is drained.
+    pub fn sent_away(&self) -> u64 {
+        self.shared.sent_away.load(Ordering::Relaxed)
+    }
+
+    /// Has each player walk to a place, by its number, and stay near it.
+    pub fn send_to(&self, place: impl FnMut(usize) -> [f32; 2]) {
+        *self.shared.goals.lock().unwrap_or_else(PoisonError::into_inner) = (0..self.count).map(place).collect();
     }
 
     /// Lets every player ask its last question and leave.

@@ -1,6 +1,7 @@
 //! One headless player: signs in, walks, gathers, comes back when it was thrown out, and never forgets.
 
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -96,6 +97,7 @@ impl Player {
                         End::Stopped => break,
                         End::Lost(error) => {
                             truth.disconnected();
+                            self.shared.sent_away.fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
                             truth.figures.complain(format!("{}: connection lost: {error}", self.name));
                             next = self.named(&error).unwrap_or(next);
                             resume = Some(client.resume_key());
@@ -178,7 +180,7 @@ impl Player {
                     if let Some(gap) = truth.frame(&client.view, info.size_bytes, info.region, behind_ms, now) {
                         self.longest_gap.note(&self.shared, gap);
                     }
-                    self.shared.frame(info.size_bytes);
+                    self.shared.frame(info.size_bytes, behind_ms);
                     for reply in client.view.take_replies() {
                         self.reply(truth, &reply);
                         if stopping.is_some_and(|(_, seq)| seq == reply.command_seq) {
@@ -263,7 +265,8 @@ impl Player {
                         }
                     }
                     Behaviour::Wander | Behaviour::Gather | Behaviour::Crowd => {
-                        walk.step(rng, here, vein.filter(|(_, d)| *d >= REACH_M).map(|(at, _)| at));
+                        let goal = self.shared.goals.lock().unwrap_or_else(PoisonError::into_inner).get(self.number).copied();
+                        walk.step(rng, here, goal.or(vein.filter(|(_, d)| *d >= REACH_M).map(|(at, _)| at)));
                     }
                 }
                 let [x, z] = walk.direction();

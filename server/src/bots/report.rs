@@ -26,7 +26,13 @@ pub(super) struct Shared {
     finished: Mutex<Figures>,
     /// Number of the window that is being measured, if one is.
     window: AtomicU64,
-    gaps: Mutex<BTreeMap<Window, Histogram<u64>>>,
+    pub(super) gaps: ByWindow,
+    /// From tick to client.
+    pub(super) delays: ByWindow,
+    /// Connections that an edge ended because it stops or is drained.
+    pub(super) sent_away: AtomicU64,
+    /// Where each player walks to; empty leaves it to them.
+    pub(super) goals: Mutex<Vec<[f32; 2]>>,
 }
 
 /// A stretch of time for which every player's longest gap between two frames is measured.
@@ -40,9 +46,11 @@ pub enum Window {
     Redrawn,
     /// A node is killed while something else happens.
     Killed,
+    /// Nodes are added or taken out.
+    Nodes,
 }
 
-const WINDOWS: [Window; 4] = [Window::Quiet, Window::Struck, Window::Redrawn, Window::Killed];
+const WINDOWS: [Window; 5] = [Window::Quiet, Window::Struck, Window::Redrawn, Window::Killed, Window::Nodes];
 
 /// The longest gap of one player in the present window.
 #[derive(Default)]
@@ -56,11 +64,25 @@ impl LongestGap {
     pub(super) fn note(&mut self, shared: &Shared, gap: Duration) {
         let window = shared.window.load(Ordering::Relaxed);
         if window != self.window {
-            shared.gap(self);
+            record(&shared.gaps, self.window, self.longest.as_millis() as u64);
             *self = Self { window, longest: Duration::ZERO };
         }
         self.longest = self.longest.max(gap);
     }
+}
+
+type ByWindow = Mutex<BTreeMap<Window, Histogram<u64>>>;
+
+fn record(times: &ByWindow, window: u64, time_ms: u64) {
+    if window != 0 {
+        let mut times = times.lock().unwrap_or_else(PoisonError::into_inner);
+        times.entry(WINDOWS[window as usize % WINDOWS.len()]).or_insert_with(histogram).saturating_record(time_ms);
+    }
+}
+
+/// What was measured in all windows of a kind.
+pub(super) fn times_in(times: &ByWindow, window: Window) -> Times {
+    Times::of(times.lock().unwrap_or_else(PoisonError::into_inner).entry(window).or_insert_with(histogram))
 }
 
 impl Shared {
@@ -72,7 +94,8 @@ impl Shared {
         self.here.fetch_sub(1, Ordering::Relaxed);
     }
 
-    pub(super) fn frame(&self, size_bytes: usize) {
+    pub(super) fn frame(&self, size_bytes: usize, behind_ms: u64) {
+        record(&self.delays, self.window.load(Ordering::Relaxed), behind_ms);
         self.frames.fetch_add(1, Ordering::Relaxed);
         self.bytes.fetch_add(size_bytes as u64, Ordering::Relaxed);
     }
@@ -97,21 +120,6 @@ impl Shared {
         let next = |now: u64| Some((now / kinds + 1) * kinds + window as u64);
         // Never refuses.
         let _ = self.window.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next);
-    }
-
-    fn gap(&self, longest: &LongestGap) {
-        let window = match longest.window {
-            0 => return,
-            number => WINDOWS[number as usize % WINDOWS.len()],
-        };
-        let mut gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
-        let _ = gaps.entry(window).or_insert_with(histogram).record(longest.longest.as_millis() as u64);
-    }
-
-    /// The longest gap of each player in each window of a kind that has ended.
-    pub(super) fn gaps(&self, window: Window) -> Times {
-        let gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
-        gaps.get(&window).map_or_else(|| Times::of(&histogram()), Times::of)
     }
 
     pub(super) fn finish(&self, figures: &Figures) {
