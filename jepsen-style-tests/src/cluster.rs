@@ -34,7 +34,7 @@ const VERIFY_WITHIN: Duration = Duration::from_secs(60);
 /// Base ports are looked for from here, below the range from which the kernel takes ports by itself.
 const PORTS_FROM: u16 = 12_000;
 const PORTS_TO: u16 = 32_000;
-/// A cluster uses base + 101 to base + 303.
+/// A cluster uses base + 101 to base + 306.
 const PORTS_APART: u16 = 400;
 
 /// The directory of the world.
@@ -228,7 +228,7 @@ impl Cluster {
         for number in self.by_hand.keys() {
             signal(self.pid(*number)?, libc::SIGINT)?;
         }
-        for number in self.numbers()? {
+        for number in self.by_hand.keys().copied().collect::<Vec<_>>() {
             let status = self.node_ended(number, STOP_WITHIN).await?;
             ensure!(status.success(), "node {number} stopped with {status}:\n{}", self.last_words());
         }
@@ -263,8 +263,10 @@ impl Cluster {
         command.envs(environment.iter().map(|(name, value)| (name, value)));
         let child = command.process_group(0).spawn().context("cannot start the binary")?;
         let ready = self.ready.as_mut().context("the cluster does not run")?;
-        let node = ready.nodes.iter_mut().find(|node| node.id == number).context("no such node")?;
-        node.pid = child.id().context("ended at once")?;
+        // One that was added later is not in the ready file.
+        if let Some(node) = ready.nodes.iter_mut().find(|node| node.id == number) {
+            node.pid = child.id().context("ended at once")?;
+        }
         self.by_hand.insert(number, child);
         Ok(())
     }
@@ -434,7 +436,7 @@ impl Cluster {
 
     /// Compares all replicas.
     pub async fn verify(&self) -> anyhow::Result<VerifyReport> {
-        Ok(verify(&self.admin()?, VERIFY_WITHIN).await?)
+        Ok(verify(&self.admin()?.current().await, VERIFY_WITHIN).await?)
     }
 
     /// The region as its owner has it now.
@@ -543,7 +545,7 @@ fn free_base_port() -> anyhow::Result<u16> {
     let first = (std::process::id() as u16).wrapping_mul(7).wrapping_add(CLUSTERS.fetch_add(1, Ordering::Relaxed)) % blocks;
     let bases = (0..blocks).map(|i| PORTS_FROM + (first + i) % blocks * PORTS_APART);
     let free = |base: &u16| {
-        let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=3).map(move |k| base + offset + k));
+        let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=6).map(move |k| base + offset + k));
         ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
     };
     bases.into_iter().find(free).context("no block of ports is free")

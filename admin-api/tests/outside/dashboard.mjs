@@ -7,8 +7,8 @@ import { launch } from '../../../clients/web/test/browser.mjs';
 
 const [pages, ticket, folder] = process.argv.slice(2);
 const browser = await launch();
+const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
 try {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   /** @type {Error[]} */
   const problems = [];
   page.on('pageerror', (/** @type {Error} */ error) => problems.push(error));
@@ -26,6 +26,10 @@ try {
   await says('#operator', 'Signed in as');
   assert.ok(!page.url().includes(ticket));
 
+  await says('#members', '3: active');
+  await page.fill('#node', '3');
+  await page.click('#drain');
+  await says('#refusal', 'add a fourth');
   await page.fill('#line', '3');
   await page.click('#split');
   await says('#refusal', 'must lie between');
@@ -54,6 +58,9 @@ try {
   await says('#ground', 'Regions: 1');
   assert.deepEqual(problems, []);
   console.log('dashboard: ok');
+} catch (error) {
+  console.error(await page.innerText('body'));
+  throw error;
 } finally {
   await browser.close();
 }

@@ -12,10 +12,12 @@
 //! - `MARCHLAND_VERBOSE=1`: print every attempt of a player that failed.
 
 mod accounts;
+mod backups;
 mod busy;
 mod certificates;
 mod clocks;
 mod descriptors;
+mod desk;
 mod dilation;
 mod failover;
 mod first_start;
@@ -27,6 +29,7 @@ mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
 mod moving_borders;
+mod nodes;
 mod odd_replica;
 mod operations;
 mod other_build;
@@ -38,6 +41,7 @@ mod rot;
 mod rubbish;
 mod rules;
 mod scene;
+mod sleepers;
 mod stall;
 mod stored;
 mod take_over;
@@ -108,6 +112,10 @@ const TESTS: &[Test] = &[
     alone("failover_move: an operator moves a region, and nobody notices", |scene| Box::pin(failover::run(scene, Fate::Moved))),
     alone("moving_borders: borders move, and nobody notices", |scene| Box::pin(moving_borders::run(scene))),
     shared("operations: regions are split, merged and balanced, and outlive restarts", |scene| Box::pin(operations::run(scene))),
+    shared("nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene))),
+    shared("stored_backup: a backup that an earlier version wrote is restored", |scene| Box::pin(stored::backup(scene))),
+    shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
+    shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
     shared("health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
     shared("lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),
     shared("lost_mounts: nobody founds a world anew whose disks are away", |scene| Box::pin(lost_mounts::run(scene))),

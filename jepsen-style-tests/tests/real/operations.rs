@@ -1,24 +1,22 @@
 //! An operator splits, merges and moves regions by command and by HTTP, and lets the balancer do it. Players stay
 //! connected. The regions that were made outlive a crash of all nodes, and the loss of one node's folder.
 
-use std::time::Duration;
-
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Cluster;
 use marchland_jepsen::web;
 use serde_json::{Value, json};
 
+use crate::desk::Desk;
 use crate::failover::{all_here, end_bots, start_bots};
 use crate::moving_borders::judge;
 use crate::scene::{Outcome, Scene};
 
 const PLAYERS: usize = 16;
-const WITHIN: Duration = Duration::from_secs(90);
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--open-ground-m", "256", "--animals", "20"])?;
     cluster.start_by_hand().await?;
-    let desk = Desk { scene, ready_file: cluster.ready_file().display().to_string() };
+    let desk = Desk::of(scene, &cluster);
     let mut bots = start_bots(scene, &cluster, "gather", PLAYERS)?;
     all_here(&cluster, PLAYERS).await?;
     let entities = desk.admin("region list").await?["regions"][0]["entities"].clone();
@@ -68,8 +66,7 @@ async fn by_command(desk: &Desk<'_>) -> anyhow::Result<()> {
         ("operation cancel 1", "not running"),
         ("operation show 99", "no operation 99"),
     ] {
-        let answer = desk.admin(order).await;
-        ensure!(answer.as_ref().is_err_and(|error| error.to_string().contains(why)), "{order}: {answer:?}");
+        desk.refuses(order, why).await?;
     }
     desk.admin("region merge --region 1 --into 2").await.map(drop)
 }
@@ -104,25 +101,4 @@ async fn by_balancer(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
     desk.admin("balancer set --players-max 500").await?;
     ensure!(advice().await?.contains("it is paused"), "it does not say why it does nothing");
     Ok(())
-}
-
-struct Desk<'a> {
-    scene: &'a Scene,
-    ready_file: String,
-}
-
-impl Desk<'_> {
-    async fn admin(&self, line: &str) -> anyhow::Result<Value> {
-        // Each command is a process, and waiting for a result must leave the processors to the nodes.
-        tokio::time::sleep(Duration::from_millis(150)).await;
-        let arguments: Vec<&str> =
-            ["admin", "--ready-file", &self.ready_file, "--json"].into_iter().chain(line.split(' ')).collect();
-        let (status, text) = self.scene.binary.run(&arguments, WITHIN).await?;
-        ensure!(status.success(), "{line}: {text}");
-        serde_json::from_str(&text).with_context(|| format!("not one JSON document: {text}"))
-    }
-
-    async fn regions(&self) -> anyhow::Result<usize> {
-        Ok(self.admin("region list").await?["regions"].as_array().context("no regions")?.len())
-    }
 }

@@ -9,6 +9,7 @@ use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Binary;
 use ruzstd::decoding::StreamingDecoder;
 
+use crate::desk::Desk;
 use crate::scene::{Outcome, Scene};
 
 /// What was there when the stored cluster stopped.
@@ -44,6 +45,28 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(format!("{CHARACTERS} characters and {ITEMS} items, ready after {took:.1?}")))
 }
 
+pub async fn backup(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    unpack("backup-v1.tar.zst", &scene.folder.join("backups"))?;
+    Desk::of(scene, &cluster).run("restore --from ~/backups --data ~/cluster").await?;
+    cluster.start().await?;
+    Desk::of(scene, &cluster).until_well(&cluster, 3).await?;
+    let restored = cluster.verify().await?;
+    ensure!(restored.sound() && (restored.characters, restored.items) == (CHARACTERS, ITEMS), "verify: {restored:?}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown(format!("{CHARACTERS} characters and {ITEMS} items")))
+}
+
+fn unpack(fixture: &str, data: &Path) -> anyhow::Result<()> {
+    ensure!(!data.exists(), "{} exists", data.display());
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(fixture);
+    let packed = std::fs::File::open(&path).with_context(|| path.display().to_string())?;
+    let above = data.with_extension("unpacked");
+    tar::Archive::new(StreamingDecoder::new(packed)?).unpack(&above)?;
+    std::fs::rename(above.join("data"), data)?;
+    Ok(std::fs::remove_dir(&above)?)
+}
+
 /// A stored cluster.
 pub struct Stored {
     /// Name of its file.
@@ -60,13 +83,7 @@ pub const V1: Stored = Stored { file: "cluster-v1.tar.zst", cluster: "dev-680469
 impl Stored {
     /// Unpacks it into `data`, which must not exist, and makes its certificates.
     pub async fn unpack(&self, binary: &Binary, data: &Path) -> anyhow::Result<()> {
-        ensure!(!data.exists(), "{} exists", data.display());
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(self.file);
-        let packed = std::fs::File::open(&path).with_context(|| path.display().to_string())?;
-        let above = data.with_extension("unpacked");
-        tar::Archive::new(StreamingDecoder::new(packed)?).unpack(&above)?;
-        std::fs::rename(above.join("data"), data)?;
-        std::fs::remove_dir(&above)?;
+        unpack(self.file, data)?;
         self.certificates(binary, data).await
     }
 

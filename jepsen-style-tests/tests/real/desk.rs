@@ -1,0 +1,71 @@
+//! An operator at a terminal.
+
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use marchland_jepsen::cluster::Cluster;
+use serde_json::Value;
+
+use crate::scene::Scene;
+
+pub const WITHIN: Duration = Duration::from_secs(90);
+
+pub struct Desk<'a> {
+    scene: &'a Scene,
+    ready_file: String,
+}
+
+impl<'a> Desk<'a> {
+    pub fn of(scene: &'a Scene, cluster: &Cluster) -> Self {
+        Self { scene, ready_file: cluster.ready_file().display().to_string() }
+    }
+
+    /// Runs `marchland LINE`, where `~` is the test's folder. Fails with what it printed, unless it succeeds.
+    pub async fn run(&self, line: &str) -> anyhow::Result<String> {
+        // Each command is a process, and waiting for a result must leave the processors to the nodes.
+        tokio::time::sleep(Duration::from_millis(150)).await;
+        let folder = self.scene.folder.display().to_string();
+        let words: Vec<_> = line.split(' ').map(|word| word.replace('~', &folder).replace("READY", &self.ready_file)).collect();
+        let (status, text) = self.scene.binary.run(&words.iter().map(String::as_str).collect::<Vec<_>>(), WITHIN).await?;
+        ensure!(status.success(), "{line}: {text}");
+        Ok(text)
+    }
+
+    pub async fn fails(&self, line: &str, why: &str) -> anyhow::Result<()> {
+        let answer = self.run(line).await;
+        ensure!(answer.as_ref().is_err_and(|error| error.to_string().contains(why)), "{line}: {answer:?}");
+        Ok(())
+    }
+
+    pub async fn admin(&self, line: &str) -> anyhow::Result<Value> {
+        let text = self.run(&format!("admin --ready-file READY --json {line}")).await?;
+        serde_json::from_str(&text).with_context(|| format!("not one JSON document: {text}"))
+    }
+
+    pub async fn refuses(&self, order: &str, why: &str) -> anyhow::Result<()> {
+        self.fails(&format!("admin --ready-file READY {order}"), why).await
+    }
+
+    pub async fn regions(&self) -> anyhow::Result<usize> {
+        Ok(self.admin("region list").await?["regions"].as_array().context("no regions")?.len())
+    }
+
+    /// Waits until `health` finds nothing, and so many nodes vote in every group.
+    pub async fn until_well(&self, cluster: &Cluster, nodes: usize) -> anyhow::Result<()> {
+        let is_well = async || {
+            let admin = cluster.admin()?.current().await;
+            for node in &admin.nodes {
+                let groups = node.status().await?.groups;
+                ensure!(groups.iter().all(|group| group.voters.len() == nodes && group.learners.is_empty()), "{groups:?}");
+            }
+            Ok(self.admin("health").await?["serving"] == nodes)
+        };
+        cluster.until(&format!("{nodes} nodes are well"), is_well).await
+    }
+
+    /// Waits until a node that was just started could be added.
+    pub async fn until_addable(&self, cluster: &Cluster, node: u32) -> anyhow::Result<()> {
+        let dry_run = format!("node add {node} --dry-run");
+        cluster.until("the node can be added", async || self.admin(&dry_run).await.map(|_| true)).await
+    }
+}
