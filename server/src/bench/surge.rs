@@ -106,7 +106,8 @@ async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Out
     };
     let crowded = corner(&watch.until("the crowd is in the corner, and no region is overloaded", is_spread).await?);
     bots.send_to(|number| place_in(1 + number % 3));
-    watch.until("the crowd has left, and there are four regions", |world| world.regions.len() == 4).await?;
+    // A region that the crowd passes may be split as well, and stays so while a third of the players live there.
+    watch.until("the crowd has left, and the corner is one region", |world| corner(world).len() == 1).await?;
     let [quiet, busy] = [Window::Quiet, Window::Struck].map(|window| bots.delays(window));
     let ordered: Vec<_> =
         operations::list(admin, None, PAGE_MAX).await?.into_iter().rev().skip(1).map(|each| each.what).collect();
