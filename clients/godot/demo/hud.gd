@@ -61,6 +61,8 @@ func notice(text: String) -> void:
 func banner(text: String) -> void:
 	_banner_text.text = text
 	_banner.visible = not text.is_empty()
+	if _banner.visible:
+		print(text)
 
 
 func start_speaking() -> void:

@@ -62,6 +62,16 @@ try {
     }
     throw new Error(`the demo did not say: ${text}`);
   };
+  await tab.addInitScript(() => {
+    globalThis.WebSocket = class extends WebSocket {
+      /** @param {string} url @param {string[]} [protocols] */
+      constructor(url, protocols) {
+        super(url, protocols);
+        this.addEventListener('message', () => (globalThis.hasHeard = true));
+      }
+    };
+    addEventListener('keyup', () => (globalThis.hasHeard = false), true);
+  });
   // A name of its own: others belong to the accounts that took them.
   await tab.goto(`http://127.0.0.1:${server.address().port}/?name=Browser`);
   await says('Ready to enter', 120);
@@ -79,9 +89,15 @@ try {
   await keyboardIsAt('the game');
   await tab.keyboard.press('Enter', key);
   await keyboardIsAt('a field');
-  await tab.keyboard.type('Hello from a browser', key);
+  // Chromium puts keys and pictures before sockets. Without a graphics card a picture takes longer than a key, so a page
+  // that is typed at without a pause hears nothing. The client then leaves its edge, and area events are not repeated.
+  for (const letter of 'Hello from a browser') {
+    await tab.keyboard.type(letter, key);
+    await tab.waitForFunction('hasHeard');
+  }
   await tab.keyboard.press('Enter', key);
   await says('Browser: Hello from a browser');
+  if (lines.some((line) => line.includes('Connection lost'))) throw new Error('the demo lost its connection');
   console.log('ok      speaks, and hears it');
   if (picture) await tab.screenshot({ path: picture });
   failed = false;
