@@ -23,7 +23,7 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::net::Transport;
 use marchland_proto::storage::{RealmGenesis, RealmWorld, realm_entry};
-use marchland_raft::{Group, GroupStatus, Role};
+use marchland_raft::{Group, GroupStatus, Role, TURNS};
 use marchland_router::{DirectoryService, ReadError, RealmClient, RealmError, RealmService};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
@@ -37,10 +37,10 @@ const RECORD_WITHIN: Duration = Duration::from_secs(5);
 const REFUSED_PAUSE: Duration = Duration::from_secs(10);
 /// Pause before it is looked again whether a record has come.
 const PAUSE: Duration = Duration::from_millis(50);
-/// Groups that a node founds at a time; each is led before the turn of another comes. Were a thousand to elect at once, votes would
-/// come too late, and be asked for again and again.
-const FOUNDED_AT_ONCE: usize = 16;
-/// How long one of them is waited for.
+/// Groups that each of three nodes founds at a time. If a thousand were awake at once, votes would come too late, and be
+/// asked for again and again.
+const FOUNDED_AT_ONCE: usize = TURNS / 3;
+/// How long the first election of a group is waited for.
 const LED_WITHIN: Duration = Duration::from_secs(1);
 /// How long nothing is seen of other nodes' founding before this node does it in their place.
 const TURN: Duration = Duration::from_secs(2);
@@ -188,11 +188,15 @@ pub(super) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own:
 
 /// Initialises groups, and waits for each to be led.
 async fn initialise_all(groups: Vec<(Group, BTreeSet<ReplicaId>)>) -> Result<(), Unfounded> {
+    let others_wait = groups.len() > FOUNDED_AT_ONCE;
     let founded = futures::stream::iter(groups).map(|(group, members)| async move {
         let mut status = group.watch();
-        initialise(group, members).await?;
+        initialise(group.clone(), members).await?;
         // An election may fail, and comes again by itself.
         let _ = timeout(LED_WITHIN, status.wait_for(|status| status.leader.is_some())).await;
+        if others_wait {
+            group.calmed_down().await;
+        }
         Ok(())
     });
     founded.buffer_unordered(FOUNDED_AT_ONCE).try_collect().await

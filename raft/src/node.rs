@@ -28,6 +28,7 @@ use crate::scheduler;
 use crate::service::RaftService;
 use crate::snapshots::{self, Wanted};
 use crate::standby::Standby;
+use crate::turns::Turns;
 use crate::types::Raft;
 use crate::wire::refusal;
 
@@ -87,6 +88,7 @@ pub(crate) struct NodeInner {
     pulses: Arc<Pulses>,
     /// Until when other groups that were opened have their turn to elect.
     turns_until: Mutex<Option<Instant>>,
+    pub(crate) turns: Mutex<Turns>,
     tasks: Mutex<Vec<AbortHandle>>,
     /// Replicas of another world that were told of. There are as many as nodes.
     strangers: Mutex<BTreeSet<ReplicaId>>,
@@ -293,6 +295,7 @@ impl RaftNode {
             fetched: Arc::new(Semaphore::new(at_once)),
             pulses: pulses.clone(),
             turns_until: Mutex::default(),
+            turns: Mutex::default(),
             tasks: Mutex::default(),
             strangers: Mutex::default(),
         });

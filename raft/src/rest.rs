@@ -32,6 +32,7 @@ use openraft::{Instant as _, RaftMetrics, ServerState};
 use crate::api::Role;
 use crate::group::{Group, GroupInner};
 use crate::node::NodeInner;
+use crate::turns::{Act, TURNS};
 use crate::types::{LogId, TypeConfig, Vote};
 use crate::wire;
 
@@ -86,7 +87,7 @@ pub(crate) struct Pulses {
 
 /// A peer that went, or came back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Turn(ReplicaId);
+struct Change(ReplicaId);
 
 impl Pulses {
     pub(crate) fn new(every: Duration) -> Self {
@@ -152,18 +153,18 @@ impl Pulses {
     }
 
     /// Who went, or came back, since the last call.
-    fn turns(&self, now: Instant) -> Vec<Turn> {
+    fn changes(&self, now: Instant) -> Vec<Change> {
         let lost_after = self.every * LOST_AFTER_BEATS;
-        let mut turns = Vec::new();
+        let mut changes = Vec::new();
         let mut peers = self.peers();
         for (id, peer) in peers.iter_mut() {
             let Some(heard_at) = peer.heard_at else { continue };
             let live = now.saturating_duration_since(heard_at) < lost_after;
             if peer.live.replace(live).is_some_and(|before| before != live) {
-                turns.push(Turn(*id));
+                changes.push(Change(*id));
             }
         }
-        turns
+        changes
     }
 
     /// Nothing is at rest: who was not wanted of late is asked no more.
@@ -201,30 +202,35 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
     });
     futures::future::join_all(asks).await;
     let now = Instant::now();
-    let turns = pulses.turns(now);
+    let changes = pulses.changes(now);
     // There may be thousands of groups: nothing is looked up while nothing happens.
     let any_wakes = pulses.any_wakes(now);
-    if !full && turns.is_empty() && !any_wakes {
+    if !full && changes.is_empty() && !any_wakes {
         return;
     }
     let (mut number, mut rests) = (0, false);
-    for Group(group) in node.groups().iter() {
+    let mut groups = node.groups().to_vec();
+    if groups.len() > TURNS {
+        // Not all can wake at once: those that have lost their leader come first.
+        groups.sort_by_cached_key(|group| !matches!(group.0.rest(), Rest::Idle(leader) if changes.contains(&Change(leader))));
+    }
+    for Group(group) in &groups {
         if group.fault().is_some() {
             group.tell_that_it_ended();
             continue;
         }
         match group.rest() {
             Rest::Awake => {}
-            Rest::Wakes(at) if now >= at => group.ticks_again(),
+            Rest::Wakes(at) if now >= at => node.in_turn(group, Act::Tick),
             Rest::Wakes(_) => rests = true,
             Rest::Idle(_) => {
                 rests = true;
                 // Planted: whoever rests does not look who is gone.
                 if !planted!("rest-outlives-leader")
-                    && !turns.is_empty()
-                    && group.status().voters.iter().any(|voter| turns.contains(&Turn(*voter)))
+                    && !changes.is_empty()
+                    && group.status().voters.iter().any(|voter| changes.contains(&Change(*voter)))
                 {
-                    group.wake(APART * number);
+                    node.in_turn(group, Act::Wake(APART * number));
                     number += 1;
                 }
             }
@@ -260,15 +266,17 @@ impl GroupInner {
 
     /// It was opened just now, perhaps with a thousand others: its election timer starts when it is its turn. Entries, and whoever else elects,
     /// are heard before.
-    pub(crate) fn take_turn(self: &Arc<Self>, node: &NodeInner) {
-        let Some(turn) = node.next_turn() else { return };
+    pub(crate) fn take_turn(self: &Arc<Self>, node: &Arc<NodeInner>) {
+        let Some(turn) = node.next_turn().or_else(|| (!node.try_turn(self, Act::Tick)).then(Instant::now)) else { return };
         self.raft().runtime_config().tick(false);
         *self.rest_mut() = Rest::Wakes(turn);
         let group = Arc::downgrade(self);
         tokio::spawn(async move {
             tokio::time::sleep_until(turn).await;
-            if let Some(group) = group.upgrade() {
-                group.ticks_again();
+            if let Some(group) = group.upgrade()
+                && let Some(node) = group.node.upgrade()
+            {
+                node.in_turn(&group, Act::Tick);
             }
         });
     }
@@ -387,6 +395,18 @@ impl GroupInner {
         }
     }
 
+    /// Stops the election timer of a replica that does not lead. Returns whether it did.
+    pub(crate) fn stop_electing(&self) -> bool {
+        // The role is read under the lock: a replica that wins after that finds the state that `ticks_again` ends.
+        let mut state = self.rest_mut();
+        let stops = *state == Rest::Awake && self.raft().metrics().borrow_watched().state != ServerState::Leader;
+        if stops {
+            *state = Rest::Wakes(Instant::now());
+            self.raft().runtime_config().tick(false);
+        }
+        stops
+    }
+
     /// Wakes the group, if it rests, and waits until a majority has answered this leader, but not for long.
     pub(crate) async fn wake_and_be_heard(self: &Arc<Self>) {
         if !matches!(self.rest(), Rest::Idle(_)) {
@@ -454,20 +474,20 @@ mod tests {
     const GROUP: GroupId = GroupId(7);
 
     #[test]
-    fn a_peer_lives_while_it_answers_and_each_turn_is_told_once() {
+    fn a_peer_lives_while_it_answers_and_each_change_is_told_once() {
         let pulses = Pulses::new(EVERY);
         let began = Instant::now();
         assert!(pulses.is_idle());
         assert!(!pulses.want(PEER, GROUP, began, false), "nothing was heard yet");
-        assert_eq!(pulses.turns(began), [], "who was never heard did not go");
+        assert_eq!(pulses.changes(began), [], "who was never heard did not go");
         pulses.answered(PEER, began);
-        assert_eq!(pulses.turns(began), [], "nor did it come back");
+        assert_eq!(pulses.changes(began), [], "nor did it come back");
         assert!(pulses.want(PEER, GROUP, began, false) && pulses.is_live(PEER));
-        assert_eq!(pulses.turns(began + EVERY * 2), []);
-        assert_eq!(pulses.turns(began + EVERY * 3), [Turn(PEER)], "it is gone");
-        assert_eq!(pulses.turns(began + EVERY * 4), []);
+        assert_eq!(pulses.changes(began + EVERY * 2), []);
+        assert_eq!(pulses.changes(began + EVERY * 3), [Change(PEER)], "it is gone");
+        assert_eq!(pulses.changes(began + EVERY * 4), []);
         pulses.answered(PEER, began + EVERY * 5);
-        assert_eq!(pulses.turns(began + EVERY * 5), [Turn(PEER)], "it is back");
+        assert_eq!(pulses.changes(began + EVERY * 5), [Change(PEER)], "it is back");
     }
 
     #[test]
@@ -494,7 +514,11 @@ mod tests {
         pulses.stay_wanted(later);
         pulses.forget(began + WANTED_FOR);
         assert!(!pulses.is_idle());
-        assert_eq!(pulses.turns(later + WANTED_FOR), [Turn(PEER)], "a node that stood still has not forgotten whom it watches");
+        assert_eq!(
+            pulses.changes(later + WANTED_FOR),
+            [Change(PEER)],
+            "a node that stood still has not forgotten whom it watches"
+        );
         pulses.forget(later + WANTED_FOR);
         assert!(pulses.is_idle());
     }

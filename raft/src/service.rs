@@ -137,6 +137,9 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             {
                 return Ok(Body::VoteAnswer(wire::vote_answer_out(&answer)));
             }
+            if let Some(node) = group.node.upgrade() {
+                node.join_turn(group);
+            }
             let answer = if vote.pre { raft.pre_vote(request).await } else { raft.vote(request).await };
             Ok(Body::VoteAnswer(wire::vote_answer_out(&answer.map_err(|e| stopped(&e))?)))
         }

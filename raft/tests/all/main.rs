@@ -7,5 +7,6 @@ mod refusals;
 mod rest;
 mod stall;
 mod support;
+mod turns;
 mod upkeep;
 mod waiting;
