@@ -5,7 +5,7 @@ use std::fmt;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest};
 use marchland_proto::codes::Code;
-use marchland_proto::net::{PeerCertificate, Role, Serial};
+use marchland_proto::net::{PeerCertificate, Role};
 
 use crate::AdminBackend;
 use crate::operations::describe;
@@ -14,7 +14,7 @@ use crate::operations::describe;
 #[derive(Clone)]
 pub(crate) struct Operator {
     name: String,
-    serial: Serial,
+    pub(crate) certificate: PeerCertificate,
     /// Viewers only look.
     pub(crate) gives_orders: bool,
 }
@@ -22,11 +22,11 @@ pub(crate) struct Operator {
 impl Operator {
     /// `None` for a node.
     pub(crate) fn of(certificate: &PeerCertificate) -> Option<Self> {
-        let PeerCertificate { identity, name, serial, .. } = certificate;
+        let PeerCertificate { identity, name, .. } = certificate;
         let has = |role| identity.roles.contains(&role);
         // Certificates that were made for a number have no name of a person.
         let name = name.clone().unwrap_or_else(|| identity.to_string());
-        let operator = Self { name, serial: serial.clone(), gives_orders: has(Role::Admin) };
+        let operator = Self { name, certificate: certificate.clone(), gives_orders: has(Role::Admin) };
         (operator.gives_orders || has(Role::Viewer)).then_some(operator)
     }
 
@@ -56,7 +56,7 @@ impl Operator {
 
 impl fmt::Display for Operator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} (certificate {})", self.name, self.serial)
+        write!(f, "{} (certificate {})", self.name, self.certificate.serial)
     }
 }
 

@@ -1,10 +1,12 @@
 //! Sign-ins to the HTTP API. A browser has no certificate, so an operator who has one gives the node a random ticket
-//! over gRPC. Its holder has that operator's name and role until it ends, or the node restarts.
+//! over gRPC. Its holder has that operator's name and role until it ends, the certificate is denied, or the node
+//! restarts.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use marchland_proto::net::Denied;
 use tokio::time::Instant;
 
 use crate::operator::Operator;
@@ -41,6 +43,11 @@ impl Tickets {
         held.retain(|_, (other, _)| other.name() != operator.name());
         held.insert(digest(ticket), (operator, Instant::now() + Duration::from_mins(minutes.into())));
         Ok(())
+    }
+
+    /// Ends the tickets that were made with these certificates.
+    pub fn deny(&self, denied: &Denied) {
+        self.valid().retain(|_, (operator, _)| !denied.has(&operator.certificate));
     }
 
     pub(crate) fn holder(&self, ticket: &str) -> Option<Operator> {

@@ -10,8 +10,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 use anyhow::Context;
-use marchland_admin::AdminToken;
-use marchland_proto::net::{ClusterSecurity, Fault, Flaw, PlayersTls, flaws_for_players, flaws_of_node};
+use marchland_admin::{AdminBackend, AdminToken};
+use marchland_proto::net::{ClusterSecurity, Denied, Fault, Flaw, PlayersTls, flaws_for_players, flaws_of_node};
 use marchland_router::Accounts;
 use marchland_types::seam::Clock;
 use marchland_types::text;
@@ -105,6 +105,9 @@ fn of_cluster<C: Clock>(config: &NodeConfig, security: ClusterSecurity, admin: A
         let flaws = flaws_of_node(&files, super::process::now());
         worth_it(flaws.into_iter().filter(|flaw| !matches!(flaw.what, Fault::Denied { .. })), &admin)?;
         security.reload(&files)?;
+        if let Some(list) = &files.denied {
+            admin.tickets().deny(&Denied::load(list)?);
+        }
         admin.set_certificates(certificates(&config)?);
         Ok(())
     })

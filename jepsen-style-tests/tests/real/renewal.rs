@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, REGION};
+use marchland_jepsen::web;
 
 use crate::certificates::cluster_name;
 use crate::scene::{Load, Outcome, Scene};
@@ -77,10 +78,16 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     load.until_acknowledged(GOES_ON).await?;
     ensure!(desk.admin(&cluster, &ada, &["cluster", "status"]).await?.0, "nobody denied ada yet");
+    let signed_in = desk.admin(&cluster, &ada, &["dashboard", "sign-in"]).await?.1;
+    let ticket = signed_in.split_whitespace().skip_while(|word| *word != "ticket").nth(1).context("no ticket")?;
+    let http = cluster.ready()?.nodes[0].http.clone();
+    let with_ticket = async || anyhow::Ok(web::call(&http, "/api/v1/operations", ticket, None).await?.0);
+    ensure!(with_ticket().await? == 200, "the ticket is not taken: {signed_in}");
     let certificate = ada.with_extension("pem").display().to_string();
     let line = desk.call(&["certs", "deny", "--certificate", &certificate]).await?;
     std::fs::write(&list, line)?;
     cluster.until("ada is denied", async || Ok(!desk.admin(&cluster, &ada, &["cluster", "status"]).await?.0)).await?;
+    cluster.until("ada's ticket has ended", async || Ok(with_ticket().await? == 401)).await?;
     ensure!(desk.admin(&cluster, &eve, &["cluster", "status"]).await?.0, "somebody else is denied, too");
 
     load.settle().await?;
