@@ -14,6 +14,7 @@ use clap::Args;
 use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_admin::seed::seed;
+use marchland_admin::status::ReplicaView;
 use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
 use marchland_proto::net::TokioTransport;
 use marchland_types::{GroupId, RegionId, WorldId};
@@ -94,7 +95,7 @@ struct Taken {
 struct Restart {
     /// Until every region has an owner.
     restart_ms: u64,
-    /// Until those have one that were awake; absent when all slept.
+    /// Until those have one that had players; absent when none had.
     #[serde(skip_serializing_if = "Option::is_none")]
     restart_awake_ms: Option<u64>,
 }
@@ -212,9 +213,13 @@ async fn taken(
 
 /// Regions that sleep, by what their owners say.
 async fn sleepers(cluster: &Cluster) -> BTreeSet<String> {
+    regions_that(cluster, |group| group.asleep).await
+}
+
+async fn regions_that(cluster: &Cluster, holds: impl Fn(&ReplicaView) -> bool) -> BTreeSet<String> {
     let view = cluster_status(cluster.admin()).await;
     let groups = view.nodes.iter().filter_map(|node| node.status.as_ref()).flat_map(|status| &status.groups);
-    groups.filter(|group| group.is_region() && group.owner && group.asleep).map(|group| group.group.clone()).collect()
+    groups.filter(|group| group.is_region() && group.owner && holds(group)).map(|group| group.group.clone()).collect()
 }
 
 async fn until_all_sleep(cluster: &Cluster, regions: usize) -> anyhow::Result<()> {
@@ -320,9 +325,10 @@ async fn first_frame(target: &Target, name: &str) -> anyhow::Result<(RegionId, D
 
 /// Stops all nodes, whoever plays, and starts them again.
 async fn restart(servers: &mut LocalCluster, cluster: &Cluster, regions: usize) -> anyhow::Result<Restart> {
-    let asleep = sleepers(cluster).await;
+    // Other regions that are awake may fall asleep while the nodes stop.
+    let played = regions_that(cluster, |group| group.sessions > 0).await;
     let awake: BTreeSet<GroupId> =
-        owners_now(cluster.admin()).await.into_keys().filter(|region| !asleep.contains(&region.to_string())).collect();
+        owners_now(cluster.admin()).await.into_keys().filter(|region| played.contains(&region.to_string())).collect();
     ensure!(servers.stop().await, "a node did not stop cleanly before its restart");
     let began = Instant::now();
     for number in 1..=3 {

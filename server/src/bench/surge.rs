@@ -127,6 +127,7 @@ async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Out
             "tick_to_client_ms": busy,
             "commands_acked": report.commands_acked,
             "disconnects": report.disconnects,
+            "complaints": report.complaints,
         }),
         baseline: json!({ "tick_to_client_ms": quiet, "time_rate": { "min": rate_before } }),
         ratios: [("p99_to_quiet".to_owned(), busy.p99 as f64 / quiet.p99.max(1) as f64)].into(),
