@@ -270,6 +270,22 @@ fn what_the_system_refuses_for_a_while_is_written_later_and_acknowledged_then() 
 }
 
 #[test]
+fn the_writer_rests_while_the_system_does_not_let_a_segment_retire() {
+    let disk = SimDisk::new(1);
+    let (log, mut writer) = open(&disk);
+    for _ in 0..12 {
+        append(&log, &mut writer, GROUP, 1, 1000);
+    }
+    disk.refuse(Some(Refusal::Descriptors));
+    log.submit(GROUP, LogOp::Purge(entry(1, 11, 0).position), outcome().1);
+    assert!((0..10).any(|_| writer.turn() == Turn::Idle));
+    assert!(writer.segments.contains_key(&1));
+    disk.refuse(None);
+    append(&log, &mut writer, GROUP, 1, 100);
+    assert!(!writer.segments.contains_key(&1));
+}
+
+#[test]
 fn the_journal_gives_way_when_the_disk_is_full() {
     let disk = SimDisk::new(1);
     let options = LogOptions { retain_bytes: 1 << 20, ..small() };

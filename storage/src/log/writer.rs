@@ -216,9 +216,11 @@ impl<D: Disk> LogWriter<D> {
         for done in taken.operations.into_iter().filter_map(|queued| queued.done) {
             done(Ok(()));
         }
+        // A segment that the system does not let retire waits for the next batch. To try again at once would spin.
+        let copies = taken.cleaning.more && taken.cleaning.retire.is_none();
         match self.tidy(&taken.cleaning, batch_bytes) {
             Err((what, error)) => self.poison(what, &error),
-            Ok(tidied) if tidied || operations > 0 || taken.cleaning.more => Turn::Wrote { operations, bytes: batch_bytes },
+            Ok(tidied) if tidied || operations > 0 || copies => Turn::Wrote { operations, bytes: batch_bytes },
             Ok(_) => {
                 let state = self.shared.lock();
                 match (state.queue.is_empty(), state.closed) {
