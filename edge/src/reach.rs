@@ -4,6 +4,9 @@
 //! hears only from the node in its own process is cut off, and tells its clients to use another edge. An election does
 //! not trigger this, because nodes still answer during one.
 //!
+//! An edge may also reach some nodes, but not a region's owner. Their answers then show that the region goes on. Its
+//! players must leave before the owner takes them for gone.
+//!
 //! Pure: time and answers go in.
 
 use std::collections::BTreeMap;
@@ -15,6 +18,10 @@ use marchland_types::NodeId;
 const CUT_OFF: Duration = Duration::from_millis(400);
 /// How often they are asked.
 const ASK_EVERY: Duration = Duration::from_millis(100);
+/// A new owner is heard in less.
+const OWNER_UNHEARD: Duration = Duration::from_secs(3);
+/// More entries than were under way when an owner died: a second of ticks.
+const GOES_ON_ENTRIES: u64 = 20;
 
 /// What is known of the other nodes.
 #[derive(Debug, Default)]
@@ -50,6 +57,12 @@ impl Reach {
     /// A node said something, whatever it was.
     pub(crate) fn heard(&mut self, now: Duration, node: NodeId) {
         self.heard_at.insert(node, now);
+    }
+
+    /// Whether a region goes on without this edge. A follower names its owner, and is `ahead` of the last tick here.
+    pub(crate) fn is_left_out(&self, now: Duration, served_at: Duration, owner: NodeId, ahead: u64) -> bool {
+        let last = self.heard_at.get(&owner).map_or(served_at, |at| served_at.max(*at));
+        ahead >= GOES_ON_ENTRIES && now.saturating_sub(last) >= OWNER_UNHEARD
     }
 
     /// Time passed, and some region is silent or none is.
@@ -94,6 +107,16 @@ mod tests {
         assert_eq!(reach.look(ms(1_100), true, &NODES), Look::Ask);
         assert_eq!(reach.look(ms(1_400), true, &NODES), Look::CutOff);
         assert_eq!(reach.look(ms(1_420), true, &NODES), Look::Ask, "whoever comes next is given as much time");
+    }
+
+    #[test]
+    fn a_region_that_goes_on_at_an_unheard_owner_has_left_this_edge_out() {
+        let mut reach = Reach::new(Some(NodeId(1)));
+        assert!(reach.is_left_out(ms(4_000), ms(1_000), NodeId(2), 60));
+        assert!(!reach.is_left_out(ms(3_999), ms(1_000), NodeId(2), 60));
+        assert!(!reach.is_left_out(ms(60_000), ms(1_000), NodeId(2), 2), "it stands still for every edge");
+        reach.heard(ms(3_900), NodeId(2));
+        assert!(!reach.is_left_out(ms(4_000), ms(1_000), NodeId(2), 60), "its owner answers");
     }
 
     #[test]

@@ -27,6 +27,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         self.state.borrow_mut().reach.heard(arrived, node);
         for batch in &message.regions {
             self.handle_batch(node, batch, arrived);
+            self.leave_if_left_out(batch, arrived);
         }
     }
 

@@ -353,18 +353,19 @@ impl Hub {
     pub fn gone(&mut self, leader: Option<ReplicaId>) {
         let edges: Vec<_> = self.links.keys().copied().collect();
         for edge in edges {
-            self.tell_gone(edge, leader);
+            self.tell_gone(edge, leader, LogIndex(0));
         }
     }
 
-    /// Tells one edge that the region is owned elsewhere.
-    pub fn tell_gone(&mut self, edge: EdgeId, leader: Option<ReplicaId>) {
+    /// Tells one edge that the region is owned elsewhere. By `applied`, unless it is 0, the edge sees whether it goes on there.
+    pub fn tell_gone(&mut self, edge: EdgeId, leader: Option<ReplicaId>, applied: LogIndex) {
         self.reset(edge);
         let Some(link) = self.links.get_mut(&edge) else { return };
         link.unaware = true;
         let batch = RegionBatch {
             group: self.group.0,
             region: self.region.0,
+            index: applied.0,
             gone: Some(RegionGone { leader: leader.map_or(0, |l| l.0) }),
             ..RegionBatch::default()
         };
@@ -386,7 +387,7 @@ impl Hub {
     pub fn announce_to(&mut self, edge: EdgeId, stamp: Stamp) {
         // One that believes that it is still followed would take the announcement for a tick in which nothing moved.
         if self.links.get(&edge).is_some_and(|link| link.missed_gone) {
-            self.tell_gone(edge, None);
+            self.tell_gone(edge, None, LogIndex(0));
         }
         if self.links.get(&edge).is_some_and(|link| link.missed_gone) {
             return;

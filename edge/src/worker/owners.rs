@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use marchland_proto::cluster::{EdgeToNode, EdgeToRegion};
+use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, RegionBatch};
 use marchland_proto::net::Transport;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{GroupId, NodeId, point};
+use marchland_types::{GroupId, NodeId, ReplicaId, point};
 use tokio::sync::mpsc;
 
 use super::{State, Worker};
@@ -130,6 +130,24 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 self.send_away(|session, other, out| session.handle_cut_off(other, out));
             }
         }
+    }
+
+    /// Sends a region's players to other edges, if a follower's answer shows that only this edge misses its owner.
+    pub(crate) fn leave_if_left_out(self: &Rc<Self>, batch: &RegionBatch, now: Duration) {
+        let Some(gone) = batch.gone.filter(|gone| gone.leader != 0) else { return };
+        let (group, owner) = (GroupId(batch.group), ReplicaId(gone.leader).node());
+        let conns: Vec<_> = {
+            let state = self.state.borrow();
+            let Some(region) = state.regions.get(&group).filter(|region| region.idle_since.is_none()) else { return };
+            let ahead = batch.index.saturating_sub(state.views[region.view].index());
+            if region.sessions.is_empty() || !state.reach.is_left_out(now, region.route.served_at(), owner, ahead) {
+                return;
+            }
+            region.sessions.values().cloned().collect()
+        };
+        tracing::warn!(%group, %owner, "the region goes on at a node that does not answer: its clients are sent to other edges");
+        self.shared.counters.cut_off();
+        self.send_these_away(&conns, |session, other, out| session.handle_cut_off(other, out));
     }
 
     /// A stream to a node is up: every region that is looked for there is asked for.

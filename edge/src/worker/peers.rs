@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tonic::transport::Channel;
 
 use super::Worker;
+use crate::connection::ConnRef;
 use crate::{EdgePeers, OtherEdge, links};
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
@@ -59,16 +60,24 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
 
     /// Tells every client where else to go: to edges in turn that seem to be there.
     pub(super) fn send_away(self: &Rc<Self>, why: impl Fn(&mut Session, &str, &mut Vec<Effect>)) {
+        let all: Vec<_> = self.state.borrow().connections.values().cloned().collect();
+        self.send_these_away(&all, why);
+    }
+
+    pub(super) fn send_these_away(
+        self: &Rc<Self>,
+        conns: &[ConnRef<T::Stream>],
+        why: impl Fn(&mut Session, &str, &mut Vec<Effect>),
+    ) {
         let peers = self.peers.borrow();
-        let (all, others) = {
+        let others: Vec<_> = {
             let state = self.state.borrow();
             // A node that is an edge alone has no link, and may well be there.
             let there = |other: &&OtherEdge| state.links.get(&other.node).is_none_or(|link| link.up.is_some());
-            let all: Vec<_> = state.connections.values().cloned().collect();
-            (all, peers.other_edges.iter().filter(there).collect::<Vec<_>>())
+            peers.other_edges.iter().filter(there).collect()
         };
         let others = if others.is_empty() { peers.other_edges.iter().collect() } else { others };
-        for (i, conn) in all.iter().enumerate() {
+        for (i, conn) in conns.iter().enumerate() {
             let other = others.get(i % others.len().max(1)).map_or("", |other| other.ws.as_str());
             self.drive(conn, |session, _, _, out| why(session, other, out));
         }

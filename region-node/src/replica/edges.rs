@@ -36,7 +36,7 @@ impl<G: Game> Replica<G> {
     fn edge_message(&mut self, edge: EdgeId, message: EdgeToRegion) {
         if !self.is_owner() {
             let leader = self.leader();
-            self.hub.tell_gone(edge, leader);
+            self.hub.tell_gone(edge, leader, self.stamp().index);
             return;
         }
         if message.reset {
