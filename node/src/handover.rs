@@ -93,7 +93,8 @@ async fn hand_over(groups: Vec<Group>) -> HandedOver {
     HandedOver { handed_over, kept: outcomes.len() - handed_over }
 }
 
-/// Leaves what this node leads to others while its disk has no room for new work. Runs until it is dropped.
+/// Leaves what this node leads to others while its disk has no room for new work, or it gets no sockets. Runs until it is
+/// dropped.
 pub(super) async fn make_way(raft: RaftNode) {
     let mut short_since = None;
     loop {
@@ -105,20 +106,21 @@ pub(super) async fn make_way(raft: RaftNode) {
                 tracing::info!("the disk of the data folder has room again: new work is taken on");
                 metrics::gauge!("marchland_disk_short").set(0.0);
             }
-            continue;
-        }
-        if short_since.is_none() {
+        } else if short_since.is_none() {
+            short_since = Some(Instant::now());
             tracing::error!("the disk of the data folder is nearly full: new work is refused here until there is room");
             metrics::gauge!("marchland_disk_short").set(1.0);
         }
-        if short_since.get_or_insert_with(Instant::now).elapsed() < SHORT_FOR {
-            continue;
-        }
+        let lacks = match short_since {
+            Some(since) if since.elapsed() >= SHORT_FOR => "room",
+            _ if raft.is_short_of_descriptors() => "file descriptors",
+            _ => continue,
+        };
         for group in groups.iter().filter(|group| leads(group)) {
             for heir in group.heirs() {
                 match group.transfer_leadership(heir).await {
                     Ok(()) => {
-                        tracing::warn!(group = %group.id(), %heir, "handed over for want of room");
+                        tracing::warn!(group = %group.id(), %heir, "handed over for want of {lacks}");
                         break;
                     }
                     Err(error) => tracing::debug!(group = %group.id(), %heir, %error, "not taken over"),

@@ -118,7 +118,9 @@ impl GroupInner {
     /// What this replica says of itself to whoever leads.
     pub(crate) fn word(&self) -> Word {
         let applied = self.state.applied().unwrap_or_default().index;
-        Word { applied, short_of_room: self.is_short_of_room(), fit: self.state.machine().fit() }
+        let short_of_room =
+            self.is_short_of_room() || self.node.upgrade().is_some_and(|node| node.links().descriptors.are_short());
+        Word { applied, short_of_room, fit: self.state.machine().fit() }
     }
 
     fn is_short_of_room(&self) -> bool {

@@ -16,6 +16,7 @@
 //! `openraft`, to errors. What matters is logged here.
 
 mod api;
+mod descriptors;
 mod folders;
 mod group;
 mod halt;

@@ -23,6 +23,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 use tonic::transport::Channel;
 
+use crate::descriptors::Descriptors;
 use crate::folders::{FolderTag, Folders};
 use crate::options::AddressBook;
 use crate::wire::{self, refusal};
@@ -120,6 +121,7 @@ pub(crate) struct Endpoint {
     pub(crate) queue: usize,
     pub(crate) addresses: Arc<dyn AddressBook>,
     pub(crate) connector: Connector,
+    pub(crate) descriptors: Arc<Descriptors>,
 }
 
 /// Keeps one channel to a node while its address stays the same.
@@ -206,11 +208,10 @@ impl Endpoint {
                 Lane::Control => client.control(batches).await,
             }
         };
-        match tokio::time::timeout(CONNECT_TIMEOUT, open).await {
-            Ok(Ok(answers)) => Ok((out, answers.into_inner())),
-            Ok(Err(status)) => Err(status.to_string()),
-            Err(_) => Err(format!("no stream within {CONNECT_TIMEOUT:?}")),
-        }
+        let opened =
+            tokio::time::timeout(CONNECT_TIMEOUT, open).await.map_err(|_| format!("no stream within {CONNECT_TIMEOUT:?}"))?;
+        self.descriptors.tried(opened.as_ref().err().map(|status| status as _));
+        Ok((out, opened.map_err(|status| status.to_string())?.into_inner()))
     }
 
     /// Runs until the stream breaks (with the reason), or until nobody is left to send.

@@ -24,6 +24,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::api::{Fit, Snapshot};
+use crate::descriptors::Descriptors;
 use crate::folders::{FolderTag, Folders};
 use crate::link::{ChannelCell, Connector, Endpoint, Haste, Lane, Link, LinkError};
 use crate::options::{AddressBook, Limits, Timings};
@@ -46,6 +47,7 @@ pub(crate) struct Links {
     pub(crate) limits: Limits,
     addresses: Arc<dyn AddressBook>,
     connector: Connector,
+    pub(crate) descriptors: Arc<Descriptors>,
     /// Snapshots sent at once.
     sending: Semaphore,
     peers: Mutex<Peers>,
@@ -67,7 +69,7 @@ impl Links {
         connector: Connector,
     ) -> Self {
         let sending = Semaphore::new(limits.snapshots_at_once);
-        Self { me, folder, timings, limits, addresses, connector, sending, peers: Mutex::default() }
+        Self { me, folder, timings, limits, addresses, connector, descriptors: Arc::default(), sending, peers: Mutex::default() }
     }
 
     /// What a call to a replica says of folders.
@@ -93,6 +95,7 @@ impl Links {
                 queue: self.limits.link_queue,
                 addresses: self.addresses.clone(),
                 connector: self.connector.clone(),
+                descriptors: self.descriptors.clone(),
             }
             .start()
         });

@@ -316,6 +316,12 @@ impl RaftNode {
         self.0.me()
     }
 
+    /// Whether the system has refused a socket to a peer of late.
+    #[must_use]
+    pub fn is_short_of_descriptors(&self) -> bool {
+        self.0.links.descriptors.are_short()
+    }
+
     /// Every group that the log knows, open or not, sorted: a node opens all of them at its start.
     #[must_use]
     pub fn known_groups(&self) -> Vec<GroupId> {

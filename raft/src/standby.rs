@@ -15,7 +15,7 @@ use crate::api::Fit;
 pub(crate) struct Word {
     /// The last entry that it has applied; index 0 is unsaid.
     pub(crate) applied: LogIndex,
-    /// Its disk has no room for new work.
+    /// Its disk has no room for new work, or its node gets no sockets.
     pub(crate) short_of_room: bool,
     /// Whether its build can go on from its state.
     pub(crate) fit: Fit,
