@@ -7,16 +7,16 @@ use anyhow::anyhow;
 use clap::Args;
 use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate};
 use marchland_raft::testkit::commit_latencies;
-use marchland_storage::disk::{Disk, DiskFile, RealDisk};
+use marchland_storage::disk::RealDisk;
 use marchland_storage::log::{LogOptions, SharedLog};
 use marchland_types::{NodeId, WorldId};
 use serde_json::json;
-use tokio::time::Instant;
 
 use super::Outcome;
+use super::disk::fdatasync_us;
 
 /// Bare syncs that are timed.
-const PROBES: u64 = 500;
+const PROBES: usize = 500;
 
 /// Arguments of `marchland bench commit`.
 #[derive(Args, Clone, Debug)]
@@ -57,7 +57,7 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
         logs.push(log);
     }
     let logs = <[SharedLog; 3]>::try_from(logs).map_err(|_| anyhow!("three logs"))?;
-    let before = fdatasync_us(dir, args.payload_bytes)?;
+    let before = fdatasync_us(dir, args.payload_bytes, |done| done < PROBES)?;
     let figures = commit_latencies(
         &TokioTransport,
         &|node: NodeId| securities[node.0 as usize - 1].clone(),
@@ -71,7 +71,7 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
     .map_err(|e| anyhow!(e))?;
     // On both sides of the measurement, for a disk that changes its mind.
     let mut probes = before;
-    probes.extend(fdatasync_us(dir, args.payload_bytes)?);
+    probes.extend(fdatasync_us(dir, args.payload_bytes, |done| done < PROBES)?);
     probes.sort_unstable();
     let ms = |us: u64| us as f64 / 1000.0;
     let sync = |share: f64| ms(probes[((probes.len() - 1) as f64 * share) as usize]);
@@ -91,22 +91,4 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
         baseline: json!({ "fdatasync_ms": { "p50": sync(0.5), "p99": sync(0.99), "max": sync(1.0) } }),
         ratios: [("commit_to_fdatasync_p50".to_owned(), commit(0.5) / sync(0.5).max(0.001))].into(),
     })
-}
-
-/// Times of writing and syncing one command, in microseconds.
-fn fdatasync_us(dir: &Path, size_bytes: usize) -> anyhow::Result<Vec<u64>> {
-    let path = dir.join("probe");
-    let mut file = RealDisk.create(&path)?;
-    file.write_all_at(&vec![0; 4 << 20], 0)?;
-    file.sync_data()?;
-    let bytes = vec![0x5a; size_bytes];
-    let mut times = Vec::new();
-    for round in 0..PROBES {
-        let at = Instant::now();
-        file.write_all_at(&bytes, round * 4096)?;
-        file.sync_data()?;
-        times.push(at.elapsed().as_micros() as u64);
-    }
-    RealDisk.remove(&path)?;
-    Ok(times)
 }

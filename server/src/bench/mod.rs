@@ -7,6 +7,7 @@ mod bare;
 mod border;
 mod commit;
 mod crowd;
+mod disk;
 mod dormant;
 mod failover;
 mod handoff;

@@ -19,6 +19,7 @@ use marchland_types::seam::Entropy;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::disk::probed;
 use super::failover::plan;
 use super::handoff::kill;
 use super::{Outcome, conclude, on_cluster, players};
@@ -71,16 +72,16 @@ struct Tally {
 
 pub(super) async fn run(args: &RebalanceArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GRID, ..plan("rebalance", dir)? };
-    on_cluster((&plan).into(), async |servers| measure(args, servers, talk).await).await
+    on_cluster((&plan).into(), async |servers| measure(args, servers, dir, talk).await).await
 }
 
-async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Outcome> {
+async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
     servers.start_newcomer()?;
     let cluster = Cluster::of(&servers.ready())?;
     let bots = players(servers, args.players, Behaviour::Cross).await?;
     bots.begin_window(Window::Quiet);
     sleep(QUIET).await;
-    let tally = operate(args, servers, cluster.admin(), &bots, talk).await?;
+    let (tally, syncs) = probed(dir, operate(args, servers, cluster.admin(), &bots, talk)).await?;
     bots.begin_window(Window::Quiet);
     sleep(AFTERMATH).await;
     let [quiet, moved, redrawn, killed, of_nodes] =
@@ -123,7 +124,7 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, talk: bool) -
             "players_of_killed_edges": tally.cut_off,
             "players_of_drained_edges": sent_away,
         }),
-        baseline: json!({ "longest_gap_ms": quiet }),
+        baseline: json!({ "longest_gap_ms": quiet, "fdatasync_ms": syncs }),
         ratios: [
             ("move_p99_to_quiet".to_owned(), to_quiet(&moved)),
             ("split_or_merge_p99_to_quiet".to_owned(), to_quiet(&redrawn)),
