@@ -65,7 +65,8 @@ fn nothing() -> Vec<Expected> {
 }
 
 /// Every scenario; the first is the default.
-pub const ALL: &[Scenario] = &[
+// A constant would have all scenarios compiled again in each crate that names it.
+pub static ALL: &[Scenario] = &[
     standard::SCENARIO,
     borders::SCENARIO,
     asleep::SCENARIO,
