@@ -58,6 +58,11 @@ pub enum Fact {
         /// The replica that it is about.
         replica: ReplicaId,
     },
+    /// No running node has led a directory or a vault for some seconds, so characters cannot come or go.
+    Leaderless {
+        /// The group.
+        group: GroupId,
+    },
     /// A node's data folder has an incarnation, as the folder, a directory or the realm knows.
     Bound {
         /// The node in this incarnation.
@@ -284,6 +289,7 @@ impl fmt::Display for Fact {
             Self::Quiet => write!(f, "all faults have ended"),
             Self::Stands { what, found, bound } => write!(f, "{what} stands at {found} of {bound}"),
             Self::Connected { client, node } => write!(f, "{client} is connected to node {node}"),
+            Self::Leaderless { group } => write!(f, "nobody leads {group}"),
             Self::KeptOut { person, node } => write!(f, "player {person} is not let in by node {node}"),
             Self::Ready { node, ready: true, .. } => write!(f, "node {node} says that it is ready"),
             Self::Ready { node, ready: false, because } => write!(f, "node {node} says that it is not ready: {because}"),
@@ -320,7 +326,7 @@ impl Fact {
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Leads { .. } => "leader",
+            Self::Leads { .. } | Self::Leaderless { .. } => "leader",
             Self::Bound { .. } => "folder",
             Self::Owns { .. } => "owner",
             Self::Applied { .. } => "applied",

@@ -126,6 +126,8 @@ impl Invariant for ReadyIsTrue {
                     guest.shown_at = now;
                 }
             }
+            // Frames are not all of the service: a node that can sign nobody in is rightly not ready.
+            Fact::Leaderless { .. } => self.guests.values_mut().for_each(|guest| guest.served_since = now),
             Fact::KeptOut { node, .. } => {
                 let (first, last) = self.kept_out.entry(*node).or_insert((now, now));
                 if now > *last + TRIES_WITHIN {

@@ -9,6 +9,7 @@ mod doors;
 mod drive;
 mod for_good;
 mod health;
+mod leaders;
 mod node;
 mod operator;
 mod player;

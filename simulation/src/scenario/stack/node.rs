@@ -23,13 +23,13 @@ use marchland_storage::checkpoint::CheckpointOptions;
 use marchland_storage::folder::DataFolder;
 use marchland_storage::keyed::KeyedOptions;
 use marchland_storage::log::LogOptions;
-use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, NodeId, ReplicaId, Term, WorldId};
+use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, NodeId, ReplicaId, WorldId};
 
 use super::doors::Doors;
 use super::health::tell_health;
 use super::rollout::{Build, installed_edition};
 use super::seams::SimSeams;
-use super::{NEWCOMER, registers};
+use super::{NEWCOMER, leaders, registers};
 use super::{SHARDS, Weather};
 use crate::fact::{Fact, tell};
 use crate::studio::{Studio, Watched, odd};
@@ -275,6 +275,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
     for look in (0_u32..).take_while(|_| installed_edition() == edition) {
         tokio::time::sleep(LOOK_EVERY).await;
         if look.is_multiple_of(LOOKS_AT_FOLDERS) {
+            leaders::tell_missing();
             registers::tell_recorded(node).await?;
         }
         if stage.cut_wanted.get() && !is_checked {
@@ -290,7 +291,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
                 anyhow::bail!("{} stopped: {fault}", group.id());
             }
             if let (Role::Leader(term), Some(replica)) = (status.role, status.leader) {
-                leads(group.id(), term, replica);
+                leaders::seen(group.id(), term, replica);
                 if group.id() == GroupId::realm() {
                     stage.realm_leaders.borrow_mut().insert(number);
                 }
@@ -386,17 +387,5 @@ fn goes_wrong(stage: &Stage, region: &GroupStatus) {
     }
     if region.diverged {
         count("odd state noticed");
-    }
-}
-
-thread_local! {
-    static TOLD: RefCell<BTreeMap<(GroupId, ReplicaId), Term>> = const { RefCell::new(BTreeMap::new()) };
-}
-
-/// Tells of a leader once: one that was replaced may not know it for a while, and is asked again and again.
-fn leads(group: GroupId, term: Term, replica: ReplicaId) {
-    let new = TOLD.with(|told| told.borrow_mut().insert((group, replica), term) != Some(term));
-    if new {
-        tell(&Fact::Leads { group, term, replica });
     }
 }

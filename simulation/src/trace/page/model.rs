@@ -230,6 +230,7 @@ impl Reading {
             | Fact::Read { .. }
             | Fact::Connected { .. }
             | Fact::KeptOut { .. }
+            | Fact::Leaderless { .. }
             | Fact::Ready { .. }
             | Fact::Claimed { .. }
             | Fact::GoesOn { .. }
