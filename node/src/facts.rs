@@ -85,7 +85,7 @@ impl<C: Clock> NodeAdmin<C> {
                 (None, None) => ReplicaState::Runs,
             },
             leader: unheeded.map(|said| said.leader).or(status.leader),
-            leads: matches!(status.role, Role::Leader(_)),
+            leads: matches!(status.role, Role::Leader(_)) && unheeded.is_none(),
             majority: group.majority_ago().map_or(Seen::Never, Seen::Ago),
             commit: group.commit_ago().map_or(Seen::Unknown, Seen::Ago),
             voters: status.voters,

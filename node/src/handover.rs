@@ -9,7 +9,7 @@ use futures::future::join_all;
 use marchland_proto::cluster::MoveOwnerReply;
 use marchland_proto::codes::Code;
 use marchland_raft::{Group, ProposeError, RaftNode, Role};
-use marchland_types::{NodeId, ReplicaId};
+use marchland_types::{GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::assembly::Node;
@@ -25,6 +25,9 @@ const SHOWN_FOR: Duration = Duration::from_millis(300);
 /// How often a node looks whether its disk has room, and how long it may have none before others take over what it leads.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 const SHORT_FOR: Duration = Duration::from_millis(500);
+/// More than an owner has in flight: another owner has applied them.
+const STALLED_ENTRIES: u64 = 20;
+const STALLED_FOR: Duration = Duration::from_secs(2);
 /// Time for one group that an operator moves.
 const MOVE_WITHIN: Duration = Duration::from_secs(3);
 
@@ -93,8 +96,8 @@ async fn hand_over(groups: Vec<Group>) -> HandedOver {
     HandedOver { handed_over, kept: outcomes.len() - handed_over }
 }
 
-/// Leaves what this node leads to others while its disk has no room for new work, or it gets no sockets. Runs until it is
-/// dropped.
+/// Leaves what this node leads to others while its disk has no room for new work, or it gets no sockets, or a region
+/// is stalled here. Runs until it is dropped.
 pub(super) async fn make_way(raft: RaftNode) {
     let mut short_since = None;
     loop {
@@ -112,11 +115,12 @@ pub(super) async fn make_way(raft: RaftNode) {
             metrics::gauge!("marchland_disk_short").set(1.0);
         }
         let lacks = match short_since {
-            Some(since) if since.elapsed() >= SHORT_FOR => "room",
-            _ if raft.is_short_of_descriptors() => "file descriptors",
-            _ => continue,
+            Some(since) if since.elapsed() >= SHORT_FOR => Some("room"),
+            _ if raft.is_short_of_descriptors() => Some("file descriptors"),
+            _ => None,
         };
-        for group in groups.iter().filter(|group| leads(group)) {
+        for group in groups.iter().filter(|group| (lacks.is_some() || is_stalled(group)) && leads(group)) {
+            let lacks = lacks.unwrap_or("a state that has caught up");
             for heir in group.heirs() {
                 match group.transfer_leadership(heir).await {
                     Ok(()) => {
@@ -128,6 +132,13 @@ pub(super) async fn make_way(raft: RaftNode) {
             }
         }
     }
+}
+
+/// Raft elects by the log, so a replica can win that has applied nothing for long. One that halts has a rescue of its own.
+fn is_stalled(group: &Group) -> bool {
+    let lag = group.lag();
+    let waits = lag.entries >= STALLED_ENTRIES && lag.waits >= STALLED_FOR;
+    waits && group.id().kind() == Some(GroupKind::Region) && group.status().halted.is_none()
 }
 
 fn leads(group: &Group) -> bool {

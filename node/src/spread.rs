@@ -55,9 +55,8 @@ pub(super) async fn spread(raft: RaftNode, members: Members) {
             let preferred = nodes[group.id().serial() as usize % nodes.len()];
             let to = status.voters.iter().copied().find(|voter| voter.node() == preferred);
             let looked = watched.entry(group.id()).or_default().look(&status, Instant::now());
-            // A replica that is no heir would give it away again.
             if let Some(to) = to.filter(|to| {
-                looked && due.len() < AT_ONCE && is_live(&status, *to) && *to != raft.replica() && group.heirs().contains(to)
+                looked && due.len() < AT_ONCE && is_live(&status, *to) && *to != raft.replica() && group.can_take_over(*to)
             }) {
                 due.push((group.clone(), to));
             }

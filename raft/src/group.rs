@@ -529,6 +529,14 @@ impl Group {
         heirs
     }
 
+    /// Whether a member is an heir whose state has caught up.
+    #[must_use]
+    pub fn can_take_over(&self, member: ReplicaId) -> bool {
+        // Nobody reports during a rest, which begins only when all is applied.
+        let lag = if self.is_at_rest() { 0 } else { self.0.standby.lag_of(member, self.status().applied.unwrap_or(LogIndex(0))) };
+        lag <= CAUGHT_UP && self.heirs().contains(&member)
+    }
+
     /// Gives a new group its founding members, of which this replica is one. Does nothing when the group has any log or vote
     /// already, so every member may call it at every start, with the same members.
     pub fn initialize<'a>(&'a self, voters: &'a BTreeSet<ReplicaId>) -> BoxFuture<'a, Result<(), ProposeError>> {

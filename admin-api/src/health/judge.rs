@@ -101,8 +101,8 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
     let (mut alone_for, mut still_for, mut entries) = (Some(0), 0, 0);
     for replica in groups {
         let group = replica.group;
-        // A region may stand still everywhere while this replica is behind.
-        let goes_on = !is_awake_region(replica) || !is_late(replica.tick) || !is_late(replica.commit) || replica.leads;
+        // A region may stand still everywhere while this replica is behind, and does if this replica leads it.
+        let goes_on = !is_awake_region(replica) || !is_late(replica.tick) || !(replica.leads || is_late(replica.commit));
         match &replica.state {
             ReplicaState::Failed { reason } => findings.push(Finding::Failed { group, reason: reason.clone() }),
             ReplicaState::Halted { index, reason } => {

@@ -105,6 +105,10 @@ fn one_thing_wrong_is_one_finding() {
             |node| (region(node).tick, region(node).leads) = (ago(5), true),
             Finding::StandsStill { groups: groups(REGION), for_ms: 5_000 },
         ),
+        (
+            |node| (region(node).tick, region(node).leads, region(node).lag) = (ago(5), true, Some(800)),
+            Finding::StandsStill { groups: groups(REGION), for_ms: 5_000 },
+        ),
         // Its players are served by another owner: only this replica stands still.
         (|node| region(node).tick = ago(60), Finding::Behind { groups: groups(REGION), entries: 0 }),
         (
