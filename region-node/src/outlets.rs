@@ -40,6 +40,8 @@ pub(crate) struct Outlets {
     pub(crate) ghosts: GhostsShown,
     /// Somebody wants something of a region that may be asleep.
     pub(crate) demand: Arc<Notify>,
+    /// Messages of another group wait for a tick.
+    pub(crate) delivered: Arc<Notify>,
     /// Whether the state may have diverged.
     pub(crate) divergence: DivergenceCheck,
     /// When the next tick takes what waits for it.
@@ -78,6 +80,7 @@ impl Default for Outlets {
             gauge,
             ghosts: GhostsShown::default(),
             demand: Arc::default(),
+            delivered: Arc::default(),
             divergence: DivergenceCheck::default(),
             next_tick: NextTick::default(),
             misfit: Arc::default(),

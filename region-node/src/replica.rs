@@ -108,8 +108,8 @@ pub(crate) struct Replica<G: Game> {
     ticked_at: Option<Duration>,
     /// An entry by which the region falls asleep is on its way.
     falls_asleep: bool,
-    /// It ticks at the rate of a region that is only watched.
-    is_slow: bool,
+    /// When the last tick was proposed, while it ticks at the rate of a region that is only watched.
+    slow_since: Option<Duration>,
     usage: Usage,
 }
 
@@ -146,7 +146,7 @@ impl<G: Game> Replica<G> {
             owner_since: Duration::ZERO,
             ticked_at: None,
             falls_asleep: false,
-            is_slow: false,
+            slow_since: None,
             usage: Usage::default(),
         }
     }
@@ -183,7 +183,7 @@ impl<G: Game> Replica<G> {
 
     /// Percent of the rate at which it should tick.
     fn percent(&self) -> u32 {
-        let rests = self.is_slow || self.region.asleep_until_ms().is_some();
+        let rests = self.slow_since.is_some() || self.region.asleep_until_ms().is_some();
         if rests { 100 } else { self.rate.percent((self.now)().0) }
     }
 
@@ -211,7 +211,7 @@ impl<G: Game> Replica<G> {
             let now = (self.now)().0;
             self.rate.restart(now);
             self.time = RegionTime::default();
-            (self.falls_asleep, self.wanted_at, self.owner_since) = (false, None, now);
+            (self.falls_asleep, self.wanted_at, self.slow_since, self.owner_since) = (false, None, None, now);
             self.orphans.clear();
             let hidden = self.region.world().entities().filter(|view| view.is_hidden());
             self.hub.announce(self.stamp(), hidden.map(|view| (view.record(), view.cell())));

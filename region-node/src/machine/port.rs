@@ -60,6 +60,9 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         Box::pin(async move {
             let Ok(waiting) = self.run(move |replica| replica.deliver(messages)).await else { return DeliverOutcome::Busy };
             self.outlets.demand.notify_one();
+            if waiting.is_ok() {
+                self.outlets.delivered.notify_one();
+            }
             match waiting {
                 Ok(taken) => tokio::time::timeout(DELIVER_WITHIN, taken).await.map_or(DeliverOutcome::Busy, |taken| {
                     taken.map_or(DeliverOutcome::Busy, |(taken, cut)| DeliverOutcome::Taken(taken, cut))

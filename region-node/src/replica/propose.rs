@@ -71,6 +71,10 @@ impl<G: Game> Replica<G> {
         if self.orphans.is_due(self.region.tick()) {
             self.detach_orphans();
         }
+        // A delivery does not wait for a slow tick, so this one may be early.
+        if let Some(at) = self.slow_since {
+            self.time.comes_after(now.saturating_sub(at).clamp(TICK, WATCHED).as_millis() as u64);
+        }
         let region = &self.region;
         let mut tick = self.backlog.take(|order| region.awaits_admission(order));
         let time = match asleep_until_ms {
@@ -86,12 +90,13 @@ impl<G: Game> Replica<G> {
         // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0, unchecked.
         tick.checked_tick = self.region.tick().0;
         tick.checked_hash = self.region.hash_after(self.region.tick()).unwrap_or(0);
-        // Whoever is near a border may come over it with the next tick.
-        let slow = self.may_sleep() && self.region.world().session_count() == 0 && !self.region.sees_life();
-        if self.is_slow != slow {
-            self.is_slow = slow;
+        // Whoever is near a border may come over it with the next tick, and a delivery may bring somebody with this one.
+        let expects_players = self.region.sees_life() || !self.deliveries.is_empty();
+        let slow = self.may_sleep() && self.region.world().session_count() == 0 && !expects_players;
+        if self.slow_since.is_some() != slow {
             self.rate.restart((self.now)().0);
         }
+        self.slow_since = slow.then_some(now);
         let then = if slow { WATCHED } else { TICK };
         self.time.comes_after(then.as_millis() as u64);
         self.propose(region_entry::Body::Tick(tick), then)

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::storage::{Genesis, Neighbour, RegionEntry, TickEntry, region_entry};
+use marchland_proto::storage::{ChannelMessage, Genesis, Neighbour, RegionEntry, TickEntry, region_entry};
 use marchland_raft::{Entry, Machine, Payload, Role};
 use marchland_region::{
     GhostPosts, InlineExecutor, Next, RegionMachine, RegionMachineOptions, RegionPort, RegionUnit, StepBudget,
@@ -276,4 +276,25 @@ async fn a_region_in_which_nobody_is_leaps_before_it_falls_asleep() {
     }
     let awake_ms = owner.clock.agreed_ms().unwrap();
     assert!(awake_ms.abs_diff(first.now_ms + DAY_MS + 60_000) < 2_000, "its timer had a minute to go: {awake_ms}");
+}
+
+#[tokio::test]
+async fn a_delivery_to_a_slow_region_is_taken_early_and_the_next_tick_is_at_full_rate() {
+    let mut owner = Owner::new(2, Some(BEGIN_MS)).await;
+    owner.tick().await;
+    let propose = async |owner: &mut Owner| {
+        let Next::Propose(entry, then) = owner.replica.next().await else { panic!("it is awake") };
+        let Some(region_entry::Body::Tick(tick)) = RegionEntry::decode(entry.clone()).unwrap().body else { panic!("no tick") };
+        owner.apply(Payload::Command(entry)).await;
+        (tick, then.as_millis() as u64)
+    };
+    let (slow, then_ms) = propose(&mut owner).await;
+    assert_eq!(then_ms, 5 * TICK_MS, "nobody is there");
+
+    owner.clock.pass(60);
+    let message = ChannelMessage { from_group: GroupId::region(WORLD, RegionId(2)).0, seq: 1, ..ChannelMessage::default() };
+    tokio::spawn(owner.replica.clone().deliver(vec![message]));
+    tokio::time::timeout(Duration::from_secs(10), owner.replica.delivered()).await.expect("the ticker is told");
+    let (early, then_ms) = propose(&mut owner).await;
+    assert_eq!((early.now_ms - slow.now_ms, then_ms), (60, TICK_MS));
 }
