@@ -56,7 +56,11 @@ pub async fn move_owner(cluster: &AdminCluster, region: RegionId, to: Option<Nod
                 Ok(Given::Done(Moved { group: group.to_string(), from: from.0, to }))
             }
             Some(Code::NotLeader) => Ok(Given::NotLeader(reply.reason)),
-            Some(Code::Refused) => Err(MoveError::Refused { group, reason: reply.reason }),
+            Some(Code::Refused) => {
+                // Raft's own refusals name the group as well.
+                let reason = reply.reason.trim_start_matches(&format!("{group} refuses: ")).to_owned();
+                Err(MoveError::Refused { group, reason })
+            }
             _ => Err(MoveError::Unknown(reply.reason)),
         }
     })
