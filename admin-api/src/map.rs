@@ -142,7 +142,7 @@ impl RegionGround {
     }
 
     /// As the directory keeps it.
-    fn record(&self, group: u64) -> Neighbour {
+    pub(crate) fn record(&self, group: u64) -> Neighbour {
         let Self { region, min_x, min_z, max_x, max_z } = *self;
         Neighbour { region, group, min_x, min_z, max_x, max_z }
     }

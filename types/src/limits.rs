@@ -91,6 +91,11 @@ pub const LOG_MEMORY_MAX_BYTES: usize = 256 * 1024 * 1024;
 /// Largest value that is given to the keyed store in one piece; larger ones are split.
 pub const KEYED_VALUE_MAX_BYTES: usize = 32 * 1024;
 
+/// Longest key, operator's name or reason of an operation.
+pub const ORDER_TEXT_MAX_BYTES: usize = 256;
+/// Regions whose ground the audit log shows for one change of borders.
+pub const GROUNDS_RECORDED_MAX: usize = 32;
+
 const _: () = assert!(VISIBLE_DEFAULT <= VISIBLE_MAX);
 const _: () = assert!(VISIBLE_MAX <= 128, "an alias is seven bits");
 const _: () = assert!(LOG_ENTRY_MAX_BYTES + 64 * 1024 <= CLUSTER_MESSAGE_MAX_BYTES, "an entry travels in one append");

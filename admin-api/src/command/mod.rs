@@ -3,6 +3,7 @@
 //! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that
 //! is not sound, and a cluster that is not healthy, are failures of the command.
 
+mod direct;
 mod nodes;
 mod operations;
 mod output;
@@ -16,19 +17,20 @@ use clap::{Args, Subcommand};
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
 use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
-use marchland_types::{LogIndex, NodeId, RegionId, text};
+use marchland_types::text;
 
+use self::direct::{MapArgs, reason};
 use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
-use self::output::{backed_up, bar, ground, made, overview, put, renewed, told, verdict, wellness, went};
+use self::output::{backed_up, overview, put, verdict, wellness};
 use crate::backup::{BackupError, back_up};
 use crate::client::{AdminCluster, AdminEndpoint, EndpointError, Worlds, ask_all, cluster_status};
-use crate::map::{MapError, WorldMap, change_map, move_border, world_map};
+use crate::map::MapError;
 use crate::operations::OperateError;
-use crate::relocate::{MoveError, move_owner};
-use crate::seed::{SeedError, seed};
-use crate::skip::{SkipError, skip_entry};
-use crate::upgrade::{UpgradeError, upgrade};
+use crate::relocate::MoveError;
+use crate::seed::SeedError;
+use crate::skip::SkipError;
+use crate::upgrade::UpgradeError;
 use crate::verify::{VerifyError, verify};
 
 /// Why a command could not say anything. Exit code 1.
@@ -179,29 +181,10 @@ enum WorldCommand {
         /// A node with the wanted build. Needed when nodes run several builds that the world might mean.
         #[arg(long, value_name = "NODE")]
         like: Option<u32>,
+        /// Why, for the audit.
+        #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
+        reason: String,
     },
-}
-
-#[derive(Clone, Debug, Args)]
-struct MapArgs {
-    /// File with the new map: what `map --json` printed, with other edges. Refused when the map was changed since it was printed.
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["border", "by"])]
-    change: Option<PathBuf>,
-    /// Two regions that share a whole edge. That edge is moved, each time that the command is given.
-    #[arg(long, value_name = "REGION,REGION", value_parser = two_regions, requires = "by")]
-    border: Option<[RegionId; 2]>,
-    /// How far, in metres: to the east or south, or to the west or north if it is negative.
-    #[arg(long, value_name = "METRES", requires = "border", allow_negative_numbers = true)]
-    by: Option<f32>,
-    /// How long to wait for regions to take a new map, in seconds.
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3600))]
-    timeout_s: u64,
-}
-
-/// Two region numbers with a comma between them.
-fn two_regions(text: &str) -> Result<[RegionId; 2], String> {
-    let numbers = text.split_once(',').and_then(|(a, b)| Some([a.trim().parse().ok()?, b.trim().parse().ok()?]));
-    numbers.map(|numbers| numbers.map(RegionId)).ok_or_else(|| "two regions are written 5,6".to_owned())
 }
 
 #[derive(Clone, Debug, Subcommand)]
@@ -224,7 +207,7 @@ enum RegionCommand {
     #[command(flatten)]
     Shape(ShapeCommand),
     /// Have another node own a region. It stands still for a moment, and players keep their connections.
-    /// With --reason, --key, --dry-run or --no-wait it is a recorded operation. Without, the owner is told directly.
+    /// With --reason, --key, --dry-run or --no-wait the directory carries it out. Without, the owner is told directly.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json region move --region 1 --to 3\n\n\
         Exit code 0: that node owns it. 1: it does not, or it is not known.")]
     Move {
@@ -351,7 +334,7 @@ impl AdminArgs {
             AdminCommand::Dashboard(command) => terminal.dashboard(command).await,
             AdminCommand::Region { command: RegionCommand::Shape(command) } => terminal.shape(command).await,
             AdminCommand::Region { command: RegionCommand::Move { region, to, order } } if *order != OrderArgs::default() => {
-                terminal.order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0) }), order).await
+                terminal.order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order).await
             }
             AdminCommand::Health => {
                 let health = ask_all(&cluster).await.health();
@@ -363,65 +346,22 @@ impl AdminArgs {
                 put(out, self.json, &view, overview)?;
                 Ok(if view.healthy() { Outcome::Well } else { Outcome::Wrong })
             }
-            AdminCommand::Character { command: CharacterCommand::Seed { count, prefix } } => {
-                let bar = bar(self.json, *count);
-                let seeded = seed(&cluster, *count, prefix, |made| bar.set_position(made)).await?;
-                bar.finish_and_clear();
-                put(out, self.json, &seeded, made)?;
-                Ok(Outcome::Well)
-            }
-            AdminCommand::Region { command: RegionCommand::Move { region, to, .. } } => {
-                let moved = move_owner(&cluster, RegionId(*region), to.map(NodeId)).await?;
-                put(out, self.json, &moved, went)?;
-                Ok(Outcome::Well)
-            }
+            AdminCommand::Character { command: CharacterCommand::Seed { count, prefix } } => terminal.seed(*count, prefix).await,
+            AdminCommand::Region { command: RegionCommand::Move { region, to, .. } } => terminal.move_owner(*region, *to).await,
             AdminCommand::Region { command: RegionCommand::SkipEntry { region, index, reason } } => {
-                let skipped = skip_entry(&cluster, RegionId(*region), LogIndex(*index), reason).await?;
-                put(out, self.json, &skipped, told)?;
-                Ok(Outcome::Well)
+                terminal.skip_entry(*region, *index, reason).await
             }
-            AdminCommand::World { command: WorldCommand::Upgrade { like } } => {
-                let bar = bar(self.json, 0);
-                let upgraded = upgrade(&cluster, like.map(NodeId), |done, all| {
-                    bar.set_length(all);
-                    bar.set_position(done);
-                })
-                .await;
-                bar.finish_and_clear();
-                let upgraded = upgraded?;
-                put(out, self.json, &upgraded, renewed)?;
-                Ok(if upgraded.kept.is_empty() { Outcome::Well } else { Outcome::Wrong })
-            }
-            AdminCommand::Map(args) => {
-                let (map, changed) = args.run(&cluster, self.json).await?;
-                put(out, self.json, &map, ground)?;
-                Ok(if changed && map.waiting > 0 { Outcome::Wrong } else { Outcome::Well })
-            }
+            AdminCommand::World { command: WorldCommand::Upgrade { like, reason } } => terminal.upgrade(*like, reason).await,
+            AdminCommand::Map(args) => terminal.map(args).await,
         }
-    }
-}
-
-impl MapArgs {
-    /// The map in force, and whether it is one that was asked for.
-    async fn run(&self, cluster: &AdminCluster, json: bool) -> Result<(WorldMap, bool), MapError> {
-        let new = match (&self.change, self.border, self.by) {
-            (Some(path), ..) => WorldMap::from_file(path)?,
-            (None, Some([a, b]), Some(by_m)) => move_border(&world_map(cluster).await?, a, b, by_m)?,
-            _ => return Ok((world_map(cluster).await?, false)),
-        };
-        let regions = new.regions.len() as u64;
-        let bar = bar(json, regions);
-        let waits = |waiting: u32| bar.set_position(regions.saturating_sub(waiting.into()));
-        let changed = change_map(cluster, &new, Duration::from_secs(self.timeout_s), waits).await;
-        bar.finish_and_clear();
-        Ok((changed?, true))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::map::RegionGround;
+    use crate::command::output::ground;
+    use crate::map::{RegionGround, WorldMap};
     use crate::verify::VerifyReport;
     use clap::Parser;
 
@@ -450,6 +390,8 @@ mod tests {
         assert!(parses("x admin --ready-file r.json map --json"));
         assert!(parses("x admin --ready-file r.json map --change map.json --timeout-s 5"));
         assert!(parses("x admin --ready-file r.json map --border 5,6 --by -40.5"));
+        assert!(parses("x admin --ready-file r.json map --border 5,6 --by 4 --reason fair"));
+        assert!(!parses("x admin --ready-file r.json world upgrade --reason two\nlines"));
         for wrong in ["--change a --border 5,6 --by 4", "--border 5,6", "--by 4", "--change a --by 4", "--border 5 --by 4"] {
             assert!(!parses(&format!("x admin --ready-file r.json map {wrong}")), "{wrong}");
         }

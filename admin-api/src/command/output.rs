@@ -26,7 +26,12 @@ pub(super) fn bar(json: bool, length: u64) -> ProgressBar {
     bar.with_style(ProgressStyle::with_template(BAR).unwrap_or_else(|_| ProgressStyle::default_bar()))
 }
 
-pub(super) fn put<T: Serialize>(out: &mut impl Write, json: bool, answer: &T, people: fn(&T) -> String) -> std::io::Result<()> {
+pub(super) fn put<T: Serialize>(
+    out: &mut impl Write,
+    json: bool,
+    answer: &T,
+    people: impl FnOnce(&T) -> String,
+) -> std::io::Result<()> {
     if json {
         serde_json::to_writer_pretty(&mut *out, answer).map_err(std::io::Error::other)?;
         writeln!(out)?;

@@ -156,7 +156,7 @@ async fn order(State(backend): Backend, operator: Operator, body: Result<Json<Or
         Wanted::Split { x: Some(_), z: Some(_), .. } => return Err(malformed("a split has one line: x or z")),
         Wanted::Split { region, x, z } => Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }),
         Wanted::Merge { region, into } => Change::Merge(RegionMerge { region, into }),
-        Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0) }),
+        Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0), from: 0 }),
         Wanted::Nodes { drain: Some(_), remove: Some(_), .. } => {
             return Err(malformed("one node leaves at a time: drain or remove"));
         }

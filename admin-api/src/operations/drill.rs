@@ -20,7 +20,7 @@ pub fn any_change(world: &WorldView, regions_max: usize, mut below: impl FnMut(u
     match below(5) {
         0 | 1 if !partners.is_empty() => Change::Merge(RegionMerge { region, into: partners[below(partners.len())] }),
         0..=3 if map.regions.len() < regions_max => Change::Split(RegionSplit { region, line: lines[below(lines.len())] }),
-        _ => Change::Relocate(RegionMove { region, to: 0 }),
+        _ => Change::Relocate(RegionMove { region, to: 0, from: 0 }),
     }
 }
 

@@ -9,7 +9,7 @@ use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::OperationOrder;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 pub use self::view::{BalancerView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView, describe};
 use crate::client::{AdminCluster, CallError};
@@ -18,6 +18,8 @@ use crate::client::{AdminCluster, CallError};
 pub const PAGE_MAX: u32 = 100;
 /// How long nodes are asked in turn: several elections.
 const ASK_FOR: Duration = Duration::from_secs(10);
+/// A record is tried for about one election. Its change is made, and the operator may be in a hurry.
+const RECORD_FOR: Duration = Duration::from_millis(1_500);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Why there is no answer.
@@ -38,7 +40,11 @@ pub enum OperateError {
 }
 
 async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, OperateError> {
-    let end = Instant::now() + ASK_FOR;
+    ask_for(cluster, what, ASK_FOR).await
+}
+
+async fn ask_for(cluster: &AdminCluster, what: What, time: Duration) -> Result<OperateReply, OperateError> {
+    let end = Instant::now() + time;
     // A node's own words say more than another node's silence.
     let (mut said, mut silence) = (None, String::new());
     while Instant::now() < end {
@@ -62,6 +68,16 @@ async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, Operate
 pub async fn order(cluster: &AdminCluster, order: OperationOrder, dry_run: bool) -> Result<OperationView, OperateError> {
     let mut reply = ask(cluster, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?;
     reply.operations.pop().map(Into::into).ok_or_else(|| OperateError::Unknown("the answer is empty".into()))
+}
+
+/// Puts a direct change into the audit log. Returns its operation's id, or why there is none.
+pub(crate) async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64, String> {
+    match timeout(2 * RECORD_FOR, ask_for(cluster, What::Order(order), RECORD_FOR)).await {
+        Ok(Ok(reply)) => reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the answer is empty".into()),
+        Ok(Err(OperateError::Refused(why) | OperateError::Unknown(why))) => Err(why),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err("the directory does not answer: see `health`".into()),
+    }
 }
 
 /// The newest operations, or those up to an id, newest first.

@@ -2,14 +2,17 @@
 #![allow(missing_docs, reason = "http/assets/openapi.json describes every field")]
 
 use marchland_proto::cluster::{NodeLook, RegionLook, WorldLook};
+use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerMode, NodeChange, NodeState, Operation, OperationState, RegionMerge, RegionMove, RegionSplit,
+    BalancerMode, DirectChange, EntrySkipped, NodeChange, NodeState, Operation, OperationState, RegionMerge, RegionMove,
+    RegionSplit, RulesChanged,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::map::RegionGround;
+use crate::upgrade::Rules;
 
 /// A change in words.
 #[must_use]
@@ -20,8 +23,17 @@ pub fn describe(change: Option<Change>) -> String {
         Change::Split(RegionSplit { region, line: Some(Line::X(at_m)) }) => format!("split region {region} at x = {at_m}"),
         Change::Split(RegionSplit { region, line: Some(Line::Z(at_m)) }) => format!("split region {region} at z = {at_m}"),
         Change::Merge(RegionMerge { region, into }) => format!("merge region {region} into {into}"),
-        Change::Relocate(RegionMove { region, to: 0 }) => format!("move region {region} to another node"),
-        Change::Relocate(RegionMove { region, to }) => format!("move region {region} to node {to}"),
+        Change::Relocate(wanted) => describe_move(wanted),
+        Change::Direct(DirectChange { what }) => match what {
+            Some(What::Moved(moved)) => describe_move(moved),
+            Some(What::MapEpoch(epoch)) => format!("move borders: map epoch {epoch}"),
+            Some(What::Rules(RulesChanged { version, content, regions })) => {
+                format!("give {regions} regions rules {}", Rules { version, content })
+            }
+            Some(What::Skipped(EntrySkipped { region, index })) => format!("skip entry {index} of region {region}"),
+            Some(What::Characters(count)) => format!("make {count} characters"),
+            None => describe(None),
+        },
         Change::Nodes(NodeChange { add, remove: 0, .. }) => format!("add node {add}"),
         Change::Nodes(NodeChange { add: 0, remove, forget: false, .. }) => format!("drain node {remove}"),
         Change::Nodes(NodeChange { add: 0, remove, .. }) => format!("remove node {remove}"),
@@ -38,6 +50,12 @@ pub fn describe(change: Option<Change>) -> String {
     }
 }
 
+fn describe_move(RegionMove { region, to, from }: RegionMove) -> String {
+    let from = if from == 0 { String::new() } else { format!(" from node {from}") };
+    let to = if to == 0 { "another node".to_owned() } else { format!("node {to}") };
+    format!("move region {region}{from} to {to}")
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -47,6 +65,10 @@ pub enum Kind {
     Cancel,
     Balancer,
     Nodes,
+    Map,
+    Rules,
+    Skip,
+    Seed,
     /// Of a later version.
     Other,
 }
@@ -104,7 +126,14 @@ impl From<Operation> for OperationView {
             Some(Change::Cancel(_)) => Kind::Cancel,
             Some(Change::Balancer(_)) => Kind::Balancer,
             Some(Change::Nodes(_)) => Kind::Nodes,
-            None => Kind::Other,
+            Some(Change::Direct(DirectChange { what: Some(what) })) => match what {
+                What::Moved(_) => Kind::Move,
+                What::MapEpoch(_) => Kind::Map,
+                What::Rules(_) => Kind::Rules,
+                What::Skipped(_) => Kind::Skip,
+                What::Characters(_) => Kind::Seed,
+            },
+            Some(Change::Direct(DirectChange { what: None })) | None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
         let what = describe(order.change);

@@ -44,6 +44,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut bots = start_bots(scene, &cluster, "gather", PLAYERS)?;
     cluster.until("everybody is back in the one region", is_whole).await?;
     end_bots(&mut bots).await?;
+    direct_changes_are_recorded(&desk).await?;
     let verified = cluster.verify().await?;
     ensure!(verified.sound() && verified.regions == 3, "verify: {verified:?}");
     cluster.stop_all().await?;
@@ -58,7 +59,8 @@ async fn by_command(desk: &Desk<'_>) -> anyhow::Result<()> {
     ensure!(split["state"] == "done" && split["reason"] == "crowd" && split["after"][1]["region"] == 2, "{split}");
     ensure!(desk.admin(order).await? == split, "the same order began another operation");
     desk.admin("region split --region 2 --x 170").await?;
-    desk.admin("region move --region 3 --reason test").await?;
+    let moved = desk.admin("region move --region 3 --reason test").await?;
+    ensure!(moved["what"].to_string().contains("move region 3 from node"), "{moved}");
     for (order, why) in [
         ("region merge --region 3 --into 1", "whole edge"),
         ("region split --region 1 --x 40", "too small"),
@@ -69,6 +71,24 @@ async fn by_command(desk: &Desk<'_>) -> anyhow::Result<()> {
         desk.refuses(order, why).await?;
     }
     desk.admin("region merge --region 1 --into 2").await.map(drop)
+}
+
+async fn direct_changes_are_recorded(desk: &Desk<'_>) -> anyhow::Result<()> {
+    let record = async |command: &str| {
+        let answer = desk.admin(command).await?;
+        let id = answer["operation"].as_u64().with_context(|| format!("not recorded: {answer}"))?;
+        anyhow::Ok((desk.admin(&format!("operation show {id}")).await?, answer))
+    };
+    let (moved, answer) = record("region move --region 2").await?;
+    ensure!(moved["what"] == format!("move region 2 from node {} to node {}", answer["from"], answer["to"]), "{moved}");
+    let (seeded, _) = record("character seed --count 3").await?;
+    ensure!(seeded["kind"] == "seed" && seeded["what"] == "make 3 characters", "{seeded}");
+
+    let other = desk.admin("region split --region 2 --x 100").await?["after"][1]["region"].clone();
+    let (map, _) = record(&format!("map --border 2,{other} --by 20 --reason wider")).await?;
+    let east = |side: &str| map[side].as_array()?.iter().find(|ground| ground["region"] == 2)?["max_x"].as_f64();
+    ensure!([east("before"), east("after")] == [Some(100.0), Some(120.0)] && map["reason"] == "wider", "{map}");
+    Ok(())
 }
 
 async fn by_http(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {

@@ -50,6 +50,7 @@ async fn upgraded(binary: &Binary, cluster: &Cluster) -> anyhow::Result<u64> {
     ensure!(code == Some(0), "exit code {code:?}: {text}\n{}", cluster.last_words());
     let said: Value = serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))?;
     ensure!(said["rules"]["version"] == NEW && said["changed"] == 1 && said["kept"] == Value::Array(Vec::new()), "{said}");
+    ensure!(said["operation"].is_u64(), "it is not in the audit log: {said}");
     said["longest_still_ms"].as_u64().context("no time")
 }
 

@@ -162,7 +162,7 @@ impl<S: Seams> Operations<S> {
             reason: advice.why,
             by_balancer: true,
             change: advice.change,
-            known: Vec::new(),
+            ..OperationOrder::default()
         })
         .await?;
         Ok(None)

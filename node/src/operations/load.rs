@@ -86,6 +86,9 @@ impl<S: Seams> Operations<S> {
     /// Chooses the line or the node that an order leaves open.
     pub(super) async fn complete(&self, mut order: OperationOrder) -> Result<OperationOrder, Unanswered> {
         let (map, all) = (self.map().await?, self.directory.view().operations().await?);
+        if let Some(Change::Relocate(wanted)) = &mut order.change {
+            wanted.from = self.owner(wanted.region).map_or(0, |node| node.0);
+        }
         match &mut order.change {
             // While another operation runs, the directory refuses it for that.
             Some(Change::Nodes(wanted)) if all.running.is_empty() => order.known = self.check_nodes(*wanted, &all).await?,
@@ -106,7 +109,15 @@ impl<S: Seams> Operations<S> {
             Some(Change::Relocate(wanted)) if !self.members.active().contains(&NodeId(wanted.to)) => {
                 return Err(Unanswered::Refused(format!("node {} has no replicas of this world: see `node list`", wanted.to)));
             }
-            Some(Change::Relocate(_) | Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_)) | None => {}
+            Some(
+                Change::Relocate(_)
+                | Change::Merge(_)
+                | Change::Cancel(_)
+                | Change::Balancer(_)
+                | Change::Nodes(_)
+                | Change::Direct(_),
+            )
+            | None => {}
         }
         Ok(order)
     }

@@ -28,7 +28,7 @@ use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
-use marchland_router_core::operation::{Objection, check_text, preview};
+use marchland_router_core::operation::{ORDERS_VERSION, Objection, check_size, preview};
 use marchland_types::seam::Clock;
 use marchland_types::{NodeId, WorldId, point};
 use tonic::{Request, Response, Status};
@@ -168,29 +168,34 @@ impl<S: Seams> Operations<S> {
     }
 
     async fn order(&self, mut order: OperationOrder) -> Result<Option<Operation>, Unanswered> {
-        check_text(&order)?;
-        order.known.clear();
+        check_size(&order)?;
+        (order.known, order.version) = (Vec::new(), 0);
         // An order that is given again is answered with its operation, whatever has become of the nodes since.
         if !self.directory.view().knows_key(&order.key).await? {
             order = self.complete(order).await?;
         }
-        if self.directory.view().operations().await?.last_id == 0 && !matches!(order.change, Some(Change::Nodes(_))) {
+        // A change of nodes has its own check, which lets a dead node be replaced.
+        if self.directory.view().operations().await?.version < ORDERS_VERSION && !matches!(order.change, Some(Change::Nodes(_))) {
             self.check_versions().await?;
+            order.version = ORDERS_VERSION;
         }
         let operation = self.commit(Body::Operation(order)).await?;
         point!("operation.ordered");
         Ok(operation)
     }
 
-    /// A replica of an earlier version would stop at the first entry about an operation.
+    /// A replica of an earlier version would stop at an order that it does not know, or store it differently.
     async fn check_versions(&self) -> Result<(), Unanswered> {
         for node in &self.others() {
-            self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
+            let reply = self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
                 Unanswered::Unavailable(why) => {
                     Unanswered::Unavailable(format!("{why}, and a world's first operation needs all nodes"))
                 }
                 why => why,
             })?;
+            if reply.version < ORDERS_VERSION {
+                return Err(Unanswered::Refused(format!("node {node} runs an older version: update it first")));
+            }
         }
         Ok(())
     }
@@ -241,9 +246,10 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
         if !peer.may(PeerRole::Shard, *world) {
             return Err(Status::permission_denied(format!("{peer} hosts nothing of world {world}")));
         }
-        Ok(Response::new(match admin.groups.get() {
+        let reply = match admin.groups.get() {
             Some(groups) => groups.operations.answer_here(request.into_inner()).await,
             None => without_replicas(),
-        }))
+        };
+        Ok(Response::new(OperateReply { version: ORDERS_VERSION, ..reply }))
     }
 }

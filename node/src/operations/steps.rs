@@ -32,7 +32,9 @@ impl<S: Seams> Operations<S> {
             }
             Some(Change::Relocate(wanted)) => Err(format!("node {} has not taken region {} over", wanted.to, wanted.region)),
             Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
-            Some(Change::Cancel(_) | Change::Balancer(_)) | None => Ok(Step::Failed("this version cannot carry it out".into())),
+            Some(Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_)) | None => {
+                Ok(Step::Failed("this version cannot carry it out".into()))
+            }
         };
         step.map_or_else(Next::Wait, Next::Propose)
     }

@@ -151,7 +151,7 @@ fn relocate(regions: &[RegionLoad], nodes: &[NodeId]) -> Option<Advice> {
     };
     let (_, load, from, region) = regions.iter().filter_map(weigh).max()?;
     let why = format!("node {from} owns {load} %, and node {to} owns {least} %");
-    Some(Advice { change: Some(Change::Relocate(RegionMove { region, to: to.0 })), why })
+    Some(Advice { change: Some(Change::Relocate(RegionMove { region, to: to.0, from: 0 })), why })
 }
 
 #[cfg(test)]

@@ -1,14 +1,18 @@
 //! Which operations may begin, and what they do to the map. A dry run and the directory's log use the same functions.
 
+use std::mem::take;
+
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge};
-use marchland_types::limits::SESSIONS_PER_REGION_MAX;
+use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
 use marchland_types::{GroupId, RegionId};
 
 use crate::map::{MapRegion, RegionMap};
 use crate::roster::{self, Unwise};
 
+/// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
+pub const ORDERS_VERSION: u32 = 1;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Operations that run at a time.
@@ -17,8 +21,6 @@ pub const RUNNING_MAX: usize = 16;
 pub const OPERATIONS_KEPT: u64 = 10_000;
 /// Regions of a world, spare ones included.
 pub const REGIONS_MAX: u32 = 4096;
-/// Longest key, name or reason.
-pub const TEXT_MAX_BYTES: usize = 256;
 /// Longest pause of the balancer: a week.
 pub const PAUSE_MAX_S: u32 = 7 * 24 * 3600;
 
@@ -28,8 +30,10 @@ pub const PAUSE_MAX_S: u32 = 7 * 24 * 3600;
 pub enum Objection {
     #[error("the order names no change that this version knows")]
     NoChange,
-    #[error("the {0} must be printable text of at most {TEXT_MAX_BYTES} bytes")]
+    #[error("the {0} must be printable text of at most {ORDER_TEXT_MAX_BYTES} bytes")]
     Text(&'static str),
+    #[error("a record shows at most {GROUNDS_RECORDED_MAX} regions, and only that of a direct change shows any")]
+    Grounds,
     #[error("the map has no region {0}: `region list` shows those that there are")]
     NoRegion(u32),
     #[error("operation {id} is changing region {region}: wait for it with `operation watch {id}`, or cancel it")]
@@ -69,24 +73,32 @@ pub fn holds(operation: &Operation, region: u32) -> bool {
 }
 
 /// Checks what an order says apart from the world, so that nothing large enters the log.
-pub fn check_text(order: &OperationOrder) -> Result<(), Objection> {
-    let is_bad = |text: &str| text.len() > TEXT_MAX_BYTES || text.contains(char::is_control);
+pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
+    let grounds_max = if matches!(order.change, Some(Change::Direct(_))) { GROUNDS_RECORDED_MAX } else { 0 };
+    if order.before.len().max(order.after.len()) > grounds_max {
+        return Err(Objection::Grounds);
+    }
+    let is_bad = |text: &str| text.len() > ORDER_TEXT_MAX_BYTES || text.contains(char::is_control);
     let texts = [("key", &order.key), ("operator's name", &order.actor), ("reason", &order.reason)];
     texts.into_iter().find(|(_, text)| is_bad(text)).map_or(Ok(()), |(name, _)| Err(Objection::Text(name)))
 }
 
 /// The operation that an order would begin, without id and times.
-pub fn preview(map: &RegionMap, operations: &DirectoryOperations, order: OperationOrder) -> Result<Operation, Objection> {
-    check_text(&order)?;
+pub fn preview(map: &RegionMap, operations: &DirectoryOperations, mut order: OperationOrder) -> Result<Operation, Objection> {
+    check_size(&order)?;
     let change = order.change.ok_or(Objection::NoChange)?;
     let is_of_nodes = |change| matches!(change, Some(Change::Nodes(_)));
     // A region that a split makes meanwhile could begin with a node that has left all others.
-    if !matches!(change, Change::Cancel(_) | Change::Balancer(_))
+    if !matches!(change, Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_))
         && let Some(other) = operations.running.iter().find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
     {
         return Err(Objection::Exclusive(other.id));
     }
     let regions = match change {
+        Change::Direct(_) => {
+            let (before, after) = (take(&mut order.before), take(&mut order.after));
+            return Ok(Operation { order: Some(order), before, after, ..Operation::default() });
+        }
         Change::Nodes(wanted) => roster::begin(operations.roster.as_ref(), &order.known, wanted).map(|_| Vec::new())?,
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
@@ -131,7 +143,7 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
             (vec![gone, kept], vec![joined(&kept, &gone).ok_or(Objection::NoEdge(region, into))?])
         }
         Change::Relocate(relocate) => (vec![find(relocate.region)?], vec![find(relocate.region)?]),
-        Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => (Vec::new(), Vec::new()),
+        Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => (Vec::new(), Vec::new()),
     };
     Ok([before, after].map(|regions| regions.iter().map(MapRegion::record).collect()))
 }

@@ -57,11 +57,11 @@ impl Model {
                     assert!(merge.region <= made_before, "a split is undone under the load that caused it");
                     self.undo.retain(|other| *other != merge);
                 }
-                Change::Relocate(RegionMove { region, to }) => {
+                Change::Relocate(RegionMove { region, to, .. }) => {
                     assert!(nodes.contains(&NodeId(to)));
                     self.owners[region as usize - 1] = NodeId(to);
                 }
-                Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => panic!("{change:?}"),
+                Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => panic!("{change:?}"),
             }
         }
         panic!("the balancer does not come to an end");

@@ -48,8 +48,8 @@ fn refused(why: impl ToString) -> Abort {
 fn gist(change: Change) -> Change {
     match change {
         Change::Split(split) => Change::Split(RegionSplit { line: None, ..split }),
-        Change::Relocate(wanted) => Change::Relocate(RegionMove { to: 0, ..wanted }),
-        Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) => change,
+        Change::Relocate(wanted) => Change::Relocate(RegionMove { to: 0, from: 0, ..wanted }),
+        Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => change,
     }
 }
 
@@ -67,6 +67,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         return answer(known);
     }
     let mut desk = Desk::open(txn)?;
+    desk.all.version = desk.all.version.max(order.version);
     let mut operation = preview(&desk.map, &desk.all, order).map_err(refused)?;
     desk.all.last_id += 1;
     (operation.id, operation.ordered_ms) = (desk.all.last_id, desk.txn.counters.now_ms);
@@ -83,6 +84,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
             end(&mut operation, OperationState::Done, String::new());
         }
         Some(Change::Balancer(wanted)) => end(&mut operation, OperationState::Done, desk.set_balancer(wanted)),
+        Some(Change::Direct(_)) => end(&mut operation, OperationState::Done, String::new()),
         Some(Change::Nodes(wanted)) => {
             let known = operation.order.as_mut().map(|order| std::mem::take(&mut order.known)).unwrap_or_default();
             desk.all.roster = Some(roster::begin(desk.all.roster.as_ref(), &known, wanted).map_err(refused)?);

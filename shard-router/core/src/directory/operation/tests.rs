@@ -1,8 +1,10 @@
 //! Operations as entries of a directory's log.
 
+use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{NodeChange, NodeState, RegionSplit, RosterNode};
+use marchland_proto::storage::{DirectChange, NodeChange, NodeState, RegionSplit, RosterNode};
+use marchland_types::limits::GROUNDS_RECORDED_MAX;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -98,6 +100,26 @@ fn opposite_orders_and_bad_ones_are_refused_with_the_remedy() {
     assert_eq!(directory.order("", merge(2, 1)), Ok(3));
     assert_eq!(directory.steps(3, &[Step::Redraw(true), Step::Failed("late".into())]).state(), OperationState::HandingOff);
     assert!(directory.order("", Change::Cancel(3)).unwrap_err().contains("order the opposite"));
+}
+
+#[test]
+fn a_direct_change_is_recorded_beside_any_operation_and_changes_nothing() {
+    let mut directory = begun();
+    let map = directory.read::<DirectoryGenesis>(Key::World).map;
+    assert_eq!(directory.order("", merge(1, 2)), Ok(1));
+    let change = Some(Change::Direct(DirectChange { what: Some(What::MapEpoch(7)) }));
+    let order = OperationOrder { change, before: vec![map[0]], after: vec![map[1]], version: 1, ..OperationOrder::default() };
+    let record = directory.apply(Entry::Operation(order.clone())).operation.unwrap();
+    assert_eq!((record.id, record.state(), record.before, record.after), (2, OperationState::Done, vec![map[0]], vec![map[1]]));
+    assert_eq!(directory.read::<DirectoryGenesis>(Key::World).map, map);
+
+    let too_many = OperationOrder { after: vec![map[1]; GROUNDS_RECORDED_MAX + 1], ..order.clone() };
+    for bad in [too_many, OperationOrder { change: Some(Change::Cancel(1)), ..order }] {
+        assert!(directory.apply(Entry::Operation(bad)).reason.contains("a record shows at most"));
+    }
+    assert_eq!(directory.order("", Change::Cancel(1)), Ok(3));
+    assert_eq!(directory.read::<DirectoryOperations>(Key::Operations).version, 1, "an order without a version lowers nothing");
+    directory.check();
 }
 
 proptest! {
