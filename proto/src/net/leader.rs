@@ -3,6 +3,7 @@
 //! A call goes to the member that is thought to lead. A member that does not lead names the one that does, and a member
 //! that does not answer is passed over. A call may arrive several times, so it must be harmless to repeat.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,6 +18,9 @@ use crate::codes::Code;
 
 /// Before a member is asked that another one has named as the leader.
 const HINT_PAUSE: Duration = Duration::from_millis(5);
+/// A member that names a silent leader for longer than two elections is cut off itself. Following it would keep the
+/// caller between these two for ever.
+const HINTS_TRUSTED_FOR: Duration = Duration::from_secs(2);
 
 /// What every answer of a group's member says.
 pub trait LeaderReply {
@@ -119,13 +123,18 @@ impl LeaderFinder {
         let mut node = if members.may_answer(first) { first } else { after(first, &nodes, |node| members.may_answer(*node)) };
         *self.next() = Some(node);
         let (mut pause, mut hints) = (self.backoff.pause, 0);
+        let (trusts_until, mut silent) = (Instant::now() + HINTS_TRUSTED_FOR, BTreeSet::new());
         while wanted() && Instant::now() < deadline {
             // The leader may be a node that the caller has only just heard of.
             let nodes = members.nodes();
             let is_there = |node: &NodeId| nodes.contains(node) && members.may_answer(*node);
             let (mut named, mut retry_after) = (None, Duration::ZERO);
             let end = deadline.min(Instant::now() + self.backoff.attempt);
-            none.last = match timeout_at(end, call(members.channel_to(node))).await {
+            let answer = timeout_at(end, call(members.channel_to(node))).await;
+            if !matches!(answer, Ok(Ok(_))) {
+                silent.insert(node);
+            }
+            none.last = match answer {
                 Ok(Ok(reply)) => {
                     let reply = reply.into_inner();
                     let Some(code @ (Code::NotLeader | Code::Unavailable)) = Code::from_u32(reply.code()) else {
@@ -136,7 +145,9 @@ impl LeaderFinder {
                         reply.reason().clone_into(&mut none.unavailable);
                         retry_after = Duration::from_millis(reply.retry_after_ms().into());
                     }
-                    named = Some(ReplicaId(reply.leader()).node()).filter(|leader| *leader != node && is_there(leader));
+                    let leader = ReplicaId(reply.leader()).node();
+                    let is_outdated = silent.contains(&leader) && Instant::now() >= trusts_until;
+                    named = Some(leader).filter(|leader| *leader != node && is_there(leader) && !is_outdated);
                     format!("{code:?}: {}", reply.reason())
                 }
                 Ok(Err(status)) => format!("node {node}: {status}"),
@@ -209,8 +220,13 @@ mod tests {
         }
     }
 
-    /// Each member names a leader, or is silent with 0. Returns whether one answered within a second, and who was called.
-    async fn ask<const N: usize>(finder: &LeaderFinder, away: Option<NodeId>, leaders: [u32; N]) -> (bool, Vec<u32>) {
+    /// Each member names a leader, or is silent with 0. Returns whether one answered in time, and who was called.
+    async fn ask_for<const N: usize>(
+        ms: u64,
+        finder: &LeaderFinder,
+        away: Option<NodeId>,
+        leaders: [u32; N],
+    ) -> (bool, Vec<u32>) {
         let members = Three { away, ..Three::default() };
         let call = |_| {
             let node = *members.called.borrow().last().unwrap();
@@ -224,7 +240,11 @@ mod tests {
                 Ok(Response::new(LocateReply { code: code as u32, leader, ..LocateReply::default() }))
             }
         };
-        (finder.ask(&members, MS(1_000), || true, call).await.is_ok(), members.called.take())
+        (finder.ask(&members, MS(ms), || true, call).await.is_ok(), members.called.take())
+    }
+
+    async fn ask<const N: usize>(finder: &LeaderFinder, away: Option<NodeId>, leaders: [u32; N]) -> (bool, Vec<u32>) {
+        ask_for(1_000, finder, away, leaders).await
     }
 
     fn finder() -> LeaderFinder {
@@ -244,6 +264,11 @@ mod tests {
         let finder = finder();
         assert_eq!(ask(&finder, None, [0, 2, 2]).await, (false, vec![1]));
         assert_eq!(ask(&finder, None, [0, 2, 2]).await, (true, vec![2]));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_that_keeps_naming_a_silent_one_does_not_hide_the_leader() {
+        assert_eq!(ask_for(5_000, &finder(), None, [0, 1, 3]).await, (true, vec![1, 2, 1, 2, 3]));
     }
 
     #[tokio::test(start_paused = true)]
