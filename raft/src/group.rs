@@ -28,6 +28,7 @@ use crate::rescue;
 use crate::rest::Rest;
 use crate::standby::{Standby, Word};
 use crate::types::{self, Raft, TypeConfig, position};
+use crate::unanswered::Unanswered;
 use crate::waiting;
 
 /// Room in an entry for what raft adds to a command.
@@ -48,6 +49,7 @@ pub(crate) struct GroupInner {
     pub(crate) probe: Arc<Probe>,
     pub(crate) rest: Mutex<Rest>,
     pub(crate) sign: Sign,
+    pub(crate) unanswered: Unanswered,
     pub(crate) node: std::sync::Weak<NodeInner>,
     pub(crate) proposals: Semaphore,
     /// Held by whoever tells the library of a checkpoint.
@@ -79,6 +81,7 @@ impl GroupInner {
             probe,
             rest: Mutex::default(),
             sign: Sign::default(),
+            unanswered: Unanswered::new(Duration::from_millis(timings.append_ms)),
             node: Arc::downgrade(node),
             proposals: Semaphore::new(limits.proposals_in_flight),
             telling: tokio::sync::Mutex::default(),

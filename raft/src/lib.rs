@@ -43,6 +43,7 @@ mod standby;
 pub mod testkit;
 mod turns;
 mod types;
+mod unanswered;
 mod waiting;
 mod wire;
 

@@ -38,6 +38,8 @@ use crate::wire::{self, Malformed};
 const PIPELINE: usize = 16;
 /// Why a heartbeat is not sent.
 const STILL: &str = "no majority was heard of late: this leader keeps still for a while";
+/// The library offers a snapshot twice a second, for each group that the peer lacks.
+const WARN_EVERY: Duration = Duration::from_secs(20);
 
 /// All connections of a node to its peers.
 pub(crate) struct Links {
@@ -57,6 +59,8 @@ pub(crate) struct Links {
 struct Peers {
     links: BTreeMap<(ReplicaId, Lane), (Link, AbortHandle)>,
     snapshots: BTreeMap<ReplicaId, Arc<Mutex<ChannelCell>>>,
+    /// When the log last said that a peer took no snapshot.
+    warned_at: BTreeMap<ReplicaId, Instant>,
     closed: bool,
 }
 
@@ -79,6 +83,13 @@ impl Links {
 
     fn peers(&self) -> std::sync::MutexGuard<'_, Peers> {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a snapshot that this peer did not take is worth a warning.
+    fn warns_of(&self, to: ReplicaId) -> bool {
+        let warned_at = &mut self.peers().warned_at;
+        warned_at.retain(|_, at| at.elapsed() < WARN_EVERY);
+        !warned_at.contains_key(&to) && warned_at.insert(to, Instant::now()).is_none()
     }
 
     fn link(&self, to: ReplicaId, lane: Lane) -> Result<Link, LinkError> {
@@ -367,7 +378,9 @@ impl NetSnapshot<TypeConfig> for Network {
             sent = send => match sent {
                 Ok(vote) => Ok(SnapshotResponse::new(vote)),
                 Err(error) => {
-                    tracing::warn!(group = %self.group, to = %self.to, %error, "snapshot was not taken");
+                    if links.warns_of(self.to) {
+                        tracing::warn!(group = %self.group, to = %self.to, %error, "snapshot was not taken");
+                    }
                     Err(self.failure(error, RPCTypes::InstallSnapshot).into())
                 }
             },

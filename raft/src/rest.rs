@@ -67,8 +67,9 @@ pub(crate) enum Rest {
 struct Peer {
     /// When it last answered.
     heard_at: Option<Instant>,
-    /// Unknown until it is heard first.
+    /// Unknown until it is heard first, or has had the time to answer.
     live: Option<bool>,
+    first_wanted_at: Instant,
     wanted_at: Instant,
     /// A group that both have: admission is by group.
     group: GroupId,
@@ -98,16 +99,20 @@ impl Pulses {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// From now on this peer's pulse is wanted. `heard` tells that it was heard just now. Returns whether it is known to live.
-    pub(crate) fn want(&self, peer: ReplicaId, group: GroupId, now: Instant, heard: bool) -> bool {
+    /// From now on this peer's pulse is wanted. `heard` tells that it was heard just now. Returns whether it lives, if
+    /// that is known.
+    pub(crate) fn want(&self, peer: ReplicaId, group: GroupId, now: Instant, heard: bool) -> Option<bool> {
         let live = {
             let mut peers = self.peers();
-            let entry = peers.entry(peer).or_insert(Peer { heard_at: None, live: None, wanted_at: now, group });
+            let entry =
+                peers.entry(peer).or_insert(Peer { heard_at: None, live: None, first_wanted_at: now, wanted_at: now, group });
             entry.wanted_at = now;
             if heard {
-                (entry.heard_at, entry.live) = (Some(now), Some(true));
+                entry.heard_at = Some(now);
+                // One that was gone comes back in `changes`, so that the groups wake that rested without it.
+                entry.live.get_or_insert(true);
             }
-            entry.live == Some(true)
+            entry.live
         };
         self.wanted.notify_one();
         live
@@ -158,8 +163,10 @@ impl Pulses {
         let mut changes = Vec::new();
         let mut peers = self.peers();
         for (id, peer) in peers.iter_mut() {
-            let Some(heard_at) = peer.heard_at else { continue };
-            let live = now.saturating_duration_since(heard_at) < lost_after;
+            let live = now.saturating_duration_since(peer.heard_at.unwrap_or(peer.first_wanted_at)) < lost_after;
+            if live && peer.heard_at.is_none() {
+                continue;
+            }
             if peer.live.replace(live).is_some_and(|before| before != live) {
                 changes.push(Change(*id));
             }
@@ -300,8 +307,12 @@ impl GroupInner {
         let now = Instant::now();
         let voters: Vec<ReplicaId> = status.voters.iter().copied().filter(|voter| *voter != me).collect();
         // Whoever is wanted is asked for its pulse from now on: if not this time, it is known the next time.
-        let live: Vec<ReplicaId> =
-            voters.iter().copied().filter(|voter| node.pulses().want(*voter, self.id(), now, false)).collect();
+        let pulses: Vec<Option<bool>> = voters.iter().map(|voter| node.pulses().want(*voter, self.id(), now, false)).collect();
+        // A voter that lives and is not asked would hear nothing more, and its first pulse wakes no group.
+        if pulses.contains(&None) {
+            return false;
+        }
+        let live: Vec<ReplicaId> = voters.iter().zip(pulses).filter(|(_, live)| *live == Some(true)).map(|(id, _)| *id).collect();
         let is_majority = (live.len() + 1) * 2 > status.voters.len();
         let ready =
             matches!(status.role, Role::Leader(_)) && is_majority && status.learners.is_empty() && status.halted.is_none();
@@ -478,16 +489,29 @@ mod tests {
         let pulses = Pulses::new(EVERY);
         let began = Instant::now();
         assert!(pulses.is_idle());
-        assert!(!pulses.want(PEER, GROUP, began, false), "nothing was heard yet");
+        assert_eq!(pulses.want(PEER, GROUP, began, false), None, "nothing was heard yet");
         assert_eq!(pulses.changes(began), [], "who was never heard did not go");
         pulses.answered(PEER, began);
         assert_eq!(pulses.changes(began), [], "nor did it come back");
-        assert!(pulses.want(PEER, GROUP, began, false) && pulses.is_live(PEER));
+        assert!(pulses.want(PEER, GROUP, began, false) == Some(true) && pulses.is_live(PEER));
         assert_eq!(pulses.changes(began + EVERY * 2), []);
         assert_eq!(pulses.changes(began + EVERY * 3), [Change(PEER)], "it is gone");
         assert_eq!(pulses.changes(began + EVERY * 4), []);
         pulses.answered(PEER, began + EVERY * 5);
         assert_eq!(pulses.changes(began + EVERY * 5), [Change(PEER)], "it is back");
+    }
+
+    #[test]
+    fn a_peer_that_never_answered_is_gone_after_its_time_and_comes_back_however_it_is_heard() {
+        let pulses = Pulses::new(EVERY);
+        let began = Instant::now();
+        pulses.want(PEER, GROUP, began, false);
+        assert_eq!(pulses.changes(began + EVERY * 2), []);
+        assert_eq!(pulses.want(PEER, GROUP, began + EVERY * 2, false), None);
+        assert_eq!(pulses.changes(began + EVERY * 3), []);
+        assert_eq!(pulses.want(PEER, GROUP, began + EVERY * 3, false), Some(false));
+        pulses.want(PEER, GROUP, began + EVERY * 4, true);
+        assert_eq!(pulses.changes(began + EVERY * 4), [Change(PEER)]);
     }
 
     #[test]
@@ -506,7 +530,7 @@ mod tests {
     fn a_peer_that_nobody_wants_is_asked_no_more() {
         let pulses = Pulses::new(EVERY);
         let began = Instant::now();
-        assert!(pulses.want(PEER, GROUP, began, true), "heard just now");
+        assert_eq!(pulses.want(PEER, GROUP, began, true), Some(true), "heard just now");
         assert_eq!(pulses.asked(), [(PEER, GROUP)]);
         let later = began + WANTED_FOR / 2;
         pulses.answered(PEER, later);

@@ -19,6 +19,7 @@ use marchland_proto::net::{PeerIdentity, Role, peer_of};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{GroupId, GroupKind, Incarnation, LogIndex, ReplicaId};
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -121,6 +122,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             }
             let request = wire::append_in(append)?;
             let wakes = !request.entries.is_empty() || group.is_other_vote(&request.vote);
+            let _open = group.unanswered.take(Instant::now())?;
             let answer = raft.append_entries(request).await.map_err(|e| stopped(&e))?;
             // Its leader was heard: its timer begins now.
             if wakes {
@@ -137,6 +139,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             {
                 return Ok(Body::VoteAnswer(wire::vote_answer_out(&answer)));
             }
+            let _open = group.unanswered.take(Instant::now())?;
             if let Some(node) = group.node.upgrade() {
                 node.join_turn(group);
             }
