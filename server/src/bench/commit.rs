@@ -57,7 +57,7 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
         logs.push(log);
     }
     let logs = <[SharedLog; 3]>::try_from(logs).map_err(|_| anyhow!("three logs"))?;
-    let before = fdatasync_us(dir, args.payload_bytes, |done| done < PROBES)?;
+    let before = fdatasync_us(dir, args.payload_bytes, |done| done.len() < PROBES)?;
     let figures = commit_latencies(
         &TokioTransport,
         &|node: NodeId| securities[node.0 as usize - 1].clone(),
@@ -71,7 +71,7 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
     .map_err(|e| anyhow!(e))?;
     // On both sides of the measurement, for a disk that changes its mind.
     let mut probes = before;
-    probes.extend(fdatasync_us(dir, args.payload_bytes, |done| done < PROBES)?);
+    probes.extend(fdatasync_us(dir, args.payload_bytes, |done| done.len() < PROBES)?);
     probes.sort_unstable();
     let ms = |us: u64| us as f64 / 1000.0;
     let sync = |share: f64| ms(probes[((probes.len() - 1) as f64 * share) as usize]);

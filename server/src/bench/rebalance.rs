@@ -16,10 +16,11 @@ use marchland_admin::operations::drill::{any_change, any_node_change, covers_exa
 use marchland_admin::operations::{self, Kind, OperateError, OperationView, State};
 use marchland_proto::storage::OperationOrder;
 use marchland_types::seam::Entropy;
+use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::disk::probed;
+use super::disk::{LongestSync, probed};
 use super::failover::plan;
 use super::handoff::kill;
 use super::{Outcome, conclude, on_cluster, players};
@@ -68,6 +69,17 @@ struct Tally {
     kills: u32,
     /// Players whose edge was killed.
     cut_off: u64,
+    /// Of each kind, without those in which a node was killed.
+    slowest: BTreeMap<Kind, Slowest>,
+}
+
+/// The operation with the longest gap. A long bare sync in the same time shows that the disk stood still.
+#[derive(Serialize)]
+struct Slowest {
+    operation: u64,
+    what: String,
+    gap_ms: u64,
+    fdatasync_ms: u64,
 }
 
 pub(super) async fn run(args: &RebalanceArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
@@ -81,7 +93,8 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, t
     let bots = players(servers, args.players, Behaviour::Cross).await?;
     bots.begin_window(Window::Quiet);
     sleep(QUIET).await;
-    let (tally, syncs) = probed(dir, operate(args, servers, cluster.admin(), &bots, talk)).await?;
+    let longest = LongestSync::default();
+    let (tally, syncs) = probed(dir, longest.clone(), operate(args, servers, cluster.admin(), &bots, &longest, talk)).await?;
     bots.begin_window(Window::Quiet);
     sleep(AFTERMATH).await;
     let [quiet, moved, redrawn, killed, of_nodes] =
@@ -115,6 +128,7 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, t
             "operations": kinds,
             "took_ms": Times::of(&took),
             "longest_gap_ms": { "move": moved, "split_or_merge": redrawn, "nodes": of_nodes, "kill": killed },
+            "slowest": tally.slowest,
             "kills": tally.kills,
             "handoffs": report.handoffs,
             "commands_acked": report.commands_acked,
@@ -138,6 +152,7 @@ async fn operate(
     servers: &mut LocalCluster,
     admin: &AdminCluster,
     bots: &Bots,
+    longest_sync: &LongestSync,
     talk: bool,
 ) -> anyhow::Result<Tally> {
     let bar = if talk { ProgressBar::new(args.operations.into()) } else { ProgressBar::hidden() };
@@ -167,10 +182,14 @@ async fn operate(
         ensure!(ended.state == State::Done && (ended.note.is_empty() || kind == Kind::Nodes), "{ended:?}");
         let world = operations::world(admin).await?;
         ensure!(covers_exactly(&world, &first), "the map does not cover the ground: {world:?}");
-        tally.done.push(ended);
         bar.inc(1);
         sleep(AFTERMATH).await;
         sleep_until(began + Duration::from_secs(args.seconds) * number / args.operations).await;
+        let (gap_ms, fdatasync_ms) = (bots.take_longest_gap_ms(), longest_sync.take_ms());
+        if !kills && tally.slowest.get(&kind).is_none_or(|slowest| slowest.gap_ms < gap_ms) {
+            tally.slowest.insert(kind, Slowest { operation: id, what: ended.what.clone(), gap_ms, fdatasync_ms });
+        }
+        tally.done.push(ended);
     }
     bar.finish_and_clear();
     Ok(tally)

@@ -216,6 +216,11 @@ impl Bots {
         times_in(&self.shared.gaps, window)
     }
 
+    /// The longest gap of any player since the last call. Call it once for each window.
+    pub fn take_longest_gap_ms(&self) -> u64 {
+        self.shared.longest_gap_ms.swap(0, Ordering::Relaxed)
+    }
+
     /// From tick to client, of all frames in windows of a kind.
     pub fn delays(&self, window: Window) -> Times {
         times_in(&self.shared.delays, window)

@@ -27,6 +27,8 @@ pub(super) struct Shared {
     /// Number of the window that is being measured, if one is.
     window: AtomicU64,
     pub(super) gaps: ByWindow,
+    /// Of any player, since it was last taken.
+    pub(super) longest_gap_ms: AtomicU64,
     /// From tick to client.
     pub(super) delays: ByWindow,
     /// Connections that an edge ended because it stops or is drained.
@@ -67,7 +69,10 @@ impl LongestGap {
             record(&shared.gaps, self.window, self.longest.as_millis() as u64);
             *self = Self { window, longest: Duration::ZERO };
         }
-        self.longest = self.longest.max(gap);
+        if gap > self.longest {
+            self.longest = gap;
+            shared.longest_gap_ms.fetch_max(gap.as_millis() as u64, Ordering::Relaxed);
+        }
     }
 }
 
