@@ -16,6 +16,7 @@ use marchland_router_core::MapRegion;
 use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::folder::DataFolder;
 use marchland_storage::keyed::KeyedNode;
+use marchland_storage::log::SharedLog;
 use marchland_types::{GroupId, Incarnation, ReplicaId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -44,6 +45,7 @@ pub(super) struct Opening<'a, S: Seams> {
     pub(super) raft: &'a RaftNode,
     pub(super) peers: &'a Peers<S::Transport>,
     pub(super) members: &'a Members,
+    pub(super) log: &'a SharedLog,
     pub(super) checkpoints: &'a Checkpoints<S::Disk>,
     pub(super) fatal: &'a watch::Sender<Option<String>>,
     pub(super) stopping: &'a watch::Sender<bool>,
@@ -70,6 +72,7 @@ impl<S: Seams> Opening<'_, S> {
 
         let directory_id = GroupId::directory(world);
         let keyed = seams.open_keyed(&folder.keyed_dir(), settings.keyed).await?;
+        self.log.heed(keyed.shortage());
         // A later incarnation founds nothing: whoever leads a group takes it in.
         let founds = raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed();
         if !founds && !members.have_changed() {

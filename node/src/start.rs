@@ -212,6 +212,7 @@ impl<'a, S: Seams> Start<'a, S> {
             raft,
             peers: &self.peers,
             members: &self.members,
+            log: &storage.log,
             checkpoints: &storage.checkpoints,
             fatal: &self.fatal,
             stopping: &self.stopping,

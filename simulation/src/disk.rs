@@ -6,7 +6,7 @@
 use std::cell::Cell;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -32,6 +32,9 @@ pub fn lost() -> [(&'static str, u64); 3] {
     [("writes dropped by a power loss", writes), ("writes torn by a power loss", torn), ("names undone by a power loss", names)]
 }
 
+/// More than any reserve.
+const CLAIMED_BYTES: u64 = 1 << 40;
+
 /// The disk of a machine. Clones share it.
 #[derive(Clone)]
 pub struct MachineDisk {
@@ -40,6 +43,7 @@ pub struct MachineDisk {
     usual_latency: Duration,
     log: LogHealth,
     hangs: Arc<Hangs>,
+    claims_room: Arc<AtomicBool>,
 }
 
 /// A disk that hangs answers nothing until some time, whoever asks, over boots as well.
@@ -92,7 +96,7 @@ impl MachineDisk {
     pub fn new(seed: u64, latency: Duration, lies: bool) -> Self {
         let disk = SimDisk::new(seed);
         disk.set_latency(latency);
-        Self { disk, lies, usual_latency: latency, log: LogHealth::default(), hangs: Arc::default() }
+        Self { disk, lies, usual_latency: latency, log: LogHealth::default(), hangs: Arc::default(), claims_room: Arc::default() }
     }
 
     /// The disk that a power loss at this moment leaves; whoever has this one writes into nothing from here on.
@@ -205,8 +209,14 @@ impl MachineDisk {
         self.disk.refuse(Some(refusal));
     }
 
-    /// Undoes [`MachineDisk::leave_room`] and [`MachineDisk::refuse`].
+    /// From here on it reports plenty of room, whatever it refuses.
+    pub fn claim_room(&self) {
+        self.claims_room.store(true, Ordering::Relaxed);
+    }
+
+    /// Undoes [`MachineDisk::leave_room`], [`MachineDisk::refuse`] and [`MachineDisk::claim_room`].
     pub fn make_room(&self) {
+        self.claims_room.store(false, Ordering::Relaxed);
         self.disk.set_capacity_bytes(None);
         self.disk.refuse(None);
     }
@@ -261,7 +271,7 @@ impl Disk for MachineDisk {
     }
 
     fn free_bytes(&self, path: &Path) -> io::Result<u64> {
-        self.disk.free_bytes(path)
+        if self.claims_room.load(Ordering::Relaxed) { Ok(CLAIMED_BYTES) } else { self.disk.free_bytes(path) }
     }
 
     fn lock(&self, dir: &Path) -> io::Result<Box<dyn Send + Sync>> {

@@ -20,6 +20,8 @@ use std::pin::Pin;
 use bytes::Bytes;
 use marchland_types::GroupId;
 
+use crate::shortage::Shortage;
+
 pub use disk_store::{DiskKeyed, DiskKeyedNode, KeyedThreads, Opened};
 pub use open::{KeyedEngine, KeyedOptions};
 pub use sim::{Pause, SimKeyed, SimKeyedNode};
@@ -90,6 +92,9 @@ pub trait KeyedNode: Clone + Send + Sync + 'static {
 
     /// The namespace of a group; empty until something is written to it.
     fn namespace(&self, group: GroupId) -> Self::Store;
+
+    /// Tells whether the store waits for room on the disk.
+    fn shortage(&self) -> Shortage;
 
     /// Groups that hold anything, sorted.
     fn groups(&self) -> impl Future<Output = Result<Vec<GroupId>, KeyedError>> + Send;

@@ -23,6 +23,7 @@ pub mod folder;
 pub mod keyed;
 pub mod log;
 pub mod raft_log;
+pub mod shortage;
 
 mod patience;
 mod seeded;

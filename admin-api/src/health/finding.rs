@@ -408,7 +408,8 @@ impl Finding {
             }
             Self::Behind { .. } => "Wait. If it grows, the node's disk or processor is too slow, or a disk hangs.".into(),
             Self::ClockOff { .. } => "Set the clock of the machine, and keep it set (NTP).".into(),
-            Self::DiskFull { .. } | Self::DiskLow { .. } => "Make room. The node goes on by itself.".into(),
+            Self::DiskFull { .. } => "Make room. If there is some, raise the quota. The node goes on by itself.".into(),
+            Self::DiskLow { .. } => "Make room. The node goes on by itself.".into(),
             Self::DescriptorsLow { .. } => {
                 "Raise the limit of open files (ulimit -n, LimitNOFILE), or lower edge.connections_max.".into()
             }

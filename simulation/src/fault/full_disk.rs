@@ -18,6 +18,9 @@ pub struct FullDisk {
     /// Even what takes no more room than it has is refused, as by a file system that writes nothing in place.
     #[serde(default)]
     pub writes_nothing: bool,
+    /// A quota is used up: the disk reports room, so nothing warns the node before a write is refused.
+    #[serde(default)]
+    pub is_quota: bool,
 }
 
 impl FaultKind for FullDisk {
@@ -25,7 +28,7 @@ impl FaultKind for FullDisk {
     const BEFALLS: Befalls = Befalls::Node;
 
     fn draw(random: &mut Pcg64Mcg) -> Self {
-        Self { room_bytes: [0, 10_000, 80_000][random.random_range(0..3)], writes_nothing: false }
+        Self { room_bytes: [0, 10_000, 80_000][random.random_range(0..3)], writes_nothing: false, is_quota: false }
     }
 
     fn begin(&self, world: &mut World, target: &MachineName) -> Begun {
@@ -39,6 +42,9 @@ impl FaultKind for FullDisk {
         disk.leave_room(self.room_bytes);
         if self.writes_nothing {
             disk.refuse(Refusal::Room);
+        }
+        if self.is_quota {
+            disk.claim_room();
         }
         let target = target.clone();
         Begun::armed(move |world| {

@@ -84,18 +84,20 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
     let mishaps = (0..faults.unwrap_or(few)).flat_map(|number| {
         let mut stream = seed.stream(&format!("mishap {number}"));
         begins_ms += stream.random_range(500..NEXT_WITHIN_MS);
-        mishap(&mut stream, begins_ms)
+        mishap(&mut stream, begins_ms, seed.stream(&format!("quota {number}")).random())
     });
     Plan(mishaps.collect())
 }
 
-fn mishap(stream: &mut Pcg64Mcg, at_ms: u64) -> Vec<Planned> {
+fn mishap(stream: &mut Pcg64Mcg, at_ms: u64, is_quota: bool) -> Vec<Planned> {
     let length = [0, 0, 1, 1, 2][stream.random_range(0..5)];
     let lasts_ms = stream.random_range(LASTS_MS[length].clone());
     let kind = KINDS[stream.random_range(0..KINDS.len())];
     let (fault, lasts_ms) = match kind {
         FullDisk::NAME => {
-            let full = FullDisk { room_bytes: [0, 80_000][stream.random_range(0..2)], writes_nothing: stream.random() };
+            let full = FullDisk { room_bytes: [0, 80_000][stream.random_range(0..2)], writes_nothing: stream.random(), is_quota };
+            // The log goes on in its files, and so the keyed store is the first to be refused.
+            let full = if is_quota { FullDisk { room_bytes: 0, writes_nothing: false, ..full } } else { full };
             (Fault::FullDisk(full), lasts_ms)
         }
         HangingDisk::NAME => (Fault::HangingDisk(HangingDisk { for_ms: lasts_ms }), lasts_ms),

@@ -20,6 +20,7 @@ use super::map::{DAMAGED, Durable};
 use super::open::{KeyedOptions, Mark, OpenStore, open};
 use super::{Batch, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
 use crate::patience::Patience;
+use crate::shortage::Shortage;
 
 /// Requests that may wait for the thread. Callers wait for room, so this bounds memory and nothing else.
 const REQUESTS_MAX: usize = 256;
@@ -77,7 +78,7 @@ impl Health {
 pub struct DiskKeyedNode {
     requests: mpsc::Sender<Request>,
     persists: mpsc::Sender<Reply<()>>,
-    _used: Arc<Used>,
+    used: Arc<Used>,
 }
 
 /// While somebody uses the store, its threads wait for the disk.
@@ -131,7 +132,7 @@ impl DiskKeyedNode {
         let (at, commits) = (dir.to_owned(), requests.clone());
         let sync_thread = start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &health, &at)))?;
         let threads = KeyedThreads(vec![engine_thread, sync_thread]);
-        Ok(Opened { node: Self { requests, persists, _used: Arc::new(Used(patience)) }, threads, set_aside })
+        Ok(Opened { node: Self { requests, persists, used: Arc::new(Used(patience)) }, threads, set_aside })
     }
 
     async fn ask<T>(&self, request: impl FnOnce(Reply<T>) -> Request) -> Result<T, KeyedError> {
@@ -217,6 +218,10 @@ impl KeyedNode for DiskKeyedNode {
 
     fn namespace(&self, group: GroupId) -> DiskKeyed {
         DiskKeyed { node: self.clone(), group }
+    }
+
+    fn shortage(&self) -> Shortage {
+        self.used.0.shortage.clone()
     }
 
     async fn groups(&self) -> Result<Vec<GroupId>, KeyedError> {

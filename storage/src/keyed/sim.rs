@@ -15,7 +15,8 @@ use bytes::Bytes;
 use marchland_types::{GroupId, planted, point};
 
 use super::{Batch, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
-use crate::disk::{Disk, DiskFile, create_dir_synced, is_refusal};
+use crate::disk::{Disk, DiskFile, create_dir_synced, is_full, is_refusal};
+use crate::shortage::{Shortage, WaitsForRoom};
 
 const FILE: &str = "map";
 const PART: &str = "map.part";
@@ -42,6 +43,9 @@ struct State<D: Disk> {
     failed: Option<String>,
     /// A sync was refused, and may have dropped what was written: the file is to be written anew.
     dropped: bool,
+    /// The last refusal was for want of room.
+    was_full: bool,
+    shortage: Shortage,
 }
 
 /// The keyed store of a simulated node.
@@ -148,9 +152,16 @@ impl<D: Disk> State<D> {
     fn taken(&mut self, result: std::io::Result<()>) -> Result<bool, KeyedError> {
         match result {
             // Planted: it is remembered like a fault, as by a store that wants to be opened anew.
-            Err(error) if is_refusal(&error) && !planted!("store-refuses-for-good") => Ok(false),
+            Err(error) if is_refusal(&error) && !planted!("store-refuses-for-good") => {
+                self.was_full = is_full(&error);
+                Ok(false)
+            }
             result => self.guard(result.map_err(fault)).map(|()| true),
         }
+    }
+
+    fn waits_for_room(&self) -> Option<WaitsForRoom> {
+        self.was_full.then(|| self.shortage.wait())
     }
 
     fn append(&mut self, bytes: &[u8]) -> Result<bool, KeyedError> {
@@ -217,6 +228,8 @@ impl<D: Disk> SimKeyedNode<D> {
             snapshots: BTreeMap::new(),
             failed: None,
             dropped: false,
+            was_full: false,
+            shortage: Shortage::default(),
         };
         let mut rest = &bytes[..];
         while let Some(((group, clear, writes), size)) = decode(rest) {
@@ -236,6 +249,7 @@ impl<D: Disk> SimKeyedNode<D> {
             tokio::time::sleep(pause()).await;
         }
         while !self.lock().sync()? {
+            let _waits = self.lock().waits_for_room();
             tokio::time::sleep(AGAIN).await;
         }
         point!("keyed.persisted");
@@ -252,6 +266,7 @@ impl<D: Disk> SimKeyedNode<D> {
                     return Ok(());
                 }
             }
+            let _waits = self.lock().waits_for_room();
             tokio::time::sleep(AGAIN).await;
         }
     }
@@ -262,6 +277,10 @@ impl<D: Disk> KeyedNode for SimKeyedNode<D> {
 
     fn namespace(&self, group: GroupId) -> SimKeyed<D> {
         SimKeyed { node: self.clone(), group }
+    }
+
+    fn shortage(&self) -> Shortage {
+        self.lock().shortage.clone()
     }
 
     async fn groups(&self) -> Result<Vec<GroupId>, KeyedError> {

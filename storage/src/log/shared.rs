@@ -21,6 +21,7 @@ use super::record::{Record, entry_bytes};
 use super::writer::LogWriter;
 use crate::disk::Disk;
 use crate::raft_log::{Done, GroupLogState, LogEntry, LogError, LogOp, RaftLog};
+use crate::shortage::Shortage;
 
 /// An append is queued in pieces of about this size, so that each fits in a segment with others.
 const APPEND_PIECE_BYTES: u64 = 1024 * 1024;
@@ -51,6 +52,8 @@ pub(super) struct State {
     pub poisoned: Option<String>,
     /// Why the writer waits, if the system refuses what it would write.
     pub refused: Option<String>,
+    /// Of the store that entries are applied to.
+    pub shortage: Shortage,
     /// The writer is gone.
     pub writer_gone: bool,
     /// Nothing more is taken: the log was closed, or every handle is gone.
@@ -174,10 +177,18 @@ impl SharedLog {
         if let Some(reason) = &state.refused {
             return Err(LogError::Refused(reason.clone()));
         }
+        if state.shortage.lasts() {
+            return Err(LogError::Refused("the disk has no room for the keyed store".to_owned()));
+        }
         if state.queue_bytes > inner.queue_bytes_max / 2 || state.queue.len() > inner.queue_ops_max / 2 {
             return Err(LogError::Busy { queued_bytes: state.queue_bytes });
         }
         Ok(())
+    }
+
+    /// From here on there is no [`room`](Self::room) while this shortage lasts.
+    pub fn heed(&self, shortage: Shortage) {
+        self.inner().lock().shortage = shortage;
     }
 
     /// Writes whatever still lives in the finished segments up to this one anew, and lets go of them, since one of them cannot be
