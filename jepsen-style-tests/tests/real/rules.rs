@@ -214,6 +214,8 @@ async fn goes_on(binary: &Binary, cluster: &Cluster, at: u64) -> anyhow::Result<
         cluster.node_ready(node).await?;
     }
     ensure!(audited >= 1, "nothing is in the logs");
+    let (status, text) = binary.run(&["admin", "--ready-file", &ready_file, "operation", "list"], SKIP_WITHIN).await?;
+    ensure!(status.success() && text.contains(&format!("skip entry {at} of region 1")), "not in the audit log: {text}");
     Ok(())
 }
 
