@@ -41,13 +41,17 @@ pub fn limit_that_leaves(pid: u32, free: usize) -> anyhow::Result<libc::rlim_t> 
 
 /// Fills the disk on which `filler` is, but for `left_bytes`. It is as full as if somebody had written that much.
 pub fn fill_disk(filler: &Path, left_bytes: u64) -> anyhow::Result<()> {
-    drain_disk(filler)?;
-    let file = File::create(filler)?;
+    // The file only grows if it can: a disk that is emptied first gives its node room for a moment.
+    if filler.exists() && free_bytes(filler)? <= left_bytes {
+        drain_disk(filler)?;
+    }
+    let file = File::options().create(true).append(true).open(filler)?;
     let mut error = std::io::Error::other("never tried");
     for _ in 0..FILL_ATTEMPTS {
         let take_bytes = free_bytes(filler)?.checked_sub(left_bytes).context("the disk is fuller already")?;
+        let end = file.metadata()?.len() as libc::off_t;
         // SAFETY: plain system call on a file that is open.
-        if unsafe { libc::fallocate(file.as_raw_fd(), 0, 0, take_bytes as libc::off_t) } == 0 {
+        if unsafe { libc::fallocate(file.as_raw_fd(), 0, end, take_bytes as libc::off_t) } == 0 {
             return Ok(());
         }
         error = std::io::Error::last_os_error();

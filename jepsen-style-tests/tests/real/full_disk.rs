@@ -78,9 +78,6 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
     load.fault("all are full to the last byte");
     disks.iter().try_for_each(|disk| disk.fill(FULL_BYTES))?;
-    // A disk is emptied before it is filled anew, and a node may use that moment.
-    sleep(Duration::from_secs(2)).await;
-    let before = acknowledged();
     sleep(FULL_FOR).await;
     ensure!(acknowledged() == before, "on full disks something was acknowledged");
 
