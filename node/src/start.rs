@@ -134,7 +134,7 @@ impl<'a, S: Seams> Start<'a, S> {
         );
         routes.add_service(clock.server(self.members.clone()));
         routes.add_service(front.realm().clone().into_server());
-        routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
+        AdminService::add_to(&mut routes, source.clone(), settings.admin_token.clone());
         routes.add_service(super::operations::server(source.clone(), settings.world));
         routes.add_service(self.raft_slot.clone().into_server());
         add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;

@@ -296,8 +296,16 @@ impl EndpointArgs {
     }
 }
 
+/// A command that runs. It is boxed, so that it is compiled here and not in the server's crate, which is optimised for speed.
+pub type Running<'a> = futures::future::LocalBoxFuture<'a, Result<Outcome, CommandError>>;
+
 impl VerifyArgs {
-    /// Verifies the cluster and prints the verdict.
+    /// Verifies the cluster, and prints the verdict to standard output.
+    pub fn print(&self) -> Running<'_> {
+        Box::pin(async { self.run(&mut std::io::stdout()).await })
+    }
+
+    /// Verifies the cluster and writes the verdict.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = self.endpoint.connect(Worlds::Only)?.current().await;
         let report = verify(&cluster, Duration::from_secs(self.timeout_s)).await?;
@@ -307,7 +315,12 @@ impl VerifyArgs {
 }
 
 impl AdminArgs {
-    /// Runs the command and prints its answer.
+    /// Runs the command, and prints its answer to standard output.
+    pub fn print(&self) -> Running<'_> {
+        Box::pin(async { self.run(&mut std::io::stdout()).await })
+    }
+
+    /// Runs the command and writes its answer.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = match &self.command {
             AdminCommand::Cluster { .. } | AdminCommand::Health => self.endpoint.connect(Worlds::All)?,

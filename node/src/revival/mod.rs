@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
-use futures::future::try_join_all;
+use futures::future::{LocalBoxFuture, try_join_all};
 use marchland_proto::cluster::ClockRequest;
 use marchland_proto::cluster::clocks_client::ClocksClient;
 use marchland_proto::net::{ClusterClient, ClusterSecurity, TokioTransport, node_channel};
@@ -111,8 +111,15 @@ impl Stopped {
     }
 }
 
+/// Work on a stopped node. It is boxed, or the caller's crate would compile the node's storage once more.
+pub type Reviving<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
+
 /// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing changes.
-pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
+pub fn recover(config: &NodeConfig, accept_loss: bool) -> Reviving<'_, Vec<NodeId>> {
+    Box::pin(give_up_others(config, accept_loss))
+}
+
+async fn give_up_others(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
     let incarnation = FolderOwner::read(&RealDisk, &config.data)?.incarnation;
     let own = ReplicaId::new(config.node_id(), incarnation.context("this data folder was never part of a world")?);
     let stopped = Stopped::open(NodeSettings::from_config(config)?).await?;
