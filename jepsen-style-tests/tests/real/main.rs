@@ -7,6 +7,7 @@
 //! - `MARCHLAND_ROUNDS`: kills, power cuts and failovers (2);
 //! - `MARCHLAND_RUBBISH_BYTES`: random bytes for each port (65,536);
 //! - `MARCHLAND_ROOT_TESTS=1`: power cuts and full disks, which mount file systems and need root, and what takes minutes;
+//! - `MARCHLAND_REAL`: only the tests that are `waiting`, `shared` or `alone`, or `none`; `.ci/run` has a time for each kind;
 //! - `MARCHLAND_BIN`: another binary, for example one built for release;
 //! - `MARCHLAND_KEEP=1`: keep what the nodes left;
 //! - `MARCHLAND_VERBOSE=1`: print every attempt of a player that failed.
@@ -47,6 +48,7 @@ mod stored;
 mod take_over;
 mod upgrade;
 
+use std::env::VarError;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -58,6 +60,8 @@ use tokio::time::Instant;
 /// What a test tolerates beside it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Beside {
+    /// It waits for minutes, and finds the same beside a compiler.
+    Anything,
     /// It finds the same while others run.
     Others,
     /// It says how soon something happens.
@@ -73,6 +77,10 @@ struct Test {
 /// Tests that run at a time, of those that tolerate it.
 const AT_ONCE: usize = 3;
 
+const fn waiting(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
+    Test { name, beside: Beside::Anything, run }
+}
+
 const fn shared(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
     Test { name, beside: Beside::Others, run }
 }
@@ -83,7 +91,7 @@ const fn alone(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Tes
 
 /// Those that take minutes come first: the others are done beside them.
 const TESTS: &[Test] = &[
-    shared("descriptors: who has no file descriptor left serves on, and needs no restart", |scene| {
+    waiting("descriptors: who has no file descriptor left serves on, and needs no restart", |scene| {
         Box::pin(descriptors::run(scene))
     }),
     shared("full_disk: what fills up refuses, hands over, and goes on when there is room", |scene| {
@@ -154,8 +162,19 @@ const TESTS: &[Test] = &[
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let filters: Vec<&String> = arguments.iter().filter(|argument| !argument.starts_with('-')).collect();
-    let chosen: Vec<&Test> =
-        TESTS.iter().filter(|test| filters.is_empty() || filters.iter().any(|f| test.name.contains(f.as_str()))).collect();
+    let kinds: &[Beside] = match std::env::var("MARCHLAND_REAL").as_deref() {
+        Err(VarError::NotPresent) => &[Beside::Anything, Beside::Others, Beside::Nobody],
+        Ok("waiting") => &[Beside::Anything],
+        Ok("shared") => &[Beside::Others],
+        Ok("alone") => &[Beside::Nobody],
+        Ok("none") => &[],
+        _ => {
+            println!("cannot run: MARCHLAND_REAL is one of waiting, shared, alone and none");
+            return ExitCode::FAILURE;
+        }
+    };
+    let is_named = |test: &Test| filters.is_empty() || filters.iter().any(|f| test.name.contains(f.as_str()));
+    let chosen: Vec<&Test> = TESTS.iter().filter(|test| kinds.contains(&test.beside) && is_named(test)).collect();
     if arguments.iter().any(|argument| argument == "--list") {
         chosen.iter().for_each(|test| println!("{}: test", test.name));
         return ExitCode::SUCCESS;
@@ -180,7 +199,7 @@ struct Tally {
 fn run(tests: &[&Test]) -> anyhow::Result<bool> {
     let run = marchland_jepsen::run::Run::begin()?;
     let (tally, begun) = (Tally::default(), Instant::now());
-    let (shared, alone): (Vec<_>, Vec<_>) = tests.iter().partition(|test| test.beside == Beside::Others);
+    let (shared, alone): (Vec<_>, Vec<_>) = tests.iter().partition(|test| test.beside != Beside::Nobody);
     let queue = Mutex::new(shared.into_iter());
     let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
     std::thread::scope(|scope| {
