@@ -3,6 +3,7 @@
 //! A seed counts only if it fails with the bug and passes without it, under the same plan: what fails anyway proves nothing.
 
 use std::io;
+use std::ops::Range;
 use std::process::ExitCode;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -29,6 +30,9 @@ pub struct Args {
     /// How often each bug is looked for, each time from another first seed.
     #[arg(long, default_value_t = 1)]
     tries: u64,
+    /// A seed that has found a bug before, and is tried before the others of its budget; may be given several times.
+    #[arg(long, value_name = "NAME=SEED", value_parser = hint)]
+    first: Vec<(&'static str, u64)>,
     /// Processes at a time; as many as there are processors unless given.
     #[arg(long)]
     jobs: Option<usize>,
@@ -40,12 +44,19 @@ pub struct Args {
     list: bool,
 }
 
+fn hint(text: &str) -> Result<(&'static str, u64), String> {
+    let (name, seed) = text.split_once('=').ok_or("expected a bug and a seed, such as late-frame=245")?;
+    let bug = by_name(name).ok_or_else(|| format!("no planted bug {name:?}; `planted --list` names them"))?;
+    Ok((bug.name, seed.parse().map_err(|_| format!("{seed:?} is no seed"))?))
+}
+
 /// One search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Try {
     /// The first seed.
     pub from: u64,
-    /// How many seeds it took, the failing one included; none if the budget did not suffice.
+    /// How many seeds it took, the failing one included; none if the budget did not suffice. Seeds that `--first`
+    /// spared count too.
     pub seeds_needed: Option<u64>,
     /// What was violated.
     pub invariant: Option<String>,
@@ -130,7 +141,9 @@ fn search(args: &Args, bugs: &[&'static Bug]) -> io::Result<Vec<Verdict>> {
         let mut tries = Vec::new();
         for number in 0..args.tries {
             bar.set_message(bug.name);
-            tries.push(one_try(bug, 1 + number * SEEDS_BETWEEN_TRIES, budget, jobs)?);
+            let from = 1 + number * SEEDS_BETWEEN_TRIES;
+            let first = args.first.iter().find(|(name, _)| *name == bug.name).map(|(_, seed)| *seed);
+            tries.push(one_try(bug, from..from.saturating_add(budget), first, jobs)?);
             bar.inc(1);
         }
         let verdict = Verdict::of(bug, budget, tries);
@@ -146,15 +159,10 @@ fn search(args: &Args, bugs: &[&'static Bug]) -> io::Result<Vec<Verdict>> {
     Ok(verdicts)
 }
 
-fn one_try(bug: &'static Bug, from: u64, budget: u64, jobs: usize) -> io::Result<Try> {
-    let scenario = scenario::by_name(bug.scenario)
-        .ok_or_else(|| io::Error::other(format!("{} is looked for in {:?}, which is no scenario", bug.name, bug.scenario)))?;
-    let mut next = from;
-    while next < from + budget {
-        let options = RunOptions { planted: Some(bug.name), ..RunOptions::default() };
-        let sweep = Sweep { scenario, options, seeds: next..from + budget, lasts_at_most: None, jobs };
-        let Some(FirstFailure { report, .. }) = find(&sweep, |report| report.violation.is_some())? else { break };
-        if !fails_anyway(scenario, report.seed)? {
+fn one_try(bug: &'static Bug, seeds: Range<u64>, first: Option<u64>, jobs: usize) -> io::Result<Try> {
+    let from = seeds.start;
+    for part in parts(seeds, first) {
+        if let Some(report) = first_to_find(bug, part, jobs)? {
             return Ok(Try {
                 from,
                 seeds_needed: Some(report.seed - from + 1),
@@ -165,10 +173,32 @@ fn one_try(bug: &'static Bug, from: u64, budget: u64, jobs: usize) -> io::Result
                 )),
             });
         }
-        eprintln!("{}: seed {} fails without the bug as well", bug.name, report.seed);
-        next = report.seed + 1;
     }
     Ok(Try { from, seeds_needed: None, invariant: None, command: None })
+}
+
+/// The order of a search. It has the same seeds with and without `first`, and so the same verdict.
+fn parts(seeds: Range<u64>, first: Option<u64>) -> Vec<Range<u64>> {
+    match first.filter(|seed| seeds.contains(seed)) {
+        Some(seed) => vec![seed..seed + 1, seeds.start..seed, seed + 1..seeds.end],
+        None => vec![seeds],
+    }
+}
+
+fn first_to_find(bug: &'static Bug, mut seeds: Range<u64>, jobs: usize) -> io::Result<Option<SeedReport>> {
+    let scenario = scenario::by_name(bug.scenario)
+        .ok_or_else(|| io::Error::other(format!("{} is looked for in {:?}, which is no scenario", bug.name, bug.scenario)))?;
+    while !seeds.is_empty() {
+        let options = RunOptions { planted: Some(bug.name), ..RunOptions::default() };
+        let sweep = Sweep { scenario, options, seeds: seeds.clone(), lasts_at_most: None, jobs };
+        let Some(FirstFailure { report, .. }) = find(&sweep, |report| report.violation.is_some())? else { break };
+        if !fails_anyway(scenario, report.seed)? {
+            return Ok(Some(report));
+        }
+        eprintln!("{}: seed {} fails without the bug as well", bug.name, report.seed);
+        seeds.start = report.seed + 1;
+    }
+    Ok(None)
 }
 
 fn fails_anyway(scenario: &'static Scenario, seed: u64) -> io::Result<bool> {
@@ -220,6 +250,17 @@ mod tests {
         assert_eq!((all.found, all.seeds_needed, all.worst), (true, Some(4), Some(9)));
         assert!(!tried(&[Some(9), None, Some(4)]).found);
         assert!(!tried(&[]).found);
+    }
+
+    #[test]
+    fn a_seed_that_is_tried_first_changes_the_order_alone() {
+        let order = |first| parts(1..6, first).into_iter().flatten().collect::<Vec<_>>();
+        assert_eq!(order(Some(4)), [4, 1, 2, 3, 5]);
+        assert_eq!(order(Some(5)), [5, 1, 2, 3, 4]);
+        assert_eq!(order(Some(6)), [1, 2, 3, 4, 5], "a seed beyond the budget proves nothing");
+        assert_eq!(order(None), [1, 2, 3, 4, 5]);
+        assert_eq!(hint("late-frame=245"), Ok(("late-frame", 245)));
+        assert!(["late-frame", "late-frame=x", "early-frame=1"].iter().all(|text| hint(text).is_err()));
     }
 
     #[test]
