@@ -1,5 +1,5 @@
-//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the command line's side of
-//! both.
+//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the clients of both. The command line is
+//! in `marchland-admin-commands`.
 //!
 //! - [`AdminBackend`]: what a node can tell about itself. The server implements it; everything here is built on it
 //!   alone.
@@ -10,7 +10,6 @@
 //! - [`health`]: whether a node serves its players, and whether a world is well. Pure.
 //! - [`client`]: asks the nodes of a cluster, as operators' tools do.
 //! - [`verify`]: whether replicas agree and no item is missing or doubled; [`verify::judge`] is pure.
-//! - [`command`]: arguments and output of `marchland verify` and `marchland admin`.
 //! - [`seed`]: many characters at once.
 //! - [`upgrade`]: other rules for a world that runs.
 //! - [`map`]: which ground each region has, and how borders are moved.
@@ -21,7 +20,6 @@
 mod backend;
 pub mod backup;
 pub mod client;
-pub mod command;
 pub mod health;
 pub mod http;
 pub mod leader;
@@ -42,5 +40,5 @@ pub mod verify;
 pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces};
 pub use service::AdminService;
 pub use standard::add_standard_services;
-pub use tickets::Tickets;
+pub use tickets::{MINUTES_MAX, Tickets};
 pub use token::AdminToken;

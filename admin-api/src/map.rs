@@ -142,7 +142,7 @@ impl RegionGround {
     }
 
     /// As the directory keeps it.
-    pub(crate) fn record(&self, group: u64) -> Neighbour {
+    pub fn record(&self, group: u64) -> Neighbour {
         let Self { region, min_x, min_z, max_x, max_z } = *self;
         Neighbour { region, group, min_x, min_z, max_x, max_z }
     }

@@ -13,7 +13,7 @@ use crate::operator::Operator;
 use crate::token::digest;
 
 /// Longest life of a ticket.
-pub(crate) const MINUTES_MAX: u32 = 12 * 60;
+pub const MINUTES_MAX: u32 = 12 * 60;
 const TICKET_MIN_BYTES: usize = 32;
 
 /// A ticket that a node does not take.

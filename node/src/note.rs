@@ -89,7 +89,7 @@ pub fn take_away(file: &Path, config: &NodeConfig) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::tests::sample;
+    use crate::config::sample;
     use crate::seams::SystemEntropy;
     use marchland_storage::folder::DataFolder;
     use marchland_types::Incarnation;

@@ -1,6 +1,6 @@
 //! The schema, the types generated from it, and the byte streams that carry it.
 //!
-//! - [`client`], [`storage`], [`cluster`]: generated from `schema/*.proto` at build time by a compiler written in Rust.
+//! - [`client`], [`storage`], [`cluster`]: generated from `schema/*.proto` by `cargo run -p marchland-codegen`.
 //! - [`records`]: the packed little-endian records inside the envelopes.
 //! - [`codes`]: stable refusal codes, each with its remedy.
 //! - [`net`]: the [`net::Transport`] seam, cluster identities, and tonic channels and servers over both.
@@ -9,17 +9,17 @@ mod generated {
     #![allow(missing_docs, clippy::all, rustdoc::all)]
     pub mod client {
         pub mod v1 {
-            tonic::include_proto!("marchland.client.v1");
+            include!("../generated/marchland.client.v1.rs");
         }
     }
     pub mod storage {
         pub mod v1 {
-            tonic::include_proto!("marchland.storage.v1");
+            include!("../generated/marchland.storage.v1.rs");
         }
     }
     pub mod cluster {
         pub mod v1 {
-            tonic::include_proto!("marchland.cluster.v1");
+            include!("../generated/marchland.cluster.v1.rs");
         }
     }
 }
@@ -33,4 +33,4 @@ pub mod net;
 pub mod records;
 
 /// The schema of the cluster port as a `FileDescriptorSet`, for gRPC reflection.
-pub const CLUSTER_SCHEMA: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cluster.bin"));
+pub const CLUSTER_SCHEMA: &[u8] = include_bytes!("../generated/cluster.bin");

@@ -35,7 +35,7 @@ enum Command {
 #[must_use]
 pub fn main() -> ExitCode {
     report(match Cli::parse().command {
-        Command::AnyGame(command) => command.run(demo::serve),
+        Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run(&args).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),

@@ -1,35 +1,13 @@
 //! A running cluster, as `up` and the measurements see it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::sync::Arc;
 
-use anyhow::Context;
 use marchland_admin::client::{AdminCluster, AdminEndpoint, ClusterView, ask_all, cluster_status};
 use marchland_admin::health::WorldHealth;
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::TlsConnector;
 
+pub use crate::bots::player_tls;
 use crate::up::ready::ReadyFile;
-
-/// Name in the certificates of a development cluster.
-const SERVER_NAME: &str = "marchland.cluster";
-
-/// Checks players' TLS against the certificate of a development cluster.
-pub fn player_tls(authority: &Path) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
-    let pem = marchland_types::text::read_unmarked(authority).with_context(|| format!("cannot read {}", authority.display()))?;
-    let mut roots = rustls::RootCertStore::empty();
-    for certificate in CertificateDer::pem_slice_iter(&pem) {
-        roots.add(certificate.context("not a certificate")?)?;
-    }
-    let config = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    Ok((Arc::new(config).into(), ServerName::try_from(SERVER_NAME)?))
-}
 
 /// Every node of a cluster, through its admin service.
 pub struct Cluster {

@@ -71,7 +71,7 @@ pub async fn order(cluster: &AdminCluster, order: OperationOrder, dry_run: bool)
 }
 
 /// Puts a direct change into the audit log. Returns its operation's id, or why there is none.
-pub(crate) async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64, String> {
+pub async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64, String> {
     match timeout(2 * RECORD_FOR, ask_for(cluster, What::Order(order), RECORD_FOR)).await {
         Ok(Ok(reply)) => reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the answer is empty".into()),
         Ok(Err(OperateError::Refused(why) | OperateError::Unknown(why))) => Err(why),

@@ -1,5 +1,6 @@
-//! Writes what other languages need of the protocol, from the one place where it is defined.
+//! Writes what each language needs of the protocol, from the one place where it is defined.
 //!
+//! - [`rust`]: `generated/` in `proto/` and in `games/frontier/`.
 //! - [`javascript`]: `clients/web/codec.js`, a module without dependencies that reads and writes every message of the client
 //!   protocol and of the demo game.
 //! - [`godot`]: the same for Godot, as GDScript, one script for each schema; also for the schema of a game of one's own.
@@ -16,6 +17,7 @@ use anyhow::{Context, Result, ensure};
 
 pub mod godot;
 pub mod javascript;
+pub mod rust;
 pub mod schema;
 pub mod tables;
 
@@ -28,7 +30,7 @@ pub struct Output {
     /// Relative to the root of the workspace.
     pub path: PathBuf,
     /// The whole file.
-    pub content: String,
+    pub content: Vec<u8>,
 }
 
 /// The root of the workspace that this crate was built in.
@@ -45,13 +47,16 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
     let [protocol, game] = &schema[..] else { unreachable!("schema::FILES has two") };
     let addon = godot::Script { class: "MarchlandMessages", message_endings: true, command: COMMAND };
     let demo = godot::Script { class: "Frontier", message_endings: false, command: COMMAND };
-    Ok(vec![
-        Output { path: PathBuf::from(javascript::PATH), content: javascript::module(&schema, &codes)? },
-        Output { path: PathBuf::from(godot::MESSAGES), content: godot::messages(protocol, addon)? },
-        Output { path: PathBuf::from(godot::CODES), content: godot::codes(&codes, COMMAND) },
-        Output { path: PathBuf::from(godot::DEMO), content: godot::messages(game, demo)? },
-        Output { path: PathBuf::from(tables::README), content: readme },
-    ])
+    let texts = [
+        (javascript::PATH, javascript::module(&schema, &codes)?),
+        (godot::MESSAGES, godot::messages(protocol, addon)?),
+        (godot::CODES, godot::codes(&codes, COMMAND)),
+        (godot::DEMO, godot::messages(game, demo)?),
+        (tables::README, readme),
+    ];
+    let mut outputs = rust::all(root)?;
+    outputs.extend(texts.map(|(path, text)| Output { path: path.into(), content: text.into() }));
+    Ok(outputs)
 }
 
 /// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.
@@ -67,7 +72,7 @@ pub fn game(schema: &Path, class: &str) -> Result<String> {
 /// Of `outputs`, those that the files below `root` differ from.
 #[must_use]
 pub fn stale<'a>(root: &Path, outputs: &'a [Output]) -> Vec<&'a Output> {
-    let differs = |output: &&Output| fs::read_to_string(root.join(&output.path)).ok().as_ref() != Some(&output.content);
+    let differs = |output: &&Output| fs::read(root.join(&output.path)).ok().as_ref() != Some(&output.content);
     outputs.iter().filter(differs).collect()
 }
 

@@ -16,7 +16,7 @@ fn run() -> Result<()> {
     match arguments[..] {
         [] => workspace(false),
         ["--check"] => workspace(true),
-        ["--gdscript", schema, class, script] => write(Path::new(script), &game(Path::new(schema), class)?),
+        ["--gdscript", schema, class, script] => write(Path::new(script), game(Path::new(schema), class)?),
         _ => bail!("unknown arguments {}: {USAGE}", arguments.join(" ")),
     }
 }
@@ -36,7 +36,7 @@ fn workspace(check: bool) -> Result<()> {
     Ok(())
 }
 
-fn write(path: &Path, content: &str) -> Result<()> {
+fn write(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     std::fs::write(path, content).with_context(|| format!("cannot write {}", path.display()))?;
     println!("wrote {}", path.display());
     Ok(())

@@ -1,12 +1,12 @@
-//! The game's messages, generated from `schema/`.
+//! The game's messages, generated from `schema/` by `cargo run -p marchland-codegen`.
 
 mod generated {
     #![allow(missing_docs, clippy::all, rustdoc::all)]
     pub mod frontier {
-        include!(concat!(env!("OUT_DIR"), "/marchland.frontier.v1.rs"));
+        include!("../generated/marchland.frontier.v1.rs");
     }
     pub mod parameters {
-        include!(concat!(env!("OUT_DIR"), "/marchland.frontier.parameters.v1.rs"));
+        include!("../generated/marchland.frontier.parameters.v1.rs");
     }
 }
 

@@ -132,7 +132,7 @@ mod tests {
 
     use super::*;
     use crate::config::NodeConfig;
-    use crate::config::tests::sample;
+    use crate::config::sample;
     use crate::settings::{Member, NodeSettings};
 
     const OTHER: NodeId = NodeId(7);

@@ -1,13 +1,17 @@
 //! gRPC channels and servers over a [`Transport`] with [`ClusterSecurity`].
 
 use std::future::Future;
+use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use http::Uri;
 use hyper_util::rt::TokioIo;
 use marchland_types::NodeId;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint, Server};
@@ -39,7 +43,25 @@ pub fn node_channel<T: Transport>(transport: &T, security: &ClusterSecurity, nod
 }
 
 fn channel<T: Transport>(transport: &T, security: &ClusterSecurity, callee: Callee, address: &str) -> Channel {
-    let (transport, security, address) = (transport.clone(), security.clone(), Arc::<str>::from(address));
+    let (transport, address) = (transport.clone(), Arc::<str>::from(address));
+    let to = address.clone();
+    let connect: Connect = Arc::new(move || {
+        let (transport, to) = (transport.clone(), to.clone());
+        Box::pin(async move { Ok(Box::new(transport.connect(&to).await?) as AnyStream) })
+    });
+    channel_over(connect, security.clone(), callee, address)
+}
+
+/// A connection of any transport. TLS, HTTP/2 and tonic are compiled once for it, here, and not in each crate that calls.
+type AnyStream = Box<dyn Stream>;
+
+trait Stream: AsyncRead + AsyncWrite + Tune + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Tune + Unpin + Send> Stream for S {}
+
+type Connect = Arc<dyn Fn() -> BoxFuture<'static, io::Result<AnyStream>> + Send + Sync>;
+
+fn channel_over(connect: Connect, security: ClusterSecurity, callee: Callee, address: Arc<str>) -> Channel {
     let wrong_peer = Arc::new(WrongPeer::default());
     Endpoint::from_static("http://marchland.cluster")
         .connect_timeout(CONNECT_TIMEOUT)
@@ -49,14 +71,14 @@ fn channel<T: Transport>(transport: &T, security: &ClusterSecurity, callee: Call
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)
         .connect_with_connector_lazy(tower::service_fn(move |_: Uri| {
-            let (transport, security, address) = (transport.clone(), security.clone(), address.clone());
+            let (connect, security, address) = (connect.clone(), security.clone(), address.clone());
             let wrong_peer = wrong_peer.clone();
             async move {
-                let stream = transport.connect(&address).await?;
+                let stream = connect().await?;
                 stream.tune_for_cluster()?;
                 let stream = security.connect(stream, callee).await;
                 wrong_peer.look(&address, stream.as_ref().err());
-                Ok::<_, std::io::Error>(TokioIo::new(stream.map_err(std::io::Error::other)?))
+                Ok::<_, io::Error>(TokioIo::new(stream.map_err(io::Error::other)?))
             }
         }))
 }
@@ -129,13 +151,45 @@ pub async fn serve_cluster<L>(
     listener: L,
     security: ClusterSecurity,
     routes: tonic::service::Routes,
-    shutdown: impl Future<Output = ()>,
+    shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), tonic::transport::Error>
 where
     L: Listener,
-    L::Stream: tokio::io::AsyncRead + tokio::io::AsyncWrite + Tune + Unpin + Send + 'static,
+    L::Stream: AsyncRead + AsyncWrite + Tune + Unpin + Send + 'static,
 {
-    let (accepted, incoming) = mpsc::channel::<Result<ClusterStream<L::Stream>, std::io::Error>>(ACCEPTED_MAX);
+    (Box::new(listener) as Box<dyn AnyListener>).serve(security, routes, Box::pin(shutdown)).await
+}
+
+/// A [`Listener`] of any transport.
+trait AnyListener: Send + Sync {
+    fn accept(&self) -> BoxFuture<'_, io::Result<(AnyStream, SocketAddr)>>;
+}
+
+impl<L: Listener<Stream: Stream + 'static>> AnyListener for L {
+    fn accept(&self) -> BoxFuture<'_, io::Result<(AnyStream, SocketAddr)>> {
+        Box::pin(async { Listener::accept(self).await.map(|(stream, from)| (Box::new(stream) as AnyStream, from)) })
+    }
+}
+
+impl dyn AnyListener {
+    /// Boxed, or whoever polls it would compile it.
+    fn serve(
+        self: Box<Self>,
+        security: ClusterSecurity,
+        routes: tonic::service::Routes,
+        shutdown: BoxFuture<'static, ()>,
+    ) -> BoxFuture<'static, Result<(), tonic::transport::Error>> {
+        Box::pin(serve(self, security, routes, shutdown))
+    }
+}
+
+async fn serve(
+    listener: Box<dyn AnyListener>,
+    security: ClusterSecurity,
+    routes: tonic::service::Routes,
+    shutdown: BoxFuture<'static, ()>,
+) -> Result<(), tonic::transport::Error> {
+    let (accepted, incoming) = mpsc::channel::<io::Result<ClusterStream<AnyStream>>>(ACCEPTED_MAX);
     let accept = async move {
         let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
         let mut backoff = AcceptBackoff::new("cluster port");

@@ -15,9 +15,9 @@ use futures::StreamExt;
 use hdrhistogram::Histogram;
 use indicatif::{ProgressBar, ProgressStyle};
 use marchland_admin::seed::seed;
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
+use marchland_edge::client::{ClientError, Login};
+use marchland_load::login::connect;
 use marchland_proto::codes::Code;
-use marchland_proto::net::TokioTransport;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -30,6 +30,7 @@ use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ready::ReadyNode;
 
 /// Beginning of the sleepers' names.
 const PREFIX: &str = "sleeper";
@@ -115,7 +116,7 @@ async fn measure(args: &DormantArgs, servers: &mut LocalCluster, data: &Path, ta
     servers.until_ready().await?;
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
-    let targets: Vec<Target> = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets: Vec<Target> = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     // As many characters of their own as are woken later: each logs in for the first time.
     let names: Vec<String> = (0..args.log_ins.min(200)).map(|n| format!("early{n}")).collect();
     let quiet_ms = log_in_all(&targets, &names).await?;
@@ -160,9 +161,8 @@ async fn log_in_all(targets: &[Target], names: &[String]) -> anyhow::Result<Time
 async fn log_in(target: &Target, account: &str, name: &str) -> anyhow::Result<Duration> {
     let token = fetch_token(&target.http, account).await?;
     let login = Login::SignIn { token, character_name: name.to_owned() };
-    let options = ClientOptions { tls: None, client_name: "marchland bench".into() };
     let began = Instant::now();
-    let connecting = PlayerClient::connect(&TokioTransport, &target.address, &options, &login);
+    let connecting = connect(target, &login);
     let mut client =
         timeout(LOG_IN_WITHIN, connecting).await.with_context(|| format!("{name} is not in the world in time"))??;
     let took = began.elapsed();

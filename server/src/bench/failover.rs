@@ -17,12 +17,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::ports::free_base_port;
 use super::{Outcome, owner};
-use crate::bots::{BotOptions, Bots, Target, Times, Window};
+use crate::bots::{BotOptions, Bots, Times, Window};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ready::ReadyNode;
 
 /// The demo world's region.
 const REGION: RegionId = RegionId(1);
@@ -189,7 +190,7 @@ async fn rounds_of(
     servers.until_ready().await?;
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
-    let targets = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let bots = Bots::start(BotOptions { count: players, targets, ..BotOptions::default() })?;
     let counters = bots.counters();
     let everybody = async || {

@@ -24,12 +24,13 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::Outcome;
 use super::ports::free_base_port;
-use crate::bots::{Behaviour, BotOptions, Bots, Report, Target, Times, histogram};
+use crate::bots::{Behaviour, BotOptions, Bots, Report, Times, histogram};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ready::ReadyNode;
 
 /// How long all players may take to join.
 const JOIN_WITHIN: Duration = Duration::from_secs(60);
@@ -112,7 +113,7 @@ async fn cross(args: &HandoffArgs, servers: &mut LocalCluster, talk: bool) -> an
     servers.until_ready().await?;
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
-    let targets = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let options = BotOptions { count: args.players, targets, behaviour: Behaviour::Cross, ..BotOptions::default() };
     let bots = Bots::start(options)?;
     let counters = bots.counters();

@@ -15,8 +15,8 @@ use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_admin::seed::seed;
 use marchland_admin::status::ReplicaView;
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
-use marchland_proto::net::TokioTransport;
+use marchland_edge::client::{Heard, Login};
+use marchland_load::login::connect;
 use marchland_types::{GroupId, RegionId, WorldId};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -31,6 +31,7 @@ use crate::config::{GridConfig, GroundConfig, REGIONS_MAX};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ready::ReadyNode;
 
 /// Side of a region, in metres: those around a player's are few.
 pub(super) const REGION_M: f32 = 200.0;
@@ -186,7 +187,7 @@ async fn taken(
     let first_start_ms = began.elapsed().as_millis() as u64;
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
-    let targets: Vec<Target> = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets: Vec<Target> = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let regions = grid.regions() as usize;
     settled_owners(&cluster, regions).await?;
     if regions > 1 {
@@ -304,10 +305,9 @@ async fn wake(wakes: u32, grid: GridConfig, cluster: &Cluster, targets: &[Target
 async fn first_frame(target: &Target, name: &str) -> anyhow::Result<(RegionId, Duration)> {
     let token = fetch_token(&target.http, name).await?;
     let login = Login::SignIn { token, character_name: name.to_owned() };
-    let options = ClientOptions { tls: None, client_name: "marchland bench idle".into() };
     let began = Instant::now();
     let coming = async {
-        let mut client = PlayerClient::connect(&TokioTransport, &target.address, &options, &login).await?;
+        let mut client = connect(target, &login).await?;
         loop {
             if let Heard::Frame(frame) = client.next().await? {
                 return anyhow::Ok((client, RegionId(frame.region)));

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -14,8 +14,8 @@ use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
-use marchland_proto::net::TokioTransport;
+use marchland_edge::client::Login;
+use marchland_load::login::{GIVEN_UP_AFTER, Met, connect, play};
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -29,19 +29,16 @@ use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ready::ReadyNode;
 
 /// Within this time everybody is to be in.
 const WANTED_WITHIN: Duration = Duration::from_secs(20);
-/// Whoever is not in after this long was refused for good.
-const GIVEN_UP_AFTER: Duration = Duration::from_secs(60);
 /// How long players who were there before may take to join.
 const JOIN_WITHIN: Duration = Duration::from_secs(60);
 /// Tokens that are asked for at a time.
 const TOKENS_AT_ONCE: usize = 16;
 /// Log-ins of the baseline, one after the other.
 const QUIET_LOG_INS: usize = 20;
-/// Pauses after a lost socket, as the protocol has them.
-const BACKOFF_MS: [u64; 6] = [0, 250, 500, 1_000, 2_000, 4_000];
 /// How often the world's rate is asked for.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
@@ -58,16 +55,6 @@ pub(super) struct LoginArgs {
     /// Regions of the world.
     #[arg(long, value_name = "WxH", default_value_t)]
     grid: GridConfig,
-}
-
-/// What players met on their way in.
-#[derive(Default)]
-struct Met {
-    inside: AtomicU64,
-    refusals: AtomicU64,
-    /// Refusals that did not say when to come back.
-    without_time: AtomicU64,
-    lost: AtomicU64,
 }
 
 struct Measured {
@@ -130,7 +117,7 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
     servers.until_ready().await?;
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
-    let targets: Arc<[Target]> = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets: Arc<[Target]> = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let bots = Bots::start(BotOptions { count: args.present, targets: targets.to_vec(), ..BotOptions::default() })?;
     bots.until_here(JOIN_WITHIN).await?;
     bots.begin_window(Window::Quiet);
@@ -183,54 +170,6 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
     let present = Present { gap_ms: bots.gaps(Window::Struck), quiet_gap_ms: bots.gaps(Window::Quiet), time_rate_min };
     bots.stop().await;
     Ok(Measured { quiet_ms: Times::of(&quiet), wait_ms: Times::of(&waits), took, met, present })
-}
-
-type Client = PlayerClient<tokio::net::TcpStream>;
-
-async fn connect(target: &Target, login: &Login) -> Result<Client, ClientError> {
-    let options = ClientOptions { tls: None, client_name: "marchland bench".into() };
-    PlayerClient::connect(&TokioTransport, &target.address, &options, login).await
-}
-
-/// Logs in, however often that takes, and stays. Returns how long it took; none if it did not come about.
-async fn play(
-    number: usize,
-    targets: Arc<[Target]>,
-    login: Login,
-    (met, mut stop): (Arc<Met>, watch::Receiver<bool>),
-    began: Instant,
-) -> Option<Duration> {
-    let mut attempt = 0;
-    let mut client = loop {
-        let target = &targets[(number + attempt) % targets.len()];
-        let left = GIVEN_UP_AFTER.checked_sub(began.elapsed())?;
-        let mut pause = Duration::from_millis(BACKOFF_MS[attempt.min(BACKOFF_MS.len() - 1)]);
-        match timeout(left, connect(target, &login)).await.ok()? {
-            Ok(client) => break client,
-            Err(ClientError::Refused(refused)) => {
-                met.refusals.fetch_add(1, Relaxed);
-                if refused.retry_after_ms == 0 {
-                    met.without_time.fetch_add(1, Relaxed);
-                    return None;
-                }
-                pause = pause.max(Duration::from_millis(refused.retry_after_ms.into()));
-            }
-            Err(ClientError::Lost(_) | ClientError::Protocol(_) | ClientError::Window) => {
-                met.lost.fetch_add(1, Relaxed);
-            }
-        }
-        attempt += 1;
-        sleep(pause).await;
-    };
-    let waited = began.elapsed();
-    met.inside.fetch_add(1, Relaxed);
-    loop {
-        tokio::select! {
-            heard = client.next() => if heard.is_err() { return Some(waited) },
-            // Sent or dropped: either way it is over.
-            _ = stop.changed() => return Some(waited),
-        }
-    }
 }
 
 /// The lowest rate at which a region ticks, in percent.

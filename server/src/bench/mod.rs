@@ -3,7 +3,6 @@
 //! Machines differ and are noisy; the ratio to a baseline that ran beside the measurement is what can be compared.
 
 mod backup;
-mod bare;
 mod border;
 mod commit;
 mod crowd;
@@ -33,16 +32,18 @@ use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use marchland_admin::client::{AdminCluster, cluster_status};
 use marchland_admin::verify::verify;
+use marchland_load::crowd::bare;
 use marchland_types::GroupId;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use crate::bots::{Behaviour, BotOptions, Bots, Report, Target};
+use crate::bots::{Behaviour, BotOptions, Bots, Report};
 use crate::cluster::Cluster;
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{Asked, Layout};
+use crate::up::ready::ReadyNode;
 
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]
@@ -138,7 +139,7 @@ impl Drop for Scratch {
 pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
     let outcome = match &args.what {
         What::Bare(bare) => {
-            bare::run(bare.clone()).await?;
+            bare::run(bare)?;
             return Ok(ExitCode::SUCCESS);
         }
         What::Log(log) => {
@@ -225,7 +226,7 @@ async fn on_cluster<T>(asked: Asked, measure: impl AsyncFnOnce(&mut LocalCluster
 /// Players on all edges, once they are in the world and its regions have settled.
 async fn players(servers: &LocalCluster, count: u32, behaviour: Behaviour) -> anyhow::Result<Bots> {
     let ready = servers.ready();
-    let targets = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let bots = Bots::start(BotOptions { count: count as usize, targets, behaviour, ..BotOptions::default() })?;
     bots.until_here(SETTLED_WITHIN).await?;
     settled_owners(&Cluster::of(&ready)?, servers.layout.cluster.grid.regions() as usize).await?;

@@ -33,6 +33,7 @@ use crate::config::GridConfig;
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::Layout;
+use crate::up::ready::ReadyNode;
 
 /// Most players of a region at first; so many fifths there are.
 const MOST: u32 = 5;
@@ -105,7 +106,7 @@ async fn taken(args: &SpreadArgs, regions: u32, servers: &mut LocalCluster, talk
     let ready = servers.ready();
     let cluster = Cluster::of(&ready)?;
     settled_owners(&cluster, regions as usize).await?;
-    let targets: Vec<Target> = ready.nodes.iter().map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets: Vec<Target> = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let layers = settle(regions, &cluster, &targets).await?;
 
     let bar = if talk { ProgressBar::new(args.warm_up + args.seconds) } else { ProgressBar::hidden() };

@@ -24,7 +24,7 @@ pub(crate) use self::children::pin_child;
 use self::figures::Figures;
 use self::layout::{Asked, Claimed, Layout, OwnMap};
 use self::ready::{ReadyFile, ReadyNode};
-use crate::bots::{BotOptions, Bots, Target};
+use crate::bots::{BotOptions, Bots};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig, WorldConfig};
 use crate::node::note;
@@ -351,7 +351,7 @@ fn start_bots(view: &ReadyFile, count: usize) -> anyhow::Result<Vec<Bots>> {
     let worlds = view.worlds.len().max(1);
     let shares = view.worlds.iter().enumerate().map(|(at, world)| (world, count / worlds + usize::from(at < count % worlds)));
     let start = |(world, count): (&String, usize)| {
-        let targets = view.of_world(world).map(Target::of).collect::<anyhow::Result<_>>()?;
+        let targets = view.of_world(world).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
         Bots::start(BotOptions { count, targets, authority: Some(view.authority.clone()), ..BotOptions::default() })
     };
     shares.filter(|(_, count)| *count > 0).map(start).collect()

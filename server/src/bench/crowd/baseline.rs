@@ -1,4 +1,4 @@
-//! The players of the bare server, which runs in a process of its own on the servers' processor.
+//! Measures the bare server, which runs in a process of its own on the servers' processor.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -7,20 +7,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use futures::{SinkExt, StreamExt};
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
-use marchland_types::seam::Clock;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout_at};
-use tokio_tungstenite::tungstenite::Message;
+use marchland_load::crowd::{Counts, bare};
+use tokio::time::sleep;
 
-use super::load::{Counts, sample_command_bytes};
 use super::measure::Scene;
 use crate::bench::pass;
 use crate::bench::ports::free_base_port;
 use crate::bench::process::cpu_us;
-use crate::seams::SystemClock;
 
 /// What the bare server took.
 pub(super) struct Bare {
@@ -53,41 +48,7 @@ pub(super) async fn bare(scene: &Scene, dir: &Path, frame_bytes: usize, talk: bo
 async fn bare_load(scene: &Scene, port: u16, pid: u32, talk: bool) -> anyhow::Result<Bare> {
     let counts = Arc::new(Counts::default());
     let times = Arc::new(Mutex::new(Histogram::<u64>::new(3)?));
-    let clock = SystemClock::start();
-    let mut players = JoinSet::new();
-    for number in 0..scene.players {
-        let (counts, times) = (counts.clone(), times.clone());
-        let stream = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.context("bare server")?;
-        stream.set_nodelay(true)?;
-        let (mut socket, _) = tokio_tungstenite::client_async(format!("ws://127.0.0.1:{port}/"), stream).await?;
-        players.spawn(async move {
-            let every = Duration::from_millis(100);
-            let command = vec![0x5a; sample_command_bytes()];
-            let mut next = Instant::now() + every * (number as u32 % 100) / 100;
-            loop {
-                match timeout_at(next, socket.next()).await {
-                    Ok(Some(Ok(Message::Binary(frame)))) if frame.len() >= 8 => {
-                        if counts.measuring.load(Ordering::Relaxed) {
-                            counts.frames.fetch_add(1, Ordering::Relaxed);
-                            let mut sent = [0; 8];
-                            sent.copy_from_slice(&frame[..8]);
-                            if let Ok(mut times) = times.lock() {
-                                let _ = times.record(clock.wall_ms().saturating_sub(u64::from_le_bytes(sent)));
-                            }
-                        }
-                    }
-                    Ok(Some(Ok(_))) => {}
-                    Ok(Some(Err(_)) | None) => return,
-                    Err(_) => {
-                        next += every;
-                        if socket.send(Message::Binary(command.clone().into())).await.is_err() {
-                            return;
-                        }
-                    }
-                }
-            }
-        });
-    }
+    let mut players = bare::players(port, scene.players, counts.clone(), times.clone()).await?;
     let bar = if talk { ProgressBar::new(2 + scene.seconds) } else { ProgressBar::hidden() };
     pass(&bar, 2).await;
     let total = || cpu_us(pid).map(|threads| threads.values().sum::<f64>());

@@ -12,16 +12,14 @@ use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_edge::InterestConfig;
 use marchland_edge::client::ClientOptions;
+use marchland_load::crowd::{Counts, Observer, Shown, Walker, World, Wrong, follow, judge_all, side_m};
+use marchland_proto::net::ClusterSecurity;
 use marchland_types::GroupId;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::judge::judge_all;
-use super::load::{Counts, Walker, side_m};
-use super::observer;
-use super::truth::{Shown, World, Wrong};
 use crate::bench::ports::free_base_port;
 use crate::bench::process::{cpu_us, rss_bytes};
 use crate::bench::spread::ticks;
@@ -219,10 +217,10 @@ async fn walk(scene: &Scene, servers: &mut LocalCluster, talk: bool) -> anyhow::
     let counts = Arc::new(Counts::default());
     let times = Arc::new(Mutex::new(Histogram::<u64>::new(3)?));
     let (judge, shown) = mpsc::channel(JUDGE_MAX);
-    let judged = tokio::spawn(judge_all(shown, world, owners.len()));
+    let judged = judge_all(shown, world, owners.len());
     let mut edges: Vec<&ReadyNode> = ready.nodes.iter().collect();
     edges.sort_by_key(|node| owner_nodes.contains(&node.id));
-    let targets: Vec<Target> = edges.into_iter().take(scene.edges).map(Target::of).collect::<anyhow::Result<_>>()?;
+    let targets: Vec<Target> = edges.into_iter().take(scene.edges).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let tls = scene.tls.then(|| player_tls(&ready.authority)).transpose()?;
     let mut walkers = join(scene, &targets, tls, &counts, &times, judge).await?;
 
@@ -252,7 +250,7 @@ async fn walk(scene: &Scene, servers: &mut LocalCluster, talk: bool) -> anyhow::
     sleep(Duration::from_millis(500)).await;
     walkers.shutdown().await;
     let (right, wrong) = judged.await?;
-    observers.iter().for_each(JoinHandle::abort);
+    observers.iter().for_each(Observer::abort);
     let frames = counts.frames.load(Ordering::Relaxed);
     let unjudged = counts.unjudged.load(Ordering::Relaxed);
     all_judged(frames, unjudged, &wrong)?;
@@ -302,8 +300,6 @@ async fn entities(cluster: &Cluster) -> u64 {
 }
 
 /// Follows a region. Ends with an error when it missed anything.
-type Observer = JoinHandle<anyhow::Result<()>>;
-
 /// Follows every region at its owner.
 async fn observe(
     servers: &LocalCluster,
@@ -313,7 +309,10 @@ async fn observe(
 ) -> anyhow::Result<Vec<Observer>> {
     let mut observers = Vec::new();
     for (group, node) in owners {
-        observers.push(observer::follow(&servers.layout, *group, *node, side_m, world.clone()).await?);
+        let config = &servers.layout.nodes[*node as usize - 1].1;
+        // A node's own certificate has the role edge.
+        let security = ClusterSecurity::load(&config.tls_files())?;
+        observers.push(follow(&security, &config.listen.grpc, *group, side_m, world.clone()).await?);
     }
     Ok(observers)
 }
@@ -350,7 +349,7 @@ async fn join(
             counts: counts.clone(),
             judge: judge.clone(),
         };
-        walkers.spawn(walker.run(times.clone()));
+        walker.start(&mut walkers, times.clone());
     }
     let deadline = Instant::now() + JOIN_WITHIN;
     while counts.joined.load(Ordering::Relaxed) < scene.players as u64 {

@@ -6,12 +6,7 @@
 //! tick. Servers and players are pinned to different processors.
 
 mod baseline;
-mod judge;
-mod load;
 mod measure;
-mod observer;
-mod track;
-mod truth;
 
 use std::path::Path;
 
