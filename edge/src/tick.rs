@@ -11,11 +11,16 @@ use marchland_proto::net::Transport;
 use marchland_proto::records::OwnState;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point};
+use tokio_tungstenite::tungstenite::Error as WsError;
 
-use crate::connection::ConnRef;
+use crate::connection::{Conn, ConnRef};
 use crate::directory::FIRST_MAP_EPOCH;
 use crate::stats::Flushed;
 use crate::worker::{Region, State, Worker};
+
+/// Frames that are made before any of them is sent. A system call after each would push the region's tables out of the
+/// processor's cache.
+const FRAMES_AT_ONCE: usize = 64;
 
 /// Effects of a pass over many connections, performed when the tables are free again.
 type Pending<S> = Vec<(ConnRef<S>, Vec<Effect>)>;
@@ -211,37 +216,44 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
     let mut flushed = Flushed::default();
     let State { regions, views, writer, out, .. } = state;
     let Some(Region { players, .. }) = regions.get(&group) else { return flushed };
-    for conn in players.values() {
-        let conn_mut = &mut *conn.borrow_mut();
-        let Some(own) = conn_mut.own.state().copied() else { continue };
-        if conn_mut.viewer.is_none() || !conn_mut.session.is_playing() {
-            continue;
-        }
-        let sent = match conn_mut.is_writable() {
-            Ok(true) => {
-                let (Some(viewer), Some(replies)) = (&mut conn_mut.viewer, conn_mut.session.replies_mut()) else { continue };
-                viewer.hold_cells(views, map, interest, own.position[0], own.position[2]);
-                if !writer.write(views, interest, viewer, &mut conn_mut.own, replies, out) {
-                    continue;
+    let mut players = players.values().peekable();
+    let mut written = Vec::with_capacity(FRAMES_AT_ONCE);
+    while players.peek().is_some() {
+        for conn in players.by_ref().take(FRAMES_AT_ONCE) {
+            let conn_mut = &mut *conn.borrow_mut();
+            let Some(own) = conn_mut.own.state().copied() else { continue };
+            if conn_mut.viewer.is_none() || !conn_mut.session.is_playing() {
+                continue;
+            }
+            match conn_mut.is_writable() {
+                Ok(true) => {
+                    let (Some(viewer), Some(replies)) = (&mut conn_mut.viewer, conn_mut.session.replies_mut()) else { continue };
+                    viewer.hold_cells(views, map, interest, own.position[0], own.position[2]);
+                    let from = out.len();
+                    if writer.write(views, interest, viewer, &mut conn_mut.own, replies, out) {
+                        written.push((conn, out.len() - from));
+                    }
                 }
-                let frame = out.split().freeze();
-                flushed.frames += 1;
-                flushed.bytes += frame.len() as u64;
-                point!("edge.before_frame");
-                conn_mut.send(frame)
+                Ok(false) => flushed.skipped += 1,
+                Err(error) => pending.push((conn.clone(), lose(conn_mut, &error))),
             }
-            Ok(false) => {
-                flushed.skipped += 1;
-                Ok(())
+        }
+        for (conn, size_bytes) in written.drain(..) {
+            flushed.frames += 1;
+            flushed.bytes += size_bytes as u64;
+            point!("edge.before_frame");
+            let conn_mut = &mut *conn.borrow_mut();
+            if let Err(error) = conn_mut.send(out.split_to(size_bytes).freeze()) {
+                pending.push((conn.clone(), lose(conn_mut, &error)));
             }
-            Err(error) => Err(error),
-        };
-        if let Err(error) = sent {
-            tracing::debug!(character = own.character, %error, "player: socket lost");
-            let mut effects = Vec::new();
-            conn_mut.session.handle_socket_lost(&mut effects);
-            pending.push((conn.clone(), effects));
         }
     }
     flushed
+}
+
+fn lose<S>(conn: &mut Conn<S>, error: &WsError) -> Vec<Effect> {
+    tracing::debug!(character = conn.own.state().map(|own| own.character), %error, "player: socket lost");
+    let mut effects = Vec::new();
+    conn.session.handle_socket_lost(&mut effects);
+    effects
 }

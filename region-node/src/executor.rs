@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crossbeam_channel::{Receiver, Sender, TrySendError, bounded};
+use crossbeam_channel::{Receiver, Select, Sender, TrySendError, bounded};
 use marchland_types::GroupId;
 
 /// Something to run on a worker.
@@ -141,6 +141,9 @@ impl ThreadExecutor {
 }
 
 fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
+    // `recv` would spin and yield before it sleeps, but the next job is a commit or a tick away.
+    let mut next = Select::new();
+    next.recv(jobs);
     loop {
         let job = {
             let thread = turn.thread.lock().unwrap_or_else(PoisonError::into_inner);
@@ -149,7 +152,7 @@ fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
             }
             // SAFETY: plain system call without arguments.
             turn.id.store(unsafe { libc::gettid() }, Ordering::Relaxed);
-            let Ok(job) = jobs.recv() else { return };
+            let Ok(job) = next.select().recv(jobs) else { return };
             job
         };
         // A job that panics must not take the worker's other regions with it. The job's own answer channel is dropped, which
