@@ -5,9 +5,8 @@ use std::sync::Arc;
 use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions};
 use marchland_proto::cluster::directory_server::DirectoryServer;
-use marchland_proto::cluster::regions_server::RegionsServer;
 use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
-use marchland_raft::{FolderTag, NodeOptions, RaftNode};
+use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot};
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
 use marchland_router::{Peers, keep_members};
 use marchland_storage::checkpoint::Checkpoints;
@@ -24,7 +23,7 @@ use tokio::task::JoinSet;
 use super::admin::{NodeAdmin, OPENS_FOLDER};
 use super::clocks::NodeClock;
 use super::error::NodeError;
-use super::front::{Front, FrontRegions, RaftSlot};
+use super::front::Front;
 use super::groups::Opening;
 use super::incarnation;
 use super::members::Members;
@@ -127,16 +126,12 @@ impl<'a, S: Seams> Start<'a, S> {
                 .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
                 .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
         );
-        routes.add_service(
-            RegionsServer::new(FrontRegions::new(regions.clone(), front.clone()))
-                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
-                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
-        );
+        regions.add_to(&mut routes, Arc::new(front.clone()));
         routes.add_service(clock.server(self.members.clone()));
         routes.add_service(front.realm().clone().into_server());
         AdminService::add_to(&mut routes, source.clone(), settings.admin_token.clone());
         routes.add_service(super::operations::server(source.clone(), settings.world));
-        routes.add_service(self.raft_slot.clone().into_server());
+        self.raft_slot.add_to(&mut routes);
         add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;
         let listener = seams.transport().listen(&settings.listen_grpc).await?;
         let (security, fatal, (stop, stopped)) = (self.security.clone(), self.fatal.clone(), oneshot::channel());

@@ -10,17 +10,18 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
-use marchland_proto::cluster::regions_server::Regions;
+use marchland_proto::cluster::regions_server::{Regions, RegionsServer};
 use marchland_proto::cluster::{
     CompareCode, CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, EdgeToRegion, GhostAnswer,
     GhostRequest, GroupOwner, NodeToEdge,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
-use marchland_types::limits::CHANNEL_MESSAGES_MAX;
+use marchland_types::limits::{CHANNEL_MESSAGES_MAX, CLUSTER_MESSAGE_MAX_BYTES};
 use marchland_types::{GroupId, NodeId, Tick, point};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::service::RoutesBuilder;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::hub::EDGE_BATCHES_MAX;
@@ -44,6 +45,13 @@ impl Default for RegionsServiceOptions {
     }
 }
 
+/// A node's groups that are no regions. Their messages come by the same call.
+#[tonic::async_trait]
+pub trait OtherGroups: Send + Sync {
+    /// Takes messages; `None` when they are for none of these groups.
+    async fn deliver(&self, peer: &PeerIdentity, message: DeliverRequest) -> Option<DeliverAnswer>;
+}
+
 #[derive(Default)]
 struct Shared {
     regions: RwLock<BTreeMap<GroupId, Arc<dyn RegionPort>>>,
@@ -57,13 +65,23 @@ struct Shared {
 pub struct RegionsService {
     shared: Arc<Shared>,
     options: RegionsServiceOptions,
+    others: Option<Arc<dyn OtherGroups>>,
 }
 
 impl RegionsService {
     /// A service without regions.
     #[must_use]
     pub fn new(options: RegionsServiceOptions) -> Self {
-        Self { shared: Arc::default(), options }
+        Self { shared: Arc::default(), options, others: None }
+    }
+
+    /// Adds the service to a port. Its messages' codecs are compiled here, where code is optimised for speed.
+    pub fn add_to(&self, routes: &mut RoutesBuilder, others: Arc<dyn OtherGroups>) {
+        routes.add_service(
+            RegionsServer::new(Self { others: Some(others), ..self.clone() })
+                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
+                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
+        );
     }
 
     /// Adds a region. Edges whose streams are open learn of it when it speaks.
@@ -253,12 +271,17 @@ impl Regions for RegionsService {
     async fn deliver(&self, request: Request<DeliverRequest>) -> Result<Response<DeliverAnswer>, Status> {
         let group = GroupId(request.get_ref().to_group);
         let peer = peer_of(&request)?;
+        let Some(region) = self.region(group) else {
+            let peer = peer.clone();
+            let answer = match &self.others {
+                Some(others) => others.deliver(&peer, request.into_inner()).await,
+                None => None,
+            };
+            return answer.map(Response::new).ok_or_else(|| Status::not_found(format!("no replica of {group} is here")));
+        };
         if !peer.may(Role::Shard, group.world()) {
             return Err(Status::permission_denied(format!("{peer} hosts nothing of world {}", group.world())));
         }
-        let Some(region) = self.region(group) else {
-            return Err(Status::not_found(format!("no replica of {group} is here")));
-        };
         let messages = request.into_inner().messages;
         point!("region.messages_heard");
         if messages.len() > CHANNEL_MESSAGES_MAX {
