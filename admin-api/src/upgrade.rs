@@ -177,13 +177,14 @@ impl Look {
         }
     }
 
-    /// Where the address is of a node that has these rules and a replica of the region.
+    /// Where the address is of a node that has these rules and a replica of the region. The leader comes first: if no
+    /// build runs the region, it is the leader's checkpoint that the region goes on from.
     fn trier(&self, group: GroupId, rules: Rules) -> Option<usize> {
-        self.0.iter().position(|said| {
-            said.as_ref().is_some_and(|node| {
-                node.rules.as_ref().map(Rules::from) == Some(rules) && node.groups.iter().any(|replica| replica.group == group.0)
-            })
-        })
+        let triers = self.0.iter().enumerate().filter_map(|(at, said)| {
+            let node = said.as_ref().filter(|node| node.rules.as_ref().map(Rules::from) == Some(rules))?;
+            Some((node.groups.iter().find(|replica| replica.group == group.0)?.role != "leader", at))
+        });
+        triers.min().map(|(_, at)| at)
     }
 
     /// How far a region is, by the replica that leads it in the highest term.
@@ -343,6 +344,17 @@ mod tests {
         let second = GroupId::region(WorldId(1), RegionId(2));
         assert_eq!(wanted(vec![restarted.clone()], Some(1)), Err(UpgradeError::NotStarted(second)));
         assert_eq!(Look(vec![restarted, node(2, 2, &[2, 1])]).regions()[&second], Some(rules(1)));
+    }
+
+    #[test]
+    fn the_leader_tries_the_rules_if_its_build_has_them() {
+        let region = GroupId::region(WorldId(1), RegionId(1));
+        let led_by_third = |build| {
+            let mut third = node(3, build, &[1]);
+            third.as_mut().unwrap().groups[0].role = "leader".into();
+            Look(vec![None, node(2, 2, &[1]), third]).trier(region, rules(2))
+        };
+        assert_eq!((led_by_third(2), led_by_third(1)), (Some(2), Some(1)));
     }
 
     #[test]

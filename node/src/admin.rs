@@ -1,6 +1,7 @@
 //! What a node tells operators about itself, and the cuts that it takes for `verify`.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -89,6 +90,7 @@ pub struct NodeAdmin<C> {
     started: Duration,
     /// `None` when the node has started.
     waits_for: Mutex<Option<String>>,
+    pub(super) stands_still: AtomicBool,
     pub(super) groups: OnceLock<Groups>,
     pub(super) edge: Arc<OnceLock<Edge>>,
     pub(super) rot_found: RotCount,
@@ -113,6 +115,7 @@ impl<C: Clock> NodeAdmin<C> {
             certificates: Mutex::default(),
             host: Host::default(),
             tickets: Tickets::default(),
+            stands_still: AtomicBool::new(false),
             groups: OnceLock::new(),
             edge: Arc::default(),
             rot_found: RotCount::default(),
@@ -318,6 +321,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             let cards =
                 self.members.cards(roster.iter().flat_map(|roster| &roster.nodes).map(|entry| NodeId(entry.node))).collect();
             StatusReply {
+                stands_still: self.stands_still.load(Ordering::Relaxed),
                 outside: facts.is_outside,
                 roster,
                 cards,

@@ -1,6 +1,7 @@
 //! Puts a node together, and takes it apart.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -23,8 +24,8 @@ use crate::signals::StopKind;
 const PERSIST_WITHIN: Duration = Duration::from_secs(8);
 /// How long regions may take to stand still when the node stops: a follower hears with the next heartbeat that the last tick is committed.
 const SETTLE_WITHIN: Duration = Duration::from_millis(500);
-/// Nodes that stop together are told within this time. Before that a follower only seems settled: its owner's last tick
-/// would be in its log and not in its last checkpoint.
+/// Nodes that are stopped by hand at the same moment are told within this time. Before that a follower only seems
+/// settled: its owner's last tick would be in its log and not in its last checkpoint.
 const TOLD_WITHIN: Duration = Duration::from_millis(250);
 const SETTLE_AGAIN: Duration = Duration::from_millis(10);
 /// Last checkpoints that are made at a time: enough to keep the disk busy, and few enough states encoded at once.
@@ -145,18 +146,34 @@ impl<S: Seams> Node<S> {
         self.stop_as(StopKind::HandOver).await
     }
 
-    /// The same, knowing whether the other nodes stop too.
-    pub(super) async fn stop_as(&self, kind: StopKind) -> Result<(), NodeError> {
-        let Some(mut parts) = self.0.parts.lock().await.take() else { return Ok(()) };
+    /// The first half of a stop. Players are sent away and no tick is proposed, but raft goes on, so that every replica
+    /// can apply the last one. The node's status says so. Cancel-safe.
+    pub(super) async fn stand_still(&self) {
+        if let Some(parts) = self.0.parts.lock().await.as_mut() {
+            self.end_work(parts).await;
+        }
+        // Whatever proposes for a region holds a receiver.
+        self.0.stopping.closed().await;
+        self.0.source.stands_still.store(true, Ordering::Relaxed);
+    }
+
+    async fn end_work(&self, parts: &mut Parts<S>) {
         if let Some(edge) = &self.0.edge {
             edge.shutdown();
         }
-        if let Some(end) = parts.edge_end {
+        if let Some(end) = &mut parts.edge_end {
             end.await;
         }
+        parts.edge_end = None;
         parts.watchers.shutdown().await;
+        self.0.stopping.send_replace(true);
+    }
+
+    /// [`Node::stop`], knowing whether the other nodes stop too.
+    pub(super) async fn stop_as(&self, kind: StopKind) -> Result<(), NodeError> {
+        let Some(mut parts) = self.0.parts.lock().await.take() else { return Ok(()) };
+        self.end_work(&mut parts).await;
         if let Some(raft) = &self.0.raft {
-            self.0.stopping.send_replace(true);
             if kind == StopKind::AtOnce {
                 tokio::time::sleep(TOLD_WITHIN).await;
             }
@@ -166,7 +183,9 @@ impl<S: Seams> Node<S> {
         }
         // The server may have ended by itself.
         let _ = parts.stop_server.send(());
-        let drained = tokio::time::timeout(DRAIN_WITHIN, async { while parts.tasks.join_next().await.is_some() {} });
+        // Peers that stop as well keep their streams open to the end, and want no answer.
+        let drain = if kind == StopKind::Together { Duration::ZERO } else { DRAIN_WITHIN };
+        let drained = tokio::time::timeout(drain, async { while parts.tasks.join_next().await.is_some() {} });
         if drained.await.is_err() {
             parts.tasks.shutdown().await;
         }

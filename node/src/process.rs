@@ -23,10 +23,12 @@ use super::{metrics, note, renewal, site_keys};
 use crate::config::{NodeConfig, WorldConfig, flaws, other_node};
 use crate::seams::{Production, Seams, SystemClock};
 use crate::served::{AnyServed, Serve};
-use crate::signals::StopKind;
+use crate::signals::{NodeSignals, StopKind};
 
 /// How long a clean stop may take before the process ends anyway, with an error.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
+/// How long a node that stops together with the others waits for the second request: longer than `up` waits for them.
+const STILL_FOR: Duration = Duration::from_secs(10);
 
 /// Arguments of `marchland node`.
 #[derive(Args, Clone, Debug)]
@@ -159,7 +161,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let file = &args.config;
     // One request waits at most: the files are read after the last one in any case.
     let (read_again, asked) = std::sync::mpsc::sync_channel(1);
-    let mut stop = std::pin::pin!(crate::signals::node_stop_requested(read_again)?);
+    let mut signals = NodeSignals::take(read_again)?;
     let metrics = metrics::install().context("cannot install the metrics recorder")?;
     let security = ClusterSecurity::load(&config.tls_files())?;
     if let Some(reason) = other_node(&config, &security) {
@@ -191,7 +193,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     admin.set_pages(super::pages::pages(&config, metrics, [map_json, guide_json], &admin)?);
     let node = tokio::select! {
         biased;
-        kind = &mut stop => {
+        kind = signals.stop() => {
             tracing::info!(node = number, ?kind, "node stops before it has started");
             pages.stop().await;
             return Ok(ExitCode::SUCCESS);
@@ -203,13 +205,22 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     }
     tracing::info!(node = number, "node is up");
     let (kind, fault) = tokio::select! {
-        kind = &mut stop => (kind, None),
+        kind = signals.stop() => (kind, None),
         reason = node.fatal() => (StopKind::AtOnce, Some(reason)),
     };
     tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node stops");
     if kind == StopKind::HandOver {
         let groups = node.hand_over().await;
         tracing::info!(node = number, groups.handed_over, groups.kept, "what this node led is with others");
+    }
+    if kind == StopKind::Together {
+        let still = async {
+            node.stand_still().await;
+            signals.stop().await
+        };
+        if tokio::time::timeout(STILL_FOR, still).await.is_err() {
+            tracing::warn!(node = number, "no second request to stop has come");
+        }
     }
     let stopped = tokio::time::timeout(STOP_WITHIN, node.stop_as(kind)).await;
     pages.stop().await;

@@ -53,7 +53,8 @@ impl<C: Clock> NodeAdmin<C> {
         let state = match groups.raft.state_of_peer(group, &peers).await {
             Ok(state) => Some(state),
             // Nobody runs the region: it is as it was left.
-            Err(_) if rules.complete => None,
+            Err(_) if region.rules().borrow().complete => None,
+            Err(_) if rules.waits && raft.fits().iter().all(|(_, fit)| fit.waits()) => return refuse(Code::Refused, UNFINISHED),
             Err(error) => return refuse(Code::Unavailable, error),
         };
         point!("rules.before_try");

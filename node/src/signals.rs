@@ -4,7 +4,7 @@ use std::future::Future;
 use std::io;
 use std::sync::mpsc::SyncSender;
 
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// How a node is to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,26 +13,48 @@ pub enum StopKind {
     HandOver,
     /// Ctrl-C, SIGINT: everything stops, so there is nobody to hand anything to.
     AtOnce,
+    /// SIGUSR1, which `up` sends to all of its nodes: stand still, and stop when the next request comes.
+    Together,
 }
 
-/// Resolves at the first request for a node to stop. From the call on, none ends the process by itself, and neither does SIGHUP: that comes
-/// when a terminal is closed, and from operators who want files read again. Each of those is told to `read_again`.
-pub fn node_stop_requested(read_again: SyncSender<()>) -> io::Result<impl Future<Output = StopKind>> {
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-    let mut hangup = signal(SignalKind::hangup())?;
-    mask_node_signals(libc::SIG_UNBLOCK)?;
-    Ok(async move {
+/// The signals of a node's process.
+pub struct NodeSignals {
+    interrupt: Signal,
+    terminate: Signal,
+    together: Signal,
+    hangup: Signal,
+    read_again: SyncSender<()>,
+}
+
+impl NodeSignals {
+    /// From here on no request to stop ends the process by itself. Neither does SIGHUP: that comes when a terminal is
+    /// closed, and from operators who want files read again. Each of those is told to `read_again`.
+    pub fn take(read_again: SyncSender<()>) -> io::Result<Self> {
+        let signals = Self {
+            interrupt: signal(SignalKind::interrupt())?,
+            terminate: signal(SignalKind::terminate())?,
+            together: signal(SignalKind::user_defined1())?,
+            hangup: signal(SignalKind::hangup())?,
+            read_again,
+        };
+        mask_node_signals(libc::SIG_UNBLOCK)?;
+        Ok(signals)
+    }
+
+    /// The next request to stop. Cancel-safe.
+    pub async fn stop(&mut self) -> StopKind {
         loop {
             tokio::select! {
-                _ = interrupt.recv() => return StopKind::AtOnce,
-                _ = terminate.recv() => return StopKind::HandOver,
-                _ = hangup.recv() => {
+                _ = self.together.recv() => return StopKind::Together,
+                _ = self.interrupt.recv() => return StopKind::AtOnce,
+                _ = self.terminate.recv() => return StopKind::HandOver,
+                _ = self.hangup.recv() => {
                     // If one waits already, that one will do.
-                    let _ = read_again.try_send(());
+                    let _ = self.read_again.try_send(());
                 }
             }
         }
-    })
+    }
 }
 
 /// For a parent, between fork and exec: signals wait until the node handles them. A node that is asked to stop in its
@@ -46,7 +68,7 @@ fn mask_node_signals(how: libc::c_int) -> io::Result<()> {
     let code = unsafe {
         let mut set: libc::sigset_t = std::mem::zeroed();
         libc::sigemptyset(&mut set);
-        for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGHUP] {
+        for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGUSR1, libc::SIGHUP] {
             libc::sigaddset(&mut set, signal);
         }
         libc::pthread_sigmask(how, &set, std::ptr::null_mut())

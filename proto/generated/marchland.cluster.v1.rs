@@ -979,6 +979,9 @@ pub struct StatusReply {
     /// of the roster's nodes, with the addresses in use
     #[prost(message, repeated, tag = "21")]
     pub cards: ::prost::alloc::vec::Vec<super::super::storage::v1::NodeCard>,
+    /// it stops with the others: it proposes no tick, and still replicates
+    #[prost(bool, tag = "22")]
+    pub stands_still: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PeerStatus {

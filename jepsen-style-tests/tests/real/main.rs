@@ -141,6 +141,8 @@ const TESTS: &[Test] = &[
     shared("other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
     shared("upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
     shared("upgrade_stopped: a world that was stopped gets other rules", |scene| Box::pin(upgrade::stopped(scene))),
+    shared("upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| Box::pin(upgrade::slow_stop(scene))),
+    shared("upgrade_killed: a world that was killed keeps its rules", |scene| Box::pin(upgrade::killed(scene))),
     shared("upgrade_stored: a world of an earlier version gets other rules and another map", |scene| {
         Box::pin(upgrade::stored(scene))
     }),

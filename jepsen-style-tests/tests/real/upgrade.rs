@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::broken::{RULES_FILE, RULES_THAT_REFUSE};
-use marchland_jepsen::cluster::{Binary, Cluster, REGION};
+use marchland_jepsen::cluster::{Binary, Cluster, REGION, signal};
 use marchland_proto::cluster::{ChangeRulesRequest, RulesId};
 use marchland_proto::codes::Code;
+use marchland_storage::checkpoint::Checkpoints;
+use marchland_storage::disk::RealDisk;
 use serde_json::Value;
 
 use crate::kill_all::got_something;
@@ -18,6 +20,8 @@ use crate::stored::V1;
 
 const UPGRADE_WITHIN: Duration = Duration::from_secs(90);
 const NEW: u64 = 2;
+/// Longer than nodes wait for each other by themselves.
+const SLOW_BY: Duration = Duration::from_millis(2500);
 
 /// Replaces the build of a node by one with these rules, which waits until the world has them.
 async fn replace(cluster: &mut Cluster, node: u32, rules: u64) -> anyhow::Result<()> {
@@ -174,6 +178,53 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(before.items > 0 && after.items == before.items && after.sound(), "{before:?} became {after:?}");
     renewed.stop().await?;
     Ok(Outcome::Shown(format!("all {} items are there; ready after {:.1} s", after.items, took.as_secs_f32())))
+}
+
+/// A node is slow while `up` stops. Its last checkpoint must end where the others' do, or no other build could go on.
+pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    cluster.start().await?;
+    let _players = Load::start(&cluster, 3, &scene.folder.join("history.jsonl"))?;
+    let owner = cluster.leader(REGION).await?;
+    let slow = cluster.ready()?.nodes.iter().find(|node| node.id != owner).context("no other node")?.pid;
+    signal(slow, libc::SIGSTOP)?;
+    // So many that its connections have ended: what it misses does not wait in its sockets.
+    let missed = cluster.replica(owner, REGION).await?.applied_index + 80;
+    cluster.until("the others go on", async || Ok(cluster.replica(owner, REGION).await?.applied_index >= missed)).await?;
+    let wake = async {
+        tokio::time::sleep(SLOW_BY).await;
+        signal(slow, libc::SIGCONT)
+    };
+    let (stopped, woken) = tokio::join!(cluster.stop(), wake);
+    stopped.and(woken)?;
+    let mut ends = Vec::new();
+    for node in 1..=3 {
+        let checkpoints = Checkpoints::open(RealDisk, &cluster.node_data(node).join("checkpoints"), Default::default())?;
+        ends.push(checkpoints.latest(REGION)?.context("no checkpoint")?.header().position.index.0);
+    }
+    ensure!(ends.iter().all(|end| *end == ends[0] && *end >= missed), "the checkpoints end at {ends:?}");
+    Ok(Outcome::Shown(format!("all checkpoints end at entry {}", ends[0])))
+}
+
+/// A world that was killed is refused as a whole, with the cause, and its own build goes on with it.
+pub async fn killed(scene: &Scene) -> anyhow::Result<Outcome> {
+    let binary = Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?;
+    let mut cluster = Cluster::new(&binary, &scene.folder, &["--animals", "10"])?;
+    cluster.start().await?;
+    cluster.stop().await?;
+    cluster.start().await?;
+    let ticked = cluster.region().await?.tick + 3;
+    cluster.until("the region ticks", async || Ok(cluster.region().await?.tick >= ticked)).await?;
+    cluster.kill_all().await?;
+
+    let mut renewed = Cluster::new(&binary, &scene.folder, &["--upgrade"])?;
+    with_rules(&renewed, NEW)?;
+    let refused = renewed.start().await.err().context("other rules took a world over that was killed")?.to_string();
+    ensure!(refused.contains("nothing was changed") && refused.contains("not stopped together"), "it says {refused}");
+    with_rules(&cluster, 1)?;
+    cluster.start().await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("refused, and resumed by its own build".into()))
 }
 
 /// What an earlier version left gets other rules, and then those of the released server with another map. Rules that refuse it change nothing.

@@ -54,6 +54,11 @@ impl NodeProcess {
         Ok(())
     }
 
+    /// Whether it has ended.
+    pub fn has_ended(&mut self) -> bool {
+        !matches!(self.child.try_wait(), Ok(None))
+    }
+
     /// Asks it to stop at once: the others stop as well, so nothing is handed over.
     pub fn ask_to_stop(&self) {
         if let Err(error) = self.signal(libc::SIGINT) {

@@ -11,6 +11,7 @@ mod plan;
 pub mod ready;
 mod reasons;
 mod rules;
+mod standstill;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -246,6 +247,10 @@ impl LocalCluster {
 
     /// Stops every node. Tells whether all stopped cleanly.
     pub async fn stop(&mut self) -> bool {
+        // With a node missing, the replicas cannot all come to the same entry.
+        if self.nodes.len() == self.layout.nodes.len() {
+            standstill::bring_about(&self.ready(), &mut self.nodes).await;
+        }
         for node in &self.nodes {
             node.ask_to_stop();
         }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use marchland_admin::upgrade::{UpgradeError, upgrade};
-use marchland_types::{GroupId, GroupKind, NodeId};
+use marchland_types::NodeId;
 use tokio::time::sleep;
 
 use super::ready::ReadyFile;
+use super::standstill::regions;
 use crate::cluster::Cluster;
 
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
@@ -15,7 +16,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(50);
 /// Gives every world the rules of its nodes, as soon as these can be asked.
 pub(super) async fn give(view: &ReadyFile) -> anyhow::Result<()> {
     for world in &view.worlds {
-        to_world(view, world).await.with_context(|| format!("world {world} keeps its rules, and nothing was changed"))?;
+        to_world(view, world).await?;
     }
     Ok(())
 }
@@ -33,11 +34,12 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
             Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
             // It is being made.
             Err(UpgradeError::NoRegions) => return Ok(()),
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error).context(format!("world {world} keeps its rules, and nothing was changed")),
         }
     };
     if let Some(kept) = upgraded.kept.first() {
-        bail!("{}: {}", kept.group, kept.reason);
+        let (changed, all) = (upgraded.changed, upgraded.regions);
+        bail!("{changed} of the {all} regions of world {world} got the new rules, but not {}: {}", kept.group, kept.reason);
     }
     if upgraded.changed > 0 {
         println!("world {world} has rules {} from here on", upgraded.rules);
@@ -45,14 +47,17 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether every node has started, and every region has a leader.
+/// Whether every node has started, and every region has a leader whose log all replicas know to be committed. Before
+/// that a replica cannot tell whether its checkpoint has everything.
 async fn is_led(cluster: &Cluster) -> bool {
-    let mut led = std::collections::BTreeMap::new();
+    let mut said = Vec::new();
     for node in &cluster.admin().nodes {
         let Some(status) = node.status().await.ok().filter(|status| status.waits_for.is_empty()) else { return false };
-        for replica in status.groups.iter().filter(|replica| GroupId(replica.group).kind() == Some(GroupKind::Region)) {
-            *led.entry(replica.group).or_insert(false) |= replica.role == "leader";
-        }
+        said.push(status);
     }
-    led.values().all(|led| *led)
+    regions(&said).values().all(|replicas| {
+        let Some(leader) = replicas.iter().find(|replica| replica.role == "leader") else { return false };
+        let mut voters = replicas.iter().filter(|replica| leader.voters.contains(&replica.replica));
+        !leader.awaits_rules || voters.all(|voter| voter.committed_index == leader.last_index)
+    })
 }
