@@ -31,6 +31,23 @@ async fn a_player_sees_every_tick_as_it_was_committed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn more_players_than_are_sent_frames_at_once_each_get_their_own() {
+    let world = World::start(5).await;
+    let edge = world.edge(world.options()).await;
+    let mut clients = Vec::new();
+    for dozen in 0..6 {
+        let joins = (0..12).map(async |n| join(edge.local_addr(), &format!("p{dozen}x{n}")).await.unwrap());
+        clients.extend(futures::future::join_all(joins).await);
+    }
+    until(clients.last_mut().unwrap(), "a frame", |client| client.view.tick() > 0).await;
+    let all_are_in = clients.last().unwrap().view.tick();
+    for client in &mut clients {
+        until(client, "two ticks with everybody", |client| client.view.tick() >= all_are_in + 2).await;
+        check_shown(&world, client);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_apply_once_in_order_and_are_answered() {
     let world = World::start(5).await;
     world.lock().admits_late = 3;
