@@ -1,5 +1,5 @@
-//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the clients of both. The command line is
-//! in `marchland-admin-commands`.
+//! What operators and scripts see of a cluster: the admin service, the pages of a node, and the clients of both. The
+//! command line is in `marchland-admin-commands`.
 //!
 //! - [`AdminBackend`]: what a node can tell about itself. The server implements it; everything here is built on it
 //!   alone.

@@ -2,8 +2,9 @@
 //!
 //! A server runs a [`node`], which is a crate of its own: the simulator runs the same one.
 //!
-//! A release build does not optimise this crate: it has much code, which mostly waits. Whatever runs for each tick, frame or log
-//! entry belongs in [`demo`], [`replay`] or [`marchland_load`], behind a function that is neither generic nor `async`.
+//! A release build does not optimise this crate: it has much code, which mostly waits. Whatever runs for each tick,
+//! frame or log entry belongs in [`demo`], [`replay`] or [`marchland_load`], behind a function that is neither generic
+//! nor `async`.
 
 pub mod bench;
 pub mod bots;

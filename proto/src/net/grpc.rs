@@ -31,8 +31,8 @@ const ACCEPTED_MAX: usize = 64;
 /// How often an idle connection is probed, and how long a probe may take: a dead peer is noticed within two seconds.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
-/// A lazily connected channel to whichever node is at `address` (`host:port`): for operators' tools, which know no numbers. One TCP
-/// connection, made again when it broke.
+/// A lazily connected channel to whichever node is at `address` (`host:port`): for operators' tools, which know no
+/// numbers. One TCP connection, made again when it broke.
 pub fn cluster_channel<T: Transport>(transport: &T, security: &ClusterSecurity, address: &str) -> Channel {
     channel(transport, security, Callee::AnyNode, address)
 }
@@ -52,7 +52,8 @@ fn channel<T: Transport>(transport: &T, security: &ClusterSecurity, callee: Call
     channel_over(connect, security.clone(), callee, address)
 }
 
-/// A connection of any transport. TLS, HTTP/2 and tonic are compiled once for it, here, and not in each crate that calls.
+/// A connection of any transport. TLS, HTTP/2 and tonic are compiled once for it, here, and not in each crate that
+/// calls.
 type AnyStream = Box<dyn Stream>;
 
 trait Stream: AsyncRead + AsyncWrite + Tune + Unpin + Send {}
@@ -145,8 +146,8 @@ pub fn certificate_of<M>(request: &Request<M>) -> Result<&PeerCertificate, Statu
     request.extensions().get::<PeerCertificate>().ok_or_else(|| Status::unauthenticated("connection carries no identity"))
 }
 
-/// Serves cluster services until `shutdown` resolves: calls under way end first. Connections that cannot prove an identity
-/// of this cluster are refused and logged; they never reach a service.
+/// Serves cluster services until `shutdown` resolves: calls under way end first. Connections that cannot prove an
+/// identity of this cluster are refused and logged; they never reach a service.
 pub async fn serve_cluster<L>(
     listener: L,
     security: ClusterSecurity,
