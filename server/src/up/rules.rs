@@ -1,9 +1,13 @@
 //! `up --upgrade`: the worlds of a folder get the rules of this build.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures::future::join_all;
+use marchland_admin::client::AdminNode;
 use marchland_admin::upgrade::{UpgradeError, upgrade};
+use marchland_proto::cluster::GroupStatus;
 use marchland_types::NodeId;
 use tokio::time::sleep;
 
@@ -25,9 +29,7 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     let nodes: Vec<_> = view.of_world(world).cloned().collect();
     let first = NodeId(nodes.first().context("it has no nodes")?.id);
     let cluster = Cluster::of(&ReadyFile { nodes, ..view.clone() })?;
-    while !is_led(&cluster).await {
-        sleep(LOOK_AGAIN).await;
-    }
+    until_led(&cluster).await;
     let upgraded = loop {
         match upgrade(cluster.admin(), Some(first), |_, _| {}).await {
             Ok(upgraded) => break upgraded,
@@ -47,17 +49,26 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether every node has started, and every region has a leader whose log all replicas know to be committed. Before
-/// that a replica cannot tell whether its checkpoint has everything.
-async fn is_led(cluster: &Cluster) -> bool {
-    let mut said = Vec::new();
-    for node in &cluster.admin().nodes {
-        let Some(status) = node.status().await.ok().filter(|status| status.waits_for.is_empty()) else { return false };
-        said.push(status);
+/// Waits until every node has started, and every region has had a leader whose log all replicas knew to be committed.
+/// Before that a replica cannot tell whether its checkpoint has everything.
+async fn until_led(cluster: &Cluster) {
+    let mut led = BTreeSet::new();
+    loop {
+        let started = async |node: &AdminNode| node.status().await.ok().filter(|status| status.waits_for.is_empty());
+        let said = join_all(cluster.admin().nodes.iter().map(started)).await;
+        if let Some(said) = said.into_iter().collect::<Option<Vec<_>>>() {
+            let regions = regions(&said);
+            led.extend(regions.iter().filter(|(_, replicas)| is_led(replicas)).map(|(group, _)| *group));
+            if regions.keys().all(|group| led.contains(group)) {
+                return;
+            }
+        }
+        sleep(LOOK_AGAIN).await;
     }
-    regions(&said).values().all(|replicas| {
-        let Some(leader) = replicas.iter().find(|replica| replica.role == "leader") else { return false };
-        let mut voters = replicas.iter().filter(|replica| leader.voters.contains(&replica.replica));
-        !leader.awaits_rules || voters.all(|voter| voter.committed_index == leader.last_index)
-    })
+}
+
+fn is_led(replicas: &[&GroupStatus]) -> bool {
+    let Some(leader) = replicas.iter().find(|replica| replica.role == "leader") else { return false };
+    let mut voters = replicas.iter().filter(|replica| leader.voters.contains(&replica.replica));
+    !leader.awaits_rules || voters.all(|voter| voter.committed_index == leader.last_index)
 }
