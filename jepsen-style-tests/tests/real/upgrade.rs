@@ -197,6 +197,9 @@ pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
     };
     let (stopped, woken) = tokio::join!(cluster.stop(), wake);
     stopped.and(woken)?;
+    // Replicas also agree in the end if `up` cannot tell, and waits for as long as it may.
+    let said = cluster.last_words();
+    ensure!(!said.contains("have not come to the same entry"), "up has not seen them agree:\n{said}");
     let mut ends = Vec::new();
     for node in 1..=3 {
         let checkpoints = Checkpoints::open(RealDisk, &cluster.node_data(node).join("checkpoints"), Default::default())?;
