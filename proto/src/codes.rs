@@ -1,74 +1,75 @@
-//! Stable codes that cross the wire. Numbers are never reused; each has its remedy.
+//! Stable error codes of the wire protocols. Numbers are never reused, and each code documents its remedy.
 
-/// Why something was refused, as a number that clients, peers and scripts may rely on.
+/// The reason for a refusal. Clients, peers and scripts can rely on the numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u32)]
 pub enum Code {
-    /// Nothing is wrong.
+    /// Success.
     Ok = 0,
-    /// A message that is not legal in the connection's state. Remedy: fix the client.
+    /// The message is not allowed in this connection state. Remedy: fix the client.
     WrongState = 1,
-    /// Bytes that are not a message of the schema. Remedy: fix the client.
+    /// The message could not be decoded. Remedy: fix the client.
     Malformed = 2,
-    /// A message or field larger than its limit. Remedy: send less at a time.
+    /// A message or field exceeds its size limit. Remedy: send less at a time.
     TooLarge = 3,
-    /// More messages than the rate allows. Remedy: send fewer; reconnect after `retry_after_ms`.
+    /// A rate or queue limit was exceeded. Remedy: slow down; reconnect after `retry_after_ms`.
     TooMany = 4,
-    /// The protocol version is not spoken here. Remedy: update the client.
+    /// The server does not support this protocol version. Remedy: update the client.
     Version = 5,
-    /// The sign-in token is not valid for this world, or has expired. Remedy: obtain a new one.
+    /// The sign-in token is not valid for this world, or has expired. Remedy: get a new token.
     BadToken = 6,
-    /// The name is empty, too long, or has characters that names may not have. Remedy: choose another.
+    /// The name is empty, too long, or contains invalid characters. Remedy: choose another name.
     BadName = 7,
-    /// Another account holds this name. Remedy: choose another.
+    /// The name belongs to another account. Remedy: choose another name.
     NameTaken = 8,
-    /// The session was taken over by a newer sign-in or attach. Remedy: none; the newer one is in force.
+    /// A newer sign-in or resume took over the session. Remedy: none; the newer one stays active.
     Superseded = 9,
-    /// The resume secret or session is not known. Remedy: sign in again.
+    /// The resume secret or session is unknown. Remedy: sign in again.
     BadResume = 10,
-    /// The server has no room. Remedy: try again after `retry_after_ms`, or another edge.
+    /// The server is full. Remedy: retry after `retry_after_ms`, or try another edge.
     Full = 11,
-    /// The server is stopping. Remedy: reconnect to `other_edge` with the resume secret.
+    /// The server is shutting down. Remedy: reconnect to `other_edge` with the resume secret.
     GoingAway = 12,
-    /// Nothing was heard from the client for too long. Remedy: reconnect with the resume secret.
+    /// The client sent nothing for too long. Remedy: reconnect with the resume secret.
     IdleTimeout = 13,
-    /// An input's sequence number is not the expected one. Remedy: resume; Welcome names the number.
+    /// An input skipped a sequence number. Remedy: resume and continue from `Welcome.next_seq`.
     SequenceGap = 14,
-    /// The game does not know this action. Remedy: compare rules versions.
+    /// The game does not define this action. Remedy: compare client and server rules versions.
     UnknownAction = 15,
-    /// The game refuses the action in this situation; the body says why. Remedy: the game's.
+    /// The game rejected the action; the reply body has the reason. Remedy: depends on the game.
     Refused = 16,
-    /// The handler failed; the command had no effect. Remedy: report it.
+    /// The handler failed and the command had no effect. Remedy: report the bug.
     Internal = 17,
-    /// The cluster cannot answer at the moment. Remedy: try again.
+    /// The cluster is temporarily unavailable. Remedy: retry.
     Unavailable = 18,
-    /// The character is not admitted here yet. Remedy: try again at once.
+    /// The region has not admitted the character yet. Remedy: retry immediately.
     NotAdmitted = 19,
-    /// This node does not lead the group. Remedy: ask the leader that is named.
+    /// This node is not the leader of the raft group. Remedy: retry at the leader in the reply.
     NotLeader = 20,
-    /// A number out of order between groups. Remedy: resend from the number that is named.
+    /// A message between raft groups is out of sequence. Remedy: resend after the reply's `taken_seq`.
     Gap = 21,
-    /// A peer may not do this with its certificate. Remedy: issue one with the role and world.
+    /// The peer's certificate does not permit this request. Remedy: issue one with the right role and world.
     Forbidden = 22,
-    /// The session ended because the client said goodbye.
+    /// The client ended the session.
     Goodbye = 23,
-    /// The world is not made yet. Remedy: try again.
+    /// The world has not been bootstrapped yet. Remedy: retry.
     Unborn = 24,
-    /// The character went to another region, which is named. Remedy: ask there.
+    /// The character has moved to another region. Remedy: retry at the region in the reply.
     Moved = 25,
-    /// The account has as many characters as it may have. Remedy: enter with one of them.
+    /// The account has reached its character limit. Remedy: use an existing character.
     TooManyCharacters = 26,
-    /// The sign-in token has expired. Remedy: obtain a new one.
+    /// The sign-in token has expired. Remedy: get a new token.
     TokenExpired = 27,
-    /// The sign-in token is not valid yet. Remedy: set the clocks of the site that signed it and of the nodes.
+    /// The sign-in token is not valid yet. Remedy: sync the issuer's and nodes' clocks.
     TokenNotYetValid = 28,
-    /// The sign-in token is for another game or world. Remedy: obtain one for this, or add its audience to `accounts.audiences`.
+    /// The sign-in token is for another game or world. Remedy: get a token for this one, or add its audience to
+    /// `accounts.audiences`.
     TokenAudience = 29,
-    /// The sign-in token is of an issuer whose tokens this world does not take. Remedy: compare its `iss` with `accounts.issuer`.
+    /// This world does not trust the token's issuer. Remedy: compare `iss` with `accounts.issuer`.
     TokenIssuer = 30,
-    /// The sign-in token is signed with a key that its issuer does not publish, or no longer. Remedy: obtain a new one.
+    /// The token's signing key is not currently published by its issuer. Remedy: get a new token.
     TokenKey = 31,
-    /// The sign-in token was altered, or its signature is not that of the key that it names. Remedy: obtain a new one.
+    /// The token was altered or not signed with the key it names. Remedy: get a new token.
     TokenSignature = 32,
 }
 
@@ -110,8 +111,8 @@ impl Code {
         Code::TokenSignature,
     ];
 
-    /// The code that every peer and client knows. What is wrong with a token came later: it is told as [`Code::BadToken`], and by itself
-    /// beside that, as `cause`.
+    /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those are
+    /// sent as [`Code::BadToken`], with the specific code in `cause`.
     #[must_use]
     pub const fn outer(self) -> Self {
         match self {
@@ -125,13 +126,13 @@ impl Code {
         }
     }
 
-    /// What goes beside [`Code::outer`]: the number of this code if that is another one, else 0.
+    /// The value of the `cause` field: this code's number if it differs from [`Code::outer`], otherwise 0.
     #[must_use]
     pub fn cause(self) -> u32 {
         if self.outer() == self { 0 } else { self as u32 }
     }
 
-    /// The number that says most, of a code and the cause that came with it.
+    /// The most specific code: `cause` if it is a known refinement of `code`, otherwise `code`.
     #[must_use]
     pub fn inner(code: u32, cause: u32) -> u32 {
         let fits = |cause: &Self| cause.cause() != 0 && cause.outer() as u32 == code;
@@ -159,14 +160,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_token_is_a_bad_token_to_those_who_know_no_more() {
+    fn token_errors_are_sent_as_bad_token_with_a_cause() {
         for code in Code::ALL {
             let (outer, cause) = (code.outer() as u32, code.cause());
-            assert!(outer <= Code::TooManyCharacters as u32, "{code:?} is told as itself to clients that do not know it");
+            assert!(outer <= Code::TooManyCharacters as u32, "{code:?} would be sent to older clients that do not know it");
             assert_eq!(Code::inner(outer, cause), code as u32);
         }
         assert_eq!((Code::TokenExpired.outer(), Code::TokenExpired.cause()), (Code::BadToken, 27));
-        // A cause of a later version, and one that is none.
+        // A cause from a newer version, and causes that do not refine their code.
         assert_eq!([Code::inner(6, 999), Code::inner(6, 7), Code::inner(8, 27)], [6, 6, 8]);
     }
 }

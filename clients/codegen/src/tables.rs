@@ -1,34 +1,34 @@
 //! The generated tables of `proto/README.md`: refusal codes from their definition in Rust, limits from `marchland-types`.
 //!
-//! Only what stands between the markers is replaced; the text around them is written by hand.
+//! Only the text between the markers is replaced; the rest of the page is maintained manually.
 
 use std::fmt::Write;
 
 use anyhow::{Context, Result, bail, ensure};
 use marchland_types::limits;
 
-/// Where the codes are defined, with their remedies as documentation.
+/// The file that defines the codes. Their doc comments contain the remedies.
 pub const CODES: &str = "proto/src/codes.rs";
 /// The page that holds the tables.
 pub const README: &str = "proto/README.md";
 
-/// A refusal code as its definition documents it.
+/// A refusal code and its documentation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CodeLine {
-    /// On the wire.
+    /// The value on the wire.
     pub number: u32,
-    /// As in Rust.
+    /// The name of the Rust variant.
     pub name: String,
-    /// What it means: one or two sentences.
+    /// The description, in one or two sentences.
     pub meaning: String,
-    /// What to do about it; empty when there is nothing to do.
+    /// The recommended action; empty if none is needed.
     pub remedy: String,
 }
 
 /// Reads the codes from the text of [`CODES`].
 pub fn codes(source: &str) -> Result<Vec<CodeLine>> {
     let body = source.split_once("pub enum Code {").context("no `pub enum Code` in the codes")?.1;
-    let body = body.split_once("\n}").context("`enum Code` does not end")?.0;
+    let body = body.split_once("\n}").context("`enum Code` has no closing brace")?.0;
     let mut lines = Vec::new();
     let mut docs = String::new();
     for line in body.lines().map(str::trim) {
@@ -47,7 +47,7 @@ pub fn codes(source: &str) -> Result<Vec<CodeLine>> {
     Ok(lines)
 }
 
-/// `readme` with its tables written anew.
+/// Returns `readme` with its tables regenerated.
 pub fn fill(readme: &str, codes: &[CodeLine]) -> Result<String> {
     let readme = replace(readme, "codes", &code_table(codes))?;
     replace(&readme, "limits", &limit_table())
@@ -62,7 +62,7 @@ fn replace(readme: &str, name: &str, table: &str) -> Result<String> {
     let begin = format!("<!-- generated: {name} -->\n");
     let end = "<!-- end -->";
     let Some((before, rest)) = readme.split_once(&begin) else { bail!("{README} has no marker for {name}") };
-    let (_, after) = rest.split_once(end).with_context(|| format!("{README}: the marker for {name} does not end"))?;
+    let (_, after) = rest.split_once(end).with_context(|| format!("{README}: no end marker for {name}"))?;
     Ok(format!("{before}{begin}{table}{end}{after}"))
 }
 
@@ -78,29 +78,29 @@ fn code_table(codes: &[CodeLine]) -> String {
 fn limit_table() -> String {
     let rows: [(&str, u64, &str, &str); 22] = [
         ("message from a client", limits::CLIENT_MESSAGE_MAX_BYTES as u64, "bytes", "`TooLarge`"),
-        ("message from a server", limits::SERVER_MESSAGE_MAX_BYTES as u64, "bytes", "none is larger"),
+        ("message from a server", limits::SERVER_MESSAGE_MAX_BYTES as u64, "bytes", "never happens"),
         ("inputs in one `Commands`", limits::INPUTS_PER_MESSAGE_MAX as u64, "", "`TooLarge`"),
         ("`Input.duration_ms`", limits::INPUT_MAX_MS.into(), "ms", "`TooLarge`"),
         ("`Action.body`", limits::ACTION_MAX_BYTES as u64, "bytes", "`TooLarge`"),
         ("`Hello.client_name`", limits::CLIENT_NAME_MAX_BYTES as u64, "bytes", "`TooLarge`"),
         ("`SignIn.character_name`", limits::NAME_MAX_BYTES as u64, "bytes", "`BadName`"),
-        ("characters of an account", limits::CHARACTERS_PER_ACCOUNT_MAX as u64, "", "`TooManyCharacters`"),
-        ("`resume_secret`, exactly", limits::RESUME_SECRET_BYTES as u64, "bytes", "`BadResume`"),
-        ("inputs on their way", limits::UNACKED_COMMANDS_MAX as u64, "", "`TooMany`"),
-        ("messages, sustained", limits::CLIENT_MESSAGES_PER_S.into(), "a second", "`TooMany`"),
+        ("characters per account", limits::CHARACTERS_PER_ACCOUNT_MAX as u64, "", "`TooManyCharacters`"),
+        ("`resume_secret` (exact size)", limits::RESUME_SECRET_BYTES as u64, "bytes", "`BadResume`"),
+        ("unacknowledged inputs", limits::UNACKED_COMMANDS_MAX as u64, "", "`TooMany`"),
+        ("messages, sustained", limits::CLIENT_MESSAGES_PER_S.into(), "per second", "`TooMany`"),
         ("messages, burst", limits::CLIENT_MESSAGES_BURST.into(), "", "`TooMany`"),
-        ("`Ping`s, sustained", limits::PINGS_PER_S.into(), "a second", "`TooMany`"),
+        ("`Ping`s, sustained", limits::PINGS_PER_S.into(), "per second", "`TooMany`"),
         ("`Ping`s, burst", limits::PINGS_BURST.into(), "", "`TooMany`"),
-        ("time to `Hello`", limits::HELLO_DEADLINE_MS, "ms", "`IdleTimeout`"),
-        ("time to its answer", limits::JOIN_DEADLINE_MS, "ms", "`Unavailable`"),
-        ("silence of a client", limits::IDLE_TIMEOUT_MS, "ms", "`IdleTimeout`"),
-        ("linger after a lost socket", limits::LINGER_MS, "ms", "the character leaves the world"),
-        ("moves queued in the region", limits::QUEUED_MOVES_MAX as u64, "", "a reply `TooMany`"),
-        ("replies that wait for acknowledgement", limits::KEPT_REPLIES_MAX as u64, "", "`TooMany`"),
-        ("bytes of those", limits::KEPT_REPLIES_MAX_BYTES as u64, "bytes", "`TooMany`"),
-        ("entities in view", limits::VISIBLE_MAX as u64, "", "nearest and most important first"),
+        ("time to send `Hello`", limits::HELLO_DEADLINE_MS, "ms", "`IdleTimeout`"),
+        ("time to answer `Hello`", limits::JOIN_DEADLINE_MS, "ms", "`Unavailable`"),
+        ("client idle time", limits::IDLE_TIMEOUT_MS, "ms", "`IdleTimeout`"),
+        ("linger time after a lost socket", limits::LINGER_MS, "ms", "the character leaves the world"),
+        ("moves queued in the region", limits::QUEUED_MOVES_MAX as u64, "", "`TooMany` in a reply"),
+        ("unacknowledged replies", limits::KEPT_REPLIES_MAX as u64, "", "`TooMany`"),
+        ("size of unacknowledged replies", limits::KEPT_REPLIES_MAX_BYTES as u64, "bytes", "`TooMany`"),
+        ("entities in view", limits::VISIBLE_MAX as u64, "", "the nearest and most important are shown"),
     ];
-    let mut table = String::from("| what | at most | beyond it |\n|---|---|---|\n");
+    let mut table = String::from("| limit | maximum | when exceeded |\n|---|---|---|\n");
     for (what, most, unit, beyond) in rows {
         let gap = if unit.is_empty() { "" } else { " " };
         let _ = writeln!(table, "| {what} | {}{gap}{unit} | {beyond} |", thousands(most));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_between_the_markers_changes() {
+    fn only_text_between_markers_changes() {
         let page = "a\n<!-- generated: codes -->\nold\n<!-- end -->\nb\n<!-- generated: limits -->\n<!-- end -->\nc\n";
         let filled = fill(page, &[]).unwrap();
         assert!(filled.starts_with("a\n<!-- generated: codes -->\n| code"));
