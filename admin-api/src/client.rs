@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
@@ -202,9 +202,6 @@ pub struct AdminCluster {
     pub nodes: Vec<AdminNode>,
 }
 
-/// A call to a node. It is boxed: each crate that awaits an `async fn` compiles it again, with all of gRPC below it.
-pub type Call<'a, R> = BoxFuture<'a, Result<R, CallError>>;
-
 /// One node.
 #[derive(Clone)]
 pub struct AdminNode {
@@ -221,82 +218,75 @@ impl AdminNode {
     }
 
     /// How it is.
-    pub fn status(&self) -> Call<'_, StatusReply> {
-        self.call(STATUS_WITHIN, StatusRequest {}, |mut grpc, request| async move { grpc.status(request).await })
+    pub async fn status(&self) -> Result<StatusReply, CallError> {
+        let request = self.request(StatusRequest {});
+        self.within(STATUS_WITHIN, self.grpc.clone().status(request)).await
     }
 
     /// Has it commit a cut in a group that it owns. The outcome of a call without an answer is unknown.
-    pub fn take_cut(&self, group: GroupId, number: CutNumber) -> Call<'_, TakeCutReply> {
-        self.call(CALL_TIMEOUT, TakeCutRequest { group: group.0, number: number.0 }, |mut grpc, request| async move {
-            grpc.take_cut(request).await
-        })
+    pub async fn take_cut(&self, group: GroupId, number: CutNumber) -> Result<TakeCutReply, CallError> {
+        let request = self.request(TakeCutRequest { group: group.0, number: number.0 });
+        self.within(CALL_TIMEOUT, self.grpc.clone().take_cut(request)).await
     }
 
     /// What its replica of a group looked like at a cut.
-    pub fn inspect(&self, group: GroupId, cut: CutNumber) -> Call<'_, InspectReply> {
-        self.call(CALL_TIMEOUT, InspectRequest { group: group.0, cut: cut.0 }, |mut grpc, request| async move {
-            grpc.inspect(request).await
-        })
+    pub async fn inspect(&self, group: GroupId, cut: CutNumber) -> Result<InspectReply, CallError> {
+        let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
+        self.within(CALL_TIMEOUT, self.grpc.clone().inspect(request)).await
     }
 
     /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
-    pub fn read_cut(&self, group: GroupId, cut: CutNumber) -> Call<'_, Streaming<CutPiece>> {
-        self.call(CALL_TIMEOUT, InspectRequest { group: group.0, cut: cut.0 }, |mut grpc, request| async move {
-            grpc.read_cut(request).await
-        })
+    pub async fn read_cut(&self, group: GroupId, cut: CutNumber) -> Result<Streaming<CutPiece>, CallError> {
+        let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
+        self.within(CALL_TIMEOUT, self.grpc.clone().read_cut(request)).await
     }
 
     /// Has a region whose group it leads go on without an entry. The outcome of a call without an answer is unknown.
-    pub fn skip_entry(&self, request: SkipEntryRequest) -> Call<'_, SkipEntryReply> {
-        self.call(SKIP_WITHIN, request, |mut grpc, request| async move { grpc.skip_entry(request).await })
+    pub async fn skip_entry(&self, request: SkipEntryRequest) -> Result<SkipEntryReply, CallError> {
+        let request = self.request(request);
+        self.within(SKIP_WITHIN, self.grpc.clone().skip_entry(request)).await
     }
 
     /// Has it hand a region that it owns to another node; `None` is whoever is furthest.
-    pub fn move_owner(&self, group: GroupId, to: Option<NodeId>) -> Call<'_, MoveOwnerReply> {
-        self.call(
-            MOVE_WITHIN,
-            MoveOwnerRequest { group: group.0, node: to.map_or(0, |node| node.0) },
-            |mut grpc, request| async move { grpc.move_owner(request).await },
-        )
+    pub async fn move_owner(&self, group: GroupId, to: Option<NodeId>) -> Result<MoveOwnerReply, CallError> {
+        let request = self.request(MoveOwnerRequest { group: group.0, node: to.map_or(0, |node| node.0) });
+        self.within(MOVE_WITHIN, self.grpc.clone().move_owner(request)).await
     }
 
     /// Has it do a part of making many characters. Given again, it changes nothing.
-    pub fn seed(&self, request: SeedCharactersRequest) -> Call<'_, SeedCharactersReply> {
-        self.call(SEED_WITHIN, request, |mut grpc, request| async move { grpc.seed_characters(request).await })
+    pub async fn seed(&self, request: SeedCharactersRequest) -> Result<SeedCharactersReply, CallError> {
+        let request = self.request(request);
+        self.within(SEED_WITHIN, self.grpc.clone().seed_characters(request)).await
     }
 
     /// Has it tell the region map, or change it. Given again, the same order changes nothing.
-    pub fn change_map(&self, request: ChangeMapRequest) -> Call<'_, ChangeMapReply> {
-        self.call(MAP_WITHIN, request, |mut grpc, request| async move { grpc.change_map(request).await })
+    pub async fn change_map(&self, request: ChangeMapRequest) -> Result<ChangeMapReply, CallError> {
+        let request = self.request(request);
+        self.within(MAP_WITHIN, self.grpc.clone().change_map(request)).await
     }
 
     /// Has it try whether its build can take a region over, or have a region that it owns wait for other rules.
-    pub fn change_rules(&self, request: ChangeRulesRequest) -> Call<'_, ChangeRulesReply> {
-        self.call(RULES_WITHIN, request, |mut grpc, request| async move { grpc.change_rules(request).await })
+    pub async fn change_rules(&self, request: ChangeRulesRequest) -> Result<ChangeRulesReply, CallError> {
+        let request = self.request(request);
+        self.within(RULES_WITHIN, self.grpc.clone().change_rules(request)).await
     }
 
     /// Orders or lists operations, or asks for the regions. An order with a key may be given again.
-    pub fn operate(&self, request: OperateRequest) -> Call<'_, OperateReply> {
-        self.call(OPERATE_WITHIN, request, |mut grpc, request| async move { grpc.operate(request).await })
+    pub async fn operate(&self, request: OperateRequest) -> Result<OperateReply, CallError> {
+        let request = self.request(request);
+        self.within(OPERATE_WITHIN, self.grpc.clone().operate(request)).await
     }
 
     /// Has it take a ticket for its HTTP API.
-    pub fn admit_ticket(&self, request: TicketRequest) -> Call<'_, TicketReply> {
-        self.call(CALL_TIMEOUT, request, |mut grpc, request| async move { grpc.admit_ticket(request).await })
+    pub async fn admit_ticket(&self, request: TicketRequest) -> Result<TicketReply, CallError> {
+        let request = self.request(request);
+        self.within(CALL_TIMEOUT, self.grpc.clone().admit_ticket(request)).await
     }
 
-    fn call<M, R: 'static, F>(
-        &self,
-        limit: Duration,
-        message: M,
-        send: impl FnOnce(Grpc<Channel>, Request<M>) -> F,
-    ) -> Call<'_, R>
-    where
-        F: Future<Output = Result<Response<R>, Status>> + Send + 'static,
-    {
+    fn request<M>(&self, message: M) -> Request<M> {
         let mut request = Request::new(message);
         request.metadata_mut().insert("authorization", self.bearer.clone());
-        Box::pin(self.within(limit, send(self.grpc.clone(), request)))
+        request
     }
 
     async fn within<M>(&self, limit: Duration, call: impl Future<Output = Result<Response<M>, Status>>) -> Result<M, CallError> {

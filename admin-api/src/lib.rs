@@ -20,6 +20,7 @@
 mod backend;
 pub mod backup;
 pub mod client;
+pub mod command;
 pub mod health;
 pub mod http;
 pub mod leader;

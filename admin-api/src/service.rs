@@ -44,11 +44,6 @@ impl AdminService {
             .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
     }
 
-    /// Adds [`Self::server`] to a node's routes. Adding is what compiles a service, and this crate does so more cheaply.
-    pub fn add_to(routes: &mut tonic::service::RoutesBuilder, backend: Arc<dyn AdminBackend>, token: Option<AdminToken>) {
-        routes.add_service(Self::server(backend, token));
-    }
-
     /// Whoever calls, if they may look.
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
     fn viewer<M>(&self, request: &Request<M>) -> Result<Operator, Status> {

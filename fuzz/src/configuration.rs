@@ -1,6 +1,6 @@
 //! `node.toml`.
 
-use marchland_config::NodeConfig;
+use marchland_node::config::NodeConfig;
 
 const EXAMPLE: &str = include_str!("example.toml");
 

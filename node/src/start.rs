@@ -129,7 +129,7 @@ impl<'a, S: Seams> Start<'a, S> {
         regions.add_to(&mut routes, Arc::new(front.clone()));
         routes.add_service(clock.server(self.members.clone()));
         routes.add_service(front.realm().clone().into_server());
-        AdminService::add_to(&mut routes, source.clone(), settings.admin_token.clone());
+        routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
         routes.add_service(super::operations::server(source.clone(), settings.world));
         self.raft_slot.add_to(&mut routes);
         add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;

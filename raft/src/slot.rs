@@ -21,7 +21,7 @@ impl RaftSlot {
         let _ = self.0.set(service);
     }
 
-    /// Adds the service to a port. Its messages' codecs are compiled here, where code is optimised for speed.
+    /// Adds the service to a port.
     pub fn add_to(&self, routes: &mut RoutesBuilder) {
         routes.add_service(
             RaftTransportServer::new(self.clone())

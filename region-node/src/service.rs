@@ -75,7 +75,7 @@ impl RegionsService {
         Self { shared: Arc::default(), options, others: None }
     }
 
-    /// Adds the service to a port. Its messages' codecs are compiled here, where code is optimised for speed.
+    /// Adds the service to a port.
     pub fn add_to(&self, routes: &mut RoutesBuilder, others: Arc<dyn OtherGroups>) {
         routes.add_service(
             RegionsServer::new(Self { others: Some(others), ..self.clone() })

@@ -5,8 +5,8 @@
 use std::process::ExitCode;
 
 use crate::command::{self, block_on, report};
-use crate::{bench, bots, demo, dev, new};
-use clap::{Parser, Subcommand};
+use crate::{bench, bots, completions, demo, dev, new};
+use clap::{CommandFactory, Parser, Subcommand};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -29,6 +29,8 @@ enum Command {
     Bots(bots::BotsArgs),
     /// Measure, each figure beside its own baseline in the same run.
     Bench(bench::BenchArgs),
+    /// Print a shell completion script.
+    Completions(completions::CompletionsArgs),
 }
 
 /// Does what the command line says.
@@ -40,5 +42,6 @@ pub fn main() -> ExitCode {
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),
         Command::Bench(args) => block_on(bench::run(args)),
+        Command::Completions(args) => completions::run(&args, Cli::command()),
     })
 }

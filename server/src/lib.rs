@@ -1,23 +1,26 @@
-//! The binary's library: the commands of a server, `up`, load and measurements.
+//! The command line of a Marchland server: `up`, `node`, `admin`, `replay` and the other commands.
 //!
-//! A server runs a [`node`], which is a crate of its own: the simulator runs the same one.
+//! A game's `main` calls [`command::main`]. The [`node`] is a separate crate because the simulator runs it too.
 //!
-//! A release build does not optimise this crate: it has much code, which mostly waits. Whatever runs for each tick,
-//! frame or log entry belongs in [`demo`], [`replay`] or [`marchland_load`], behind a function that is neither generic
-//! nor `async`.
+//! The default feature `demo` adds the demo game, the benchmarks and the `marchland` binary. Games turn it off with
+//! `default-features = false`.
 
+#[cfg(feature = "demo")]
 pub mod bench;
 pub mod bots;
 pub mod certs;
+#[cfg(feature = "demo")]
 pub mod cli;
 pub mod cluster;
 pub mod command;
+mod completions;
+#[cfg(feature = "demo")]
+pub mod demo;
 pub mod dev;
 pub mod new;
+pub mod replay;
 pub mod revive;
 pub mod up;
 
-pub use marchland_demo as demo;
 pub use marchland_node as node;
 pub use marchland_node::{config, seams, served, signals};
-pub use marchland_replay as replay;

@@ -13,7 +13,6 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::Duration;
 
-use futures::future::LocalBoxFuture;
 use futures::future::{join_all, try_join_all};
 use marchland_proto::cluster::CutPiece;
 use marchland_proto::cluster::cut_piece::Piece;
@@ -66,16 +65,7 @@ pub struct Made {
 }
 
 /// Adds a backup to a folder. If the world is sound, only the `keep` newest ones stay.
-pub fn back_up<'a>(
-    cluster: &'a AdminCluster,
-    folder: &'a Path,
-    keep: Option<NonZeroUsize>,
-) -> LocalBoxFuture<'a, Result<Made, BackupError>> {
-    // Boxed, or the commands would compile it, without optimisation.
-    Box::pin(back_up_in_turns(cluster, folder, keep))
-}
-
-async fn back_up_in_turns(cluster: &AdminCluster, folder: &Path, keep: Option<NonZeroUsize>) -> Result<Made, BackupError> {
+pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZeroUsize>) -> Result<Made, BackupError> {
     let (shelf, began) = (Shelf::create(folder)?, Instant::now());
     let mut turn = 0;
     let manifest = loop {

@@ -13,7 +13,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::future::LocalBoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::InspectCode;
 use marchland_proto::codes::Code;
@@ -87,12 +86,7 @@ pub(crate) struct Survey<'a> {
 }
 
 /// Looks at every replica of every group, at one cut. Gives up after `within`, with the last reason.
-pub fn verify(cluster: &AdminCluster, within: Duration) -> LocalBoxFuture<'_, Result<VerifyReport, VerifyError>> {
-    // Boxed, or the commands would compile it, without optimisation.
-    Box::pin(look_until_judged(cluster, within))
-}
-
-async fn look_until_judged(cluster: &AdminCluster, within: Duration) -> Result<VerifyReport, VerifyError> {
+pub async fn verify(cluster: &AdminCluster, within: Duration) -> Result<VerifyReport, VerifyError> {
     let end = Instant::now() + within;
     let mut looks = 0;
     loop {

@@ -111,15 +111,11 @@ impl Stopped {
     }
 }
 
-/// Work on a stopped node. It is boxed, or the caller's crate would compile the node's storage once more.
+/// The future of [`restore`] or [`recover`], boxed.
 pub type Reviving<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
 
 /// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing changes.
-pub fn recover(config: &NodeConfig, accept_loss: bool) -> Reviving<'_, Vec<NodeId>> {
-    Box::pin(give_up_others(config, accept_loss))
-}
-
-async fn give_up_others(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
+pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
     let incarnation = FolderOwner::read(&RealDisk, &config.data)?.incarnation;
     let own = ReplicaId::new(config.node_id(), incarnation.context("this data folder was never part of a world")?);
     let stopped = Stopped::open(NodeSettings::from_config(config)?).await?;

@@ -15,7 +15,7 @@ use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_storage::raft_log::LogOp;
 use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Position, RegionId, ReplicaId, Term};
 
-use super::{Reviving, Stopped, UNFINISHED};
+use super::{Stopped, UNFINISHED};
 use crate::clocks::NodeClock;
 use crate::config::{NodeConfig, WorldConfig};
 use crate::incarnation::{founded, is_of_another_map};
@@ -25,16 +25,7 @@ use crate::served::AnyServed;
 use crate::settings::NodeSettings;
 
 /// Restores a backup into a node's data folder. The world gets the name and the members of this configuration.
-pub fn restore<'a>(
-    config: &'a NodeConfig,
-    served: &'a AnyServed<Production>,
-    shelf: &'a Shelf,
-    backup: &'a Manifest,
-) -> Reviving<'a, ()> {
-    Box::pin(fill_folder(config, served, shelf, backup))
-}
-
-async fn fill_folder(
+pub async fn restore(
     config: &NodeConfig,
     served: &AnyServed<Production>,
     shelf: &Shelf,

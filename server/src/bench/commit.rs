@@ -3,8 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use clap::Args;
-use marchland_load::durable::{CommitLoad, commits};
+use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate};
+use marchland_raft::testkit::{CommitFigures, commit_latencies};
+use marchland_storage::disk::RealDisk;
+use marchland_storage::log::{LogOptions, SharedLog};
+use marchland_types::{NodeId, WorldId};
 use serde_json::json;
 
 use super::Outcome;
@@ -33,8 +38,7 @@ pub(super) struct CommitArgs {
 
 pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome> {
     let before = fdatasync_us(dir, args.payload_bytes, |done| done.len() < PROBES)?;
-    let (pause, duration) = (Duration::from_millis(args.pause_ms), Duration::from_secs(args.seconds));
-    let figures = commits(dir, CommitLoad { groups: args.groups, payload_bytes: args.payload_bytes, pause, duration }).await?;
+    let figures = commits(args, dir).await?;
     // On both sides of the measurement, for a disk that changes its mind.
     let mut probes = before;
     probes.extend(fdatasync_us(dir, args.payload_bytes, |done| done.len() < PROBES)?);
@@ -57,4 +61,39 @@ pub(super) async fn run(args: &CommitArgs, dir: &Path) -> anyhow::Result<Outcome
         baseline: json!({ "fdatasync_ms": { "p50": sync(0.5), "p99": sync(0.99), "max": sync(1.0) } }),
         ratios: [("commit_to_fdatasync_p50".to_owned(), commit(0.5) / sync(0.5).max(0.001))].into(),
     })
+}
+
+/// Commits on three nodes in this process over mutual TLS, with their logs in `dir`.
+async fn commits(args: &CommitArgs, dir: &Path) -> anyhow::Result<CommitFigures> {
+    let authority = make_authority("bench")?;
+    let mut securities = Vec::new();
+    for node in 1..=3 {
+        let identity = PeerIdentity {
+            cluster: "bench".into(),
+            node: NodeId(node),
+            roles: [Role::Shard].into(),
+            worlds: Some([WorldId(1)].into()),
+        };
+        let (certificate, key) = make_node_certificate(&authority, &identity)?;
+        let authority = authority.certificate_pem.as_bytes();
+        securities.push(ClusterSecurity::from_pem(authority, certificate.as_bytes(), key.as_bytes())?);
+    }
+    let mut logs = Vec::new();
+    for node in 1..=3 {
+        let (log, writer) = SharedLog::open(RealDisk, &dir.join(node.to_string()), LogOptions::default())?;
+        writer.run_thread()?;
+        logs.push(log);
+    }
+    let logs = <[SharedLog; 3]>::try_from(logs).map_err(|_| anyhow!("three logs"))?;
+    commit_latencies(
+        &TokioTransport,
+        &|node: NodeId| securities[node.0 as usize - 1].clone(),
+        logs,
+        args.groups,
+        args.payload_bytes,
+        Duration::from_millis(args.pause_ms),
+        Duration::from_secs(args.seconds),
+    )
+    .await
+    .map_err(|e| anyhow!(e))
 }

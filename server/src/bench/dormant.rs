@@ -9,6 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
+use super::login_client::connect;
 use anyhow::{Context, ensure};
 use clap::Args;
 use futures::StreamExt;
@@ -16,7 +17,6 @@ use hdrhistogram::Histogram;
 use indicatif::{ProgressBar, ProgressStyle};
 use marchland_admin::seed::seed;
 use marchland_edge::client::{ClientError, Login};
-use marchland_load::login::connect;
 use marchland_proto::codes::Code;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use super::login_client::connect;
 use anyhow::{Context, ensure};
 use clap::Args;
 use indicatif::ProgressBar;
@@ -16,7 +17,6 @@ use marchland_admin::client::cluster_status;
 use marchland_admin::seed::seed;
 use marchland_admin::status::ReplicaView;
 use marchland_edge::client::{Heard, Login};
-use marchland_load::login::connect;
 use marchland_types::{GroupId, RegionId, WorldId};
 use serde::Serialize;
 use serde_json::{Value, json};

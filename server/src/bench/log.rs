@@ -4,11 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use marchland_load::durable::appends;
-use marchland_storage::bench::LogBench;
+use marchland_storage::bench::{LogBench, bench_log};
 use serde_json::json;
 
 use super::Outcome;
+use crate::seams::SystemClock;
 
 /// Arguments of `marchland bench log`.
 #[derive(Args, Clone, Debug)]
@@ -36,7 +36,7 @@ pub(super) fn run(args: &LogArgs, dir: &Path) -> anyhow::Result<Outcome> {
         duration: Duration::from_secs(args.seconds),
         ..LogBench::default()
     };
-    let found = appends(dir, bench)?;
+    let found = bench_log(dir, bench, SystemClock::start())?;
     Ok(Outcome {
         name: "log",
         params: json!({

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use super::login_client::{GIVEN_UP_AFTER, Met, connect, play};
 use anyhow::{Context, ensure};
 use clap::Args;
 use futures::{StreamExt, TryStreamExt};
@@ -15,7 +16,6 @@ use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_edge::client::Login;
-use marchland_load::login::{GIVEN_UP_AFTER, Met, connect, play};
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

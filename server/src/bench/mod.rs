@@ -13,6 +13,7 @@ mod handoff;
 mod idle;
 mod log;
 mod login;
+mod login_client;
 mod npc;
 mod ports;
 mod process;
@@ -32,7 +33,6 @@ use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use marchland_admin::client::{AdminCluster, cluster_status};
 use marchland_admin::verify::verify;
-use marchland_load::crowd::bare;
 use marchland_types::GroupId;
 use serde::Serialize;
 use serde_json::Value;
@@ -97,7 +97,7 @@ enum What {
     Npc(npc::NpcArgs),
     /// The bare WebSocket server of `crowd`.
     #[command(hide = true)]
-    Bare(bare::BareArgs),
+    Bare(crowd::bare::BareArgs),
 }
 
 /// What a measurement found. The shape is stable: scripts rely on it.
@@ -139,7 +139,7 @@ impl Drop for Scratch {
 pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
     let outcome = match &args.what {
         What::Bare(bare) => {
-            bare::run(bare)?;
+            crowd::bare::run(bare)?;
             return Ok(ExitCode::SUCCESS);
         }
         What::Log(log) => {

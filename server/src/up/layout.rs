@@ -34,7 +34,6 @@ use crate::config::{
     AdminConfig, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig, NodeConfig, REALM_HOSTS,
     RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WorldConfig,
 };
-use crate::demo;
 
 const FORMAT: u32 = 1;
 /// Mode of the folder: it has secrets, logs, and what players own.
@@ -274,9 +273,12 @@ impl Claimed {
         let node = |k| {
             let members = cluster.beside(k).map(|k| member(&cluster, k, plan.tls)).collect();
             let config = node_config(&cluster, k, members, plan.tls);
-            config.validate().and_then(|()| demo::check(&config.world)).map(|()| config).map_err(LayoutError::Invalid)
+            config.validate().map_err(LayoutError::Invalid)?;
+            #[cfg(feature = "demo")]
+            crate::demo::check(&config.world).map_err(LayoutError::Invalid)?;
+            Ok(config)
         };
-        let nodes = (1..=cluster.nodes).map(node).collect::<Result<_, _>>()?;
+        let nodes = (1..=cluster.nodes).map(node).collect::<Result<_, LayoutError>>()?;
         Ok(Self { data, cluster, nodes, claim })
     }
 

@@ -8,7 +8,7 @@ use std::f32::consts::TAU;
 use std::time::Duration;
 
 use frontier::map::FrontierMap;
-use frontier::{Drop, Frontier, Gather, Gathered, PickUp, action, kind, open_parameters};
+use frontier::{Drop, Edition, Frontier, Gather, Gathered, PickUp, action, kind, open_parameters};
 use marchland_node::config::GridConfig;
 use marchland_types::ItemId;
 use prost::Message;
@@ -19,7 +19,7 @@ use super::stack::{AWAY_MAX, SHARDS, Variation, Weather, installed_edition, run_
 use super::standard::{self, BORDER_POINTS};
 use super::{Expected, Scenario};
 use crate::fault::Fault;
-use crate::studio::{Action, Code, Deeds, Moment, Move, Player, RegionInvariant, Reply, Served, Studio};
+use crate::studio::{Action, Code, Deeds, Moment, Move, Player, RegionInvariant, Reply, Seen, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "borders",
@@ -73,12 +73,12 @@ impl Studio for Corner {
 
     fn served() -> anyhow::Result<Served<Frontier>> {
         let mut map = FrontierMap::aurora()?;
-        map.edition = installed_edition();
+        map.edition = Edition(installed_edition());
         Ok(Served::new(Frontier::on(map), open_parameters(SIDE_M, 24)))
     }
 
     fn invariants() -> Vec<Box<dyn RegionInvariant<Frontier>>> {
-        vec![Box::new(installed_edition())]
+        vec![Box::new(Edition(installed_edition()))]
     }
 
     fn player(_number: u64) -> Wayfarer {
@@ -155,5 +155,15 @@ impl Wayfarer {
             return Some(Action { code: action::DROP, body: Drop { item }.encode_to_vec().into() });
         }
         (item && random.random_bool(0.3)).then(|| Action { code: action::PICK_UP, body: PickUp {}.encode_to_vec().into() })
+    }
+}
+
+impl RegionInvariant<Frontier> for Edition {
+    fn name(&self) -> &'static str {
+        "migrated"
+    }
+
+    fn look(&mut self, seen: &Seen<'_, Frontier>) -> Result<(), String> {
+        self.check(seen.world)
     }
 }

@@ -1,20 +1,33 @@
 //! What is simulated, one file each. To add one: a file here and a line in [`ALL`].
 
+// Some shared helpers are used only by the demo game's scenarios.
+#![cfg_attr(not(feature = "demo"), allow(dead_code, unused_imports))]
+
+#[cfg(feature = "demo")]
 mod asleep;
+#[cfg(feature = "demo")]
 mod borders;
 mod counter;
 mod echo;
+#[cfg(feature = "demo")]
 mod lost_folder;
+#[cfg(feature = "demo")]
 mod mishaps;
+#[cfg(feature = "demo")]
 mod odd_replica;
+#[cfg(feature = "demo")]
 mod owner_loses_power;
+#[cfg(feature = "demo")]
 mod rebalance;
+#[cfg(feature = "demo")]
 mod rough_weather;
 mod stack;
 mod standard;
+#[cfg(feature = "demo")]
 mod strangers;
 mod studio;
 mod thread_leak;
+#[cfg(feature = "demo")]
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -67,17 +80,29 @@ fn nothing() -> Vec<Expected> {
 /// Every scenario; the first is the default.
 // A constant would have all scenarios compiled again in each crate that names it.
 pub static ALL: &[Scenario] = &[
+    #[cfg(feature = "demo")]
     standard::SCENARIO,
+    #[cfg(feature = "demo")]
     borders::SCENARIO,
+    #[cfg(feature = "demo")]
     asleep::SCENARIO,
+    #[cfg(feature = "demo")]
     owner_loses_power::SCENARIO,
+    #[cfg(feature = "demo")]
     owner_loses_power::ON_LYING_DISKS,
+    #[cfg(feature = "demo")]
     rough_weather::SCENARIO,
+    #[cfg(feature = "demo")]
     odd_replica::SCENARIO,
+    #[cfg(feature = "demo")]
     lost_folder::SCENARIO,
+    #[cfg(feature = "demo")]
     mishaps::SCENARIO,
+    #[cfg(feature = "demo")]
     upgrade::SCENARIO,
+    #[cfg(feature = "demo")]
     rebalance::SCENARIO,
+    #[cfg(feature = "demo")]
     strangers::SCENARIO,
     counter::SCENARIO,
     counter::ON_LYING_DISKS,

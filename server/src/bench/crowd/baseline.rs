@@ -9,10 +9,11 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
-use marchland_load::crowd::{Counts, bare};
 use tokio::time::sleep;
 
+use super::bare;
 use super::measure::Scene;
+use super::walker::Counts;
 use crate::bench::pass;
 use crate::bench::ports::free_base_port;
 use crate::bench::process::cpu_us;

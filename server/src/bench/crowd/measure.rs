@@ -12,7 +12,6 @@ use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_edge::InterestConfig;
 use marchland_edge::client::ClientOptions;
-use marchland_load::crowd::{Counts, Observer, Shown, Walker, World, Wrong, follow, judge_all, side_m};
 use marchland_proto::net::ClusterSecurity;
 use marchland_types::GroupId;
 use serde_json::{Value, json};
@@ -20,6 +19,10 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::judge::judge_all;
+use super::observer::{Observer, follow};
+use super::truth::{Shown, World, Wrong};
+use super::walker::{Counts, Walker, side_m};
 use crate::bench::ports::free_base_port;
 use crate::bench::process::{cpu_us, rss_bytes};
 use crate::bench::spread::ticks;

@@ -5,8 +5,14 @@
 //! within 50 m at 20 Hz. A frame counts only if it is right: what it shows is held against the committed state of its
 //! tick. Servers and players are pinned to different processors.
 
+pub(super) mod bare;
 mod baseline;
+mod judge;
 mod measure;
+mod observer;
+mod track;
+mod truth;
+mod walker;
 
 use std::path::Path;
 

@@ -4,6 +4,7 @@
 //! quiet, all must be served again, and at a cut every replica must hold what any player was ever told. Scenarios on the whole cluster
 //! differ in their [`Variation`] and in how they draw a plan.
 
+#[cfg(feature = "demo")]
 mod demo;
 mod doors;
 mod drive;
@@ -28,7 +29,6 @@ use marchland_node::config::GridConfig;
 use marchland_types::{GroupId, RegionId};
 use rand::RngExt;
 
-use self::demo::Demo;
 use self::doors::Doors;
 use self::node::{Stage, WORLD};
 use self::player::Notes;
@@ -156,8 +156,9 @@ const RESTART_PAUSE: Duration = Duration::from_secs(1);
 const REPLACE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Runs a scenario on the demo world.
+#[cfg(feature = "demo")]
 pub(super) fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: &Variation) -> Result<(), Violation> {
-    run_game::<Demo>(seed, plan, outcome, variation)
+    run_game::<demo::Demo>(seed, plan, outcome, variation)
 }
 
 /// Runs a scenario on a world of a game.
@@ -177,7 +178,7 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     let awaits_rules = variation.is_upgraded;
     if awaits_rules {
         world.restart_after(REPLACE_PAUSE);
-        rollout::begin_with(frontier::Edition(seed.stream("edition").random_range(1..=3)));
+        rollout::begin_with(seed.stream("edition").random_range(1..=3));
     }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
     let plot = move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules };

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use frontier::Edition;
 use marchland_admin::{AdminBackend, AdminToken};
 use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_node::config::GridConfig;
@@ -27,7 +26,7 @@ use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Node
 
 use super::doors::Doors;
 use super::health::tell_health;
-use super::rollout::{Build, installed_edition};
+use super::rollout::{Build, Edition, installed_edition};
 use super::seams::SimSeams;
 use super::{NEWCOMER, leaders, registers};
 use super::{SHARDS, Weather};

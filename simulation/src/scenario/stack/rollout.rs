@@ -4,7 +4,6 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use frontier::{Edition, Frontier};
 use marchland_admin::upgrade::upgrade;
 use marchland_types::NodeId;
 use rand::RngExt;
@@ -14,21 +13,24 @@ use tokio::time::sleep;
 use super::SHARDS;
 use super::node::Stage;
 use super::operator::connect;
-use crate::studio::{RegionInvariant, Seen};
 use crate::world::Boot;
 use crate::{machine, trace_line};
 
 /// Between two looks of the operator, and two orders.
 const AGAIN: Duration = Duration::from_millis(200);
 
+/// The rules version of a build.
+pub(in crate::scenario) type Edition = u64;
+const FIRST: Edition = 1;
+
 thread_local! {
     /// The build that each node runs from its next start on.
-    static INSTALLED: Cell<[Edition; SHARDS as usize]> = const { Cell::new([Edition::FIRST; SHARDS as usize]) };
+    static INSTALLED: Cell<[Edition; SHARDS as usize]> = const { Cell::new([FIRST; SHARDS as usize]) };
 }
 
 /// The build on the machine whose turn it is.
 pub(in crate::scenario) fn installed_edition() -> Edition {
-    machine::current_name().node().and_then(|node| INSTALLED.get().get(node.0 as usize - 1).copied()).unwrap_or(Edition::FIRST)
+    machine::current_name().node().and_then(|node| INSTALLED.get().get(node.0 as usize - 1).copied()).unwrap_or(FIRST)
 }
 
 /// Before any node starts.
@@ -37,7 +39,7 @@ pub(super) fn begin_with(edition: Edition) {
 }
 
 fn install(node: u32, edition: Edition) {
-    trace_line!("n{node} gets edition {}", edition.0);
+    trace_line!("n{node} gets edition {edition}");
     let mut installed = INSTALLED.get();
     installed[node as usize - 1] = edition;
     INSTALLED.set(installed);
@@ -51,7 +53,7 @@ pub(super) async fn roll_out(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg)
         sleep(AGAIN).await;
     }
     sleep(Duration::from_millis(random.random_range(0..3_000))).await;
-    let (next, first) = (Edition(INSTALLED.get()[0].0 + 1), random.random_range(1..=SHARDS));
+    let (next, first) = (INSTALLED.get()[0] + 1, random.random_range(1..=SHARDS));
     install(first, next);
     loop {
         sleep(AGAIN).await;
@@ -82,14 +84,4 @@ pub(super) struct Build {
     pub(super) edition: Edition,
     /// Each of its regions has these rules.
     pub(super) runs_all: bool,
-}
-
-impl RegionInvariant<Frontier> for Edition {
-    fn name(&self) -> &'static str {
-        "migrated"
-    }
-
-    fn look(&mut self, seen: &Seen<'_, Frontier>) -> Result<(), String> {
-        self.check(seen.world)
-    }
 }

@@ -11,7 +11,7 @@ use rand_pcg::Pcg64Mcg;
 
 pub(super) use self::points::{BORDER_POINTS, CrashPoint, OPERATION_POINTS, SLEEP_POINTS, UPGRADE_POINTS};
 use self::points::{Met, POINTS};
-use super::stack::{AWAY_MAX, DIRECTORY, LOAD_MS, ONE_REGION, REGION, SHARDS, Variation, Weather, region, run};
+use super::stack::{AWAY_MAX, DIRECTORY, LOAD_MS, ONE_REGION, REGION, SHARDS, Variation, Weather, region};
 use super::{Expected, Scenario};
 use crate::fault::{Befalls, Fault, FaultKind, FullDisk, Isolate, Kill, PassOn, Pause, PowerLoss};
 use crate::plan::{Plan, Planned, Target, When};
@@ -19,11 +19,12 @@ use crate::point::Role;
 use crate::seed::Seed;
 use marchland_types::GroupId;
 
+#[cfg(feature = "demo")]
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "standard",
     purpose: "the whole stack: three nodes, two edges, eight players, an operator; each seed its own few kinds of faults",
     draw,
-    run: |seed, plan, outcome| run(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| super::stack::run(seed, plan, outcome, &VARIATION),
     expects,
 };
 

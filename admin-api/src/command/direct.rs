@@ -1,0 +1,149 @@
+//! Commands that change the world by themselves: `map`, `world upgrade`, `character seed`, `region skip-entry` and a
+//! plain `region move`. They also work on worlds that cannot run operations, and record their change afterwards.
+
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use marchland_proto::storage::direct_change::What;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{DirectChange, EntrySkipped, OperationOrder, RegionMove, RulesChanged};
+use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES};
+use marchland_types::{LogIndex, NodeId, RegionId};
+use serde::Serialize;
+
+use super::Outcome;
+use super::operations::{Ended, Terminal, random};
+use super::output::{bar, ground, made, put, renewed, told, went};
+use crate::map::{RegionGround, WorldMap, change_map, move_border, world_map};
+use crate::operations;
+use crate::relocate::move_owner;
+use crate::seed::seed;
+use crate::skip::skip_entry;
+use crate::upgrade::upgrade;
+
+#[derive(Clone, Debug, Args)]
+pub(super) struct MapArgs {
+    /// File with the new map: what `map --json` printed, with other edges. Refused when the map was changed since it was printed.
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["border", "by"])]
+    change: Option<PathBuf>,
+    /// Two regions that share a whole edge. That edge is moved, each time that the command is given.
+    #[arg(long, value_name = "REGION,REGION", value_parser = two_regions, requires = "by")]
+    border: Option<[RegionId; 2]>,
+    /// How far, in metres: to the east or south, or to the west or north if it is negative.
+    #[arg(long, value_name = "METRES", requires = "border", allow_negative_numbers = true)]
+    by: Option<f32>,
+    /// How long to wait for regions to take a new map, in seconds.
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    timeout_s: u64,
+    /// Why, for the audit.
+    #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
+    reason: String,
+}
+
+/// Two region numbers with a comma between them.
+fn two_regions(text: &str) -> Result<[RegionId; 2], String> {
+    let numbers = text.split_once(',').and_then(|(a, b)| Some([a.trim().parse().ok()?, b.trim().parse().ok()?]));
+    numbers.map(|numbers| numbers.map(RegionId)).ok_or_else(|| "two regions are written 5,6".to_owned())
+}
+
+/// Refuses a reason that the audit log would refuse, while nothing is changed yet.
+pub(super) fn reason(text: &str) -> Result<String, String> {
+    let fits = text.len() <= ORDER_TEXT_MAX_BYTES && !text.contains(char::is_control);
+    fits.then(|| text.to_owned()).ok_or_else(|| format!("it must be printable text of at most {ORDER_TEXT_MAX_BYTES} bytes"))
+}
+
+/// A command's answer, with its place in the audit log.
+#[derive(Serialize)]
+struct Recorded<'a, T> {
+    #[serde(flatten)]
+    answer: &'a T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    operation: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_recorded: Option<String>,
+}
+
+fn record_of(what: What, reason: &str) -> OperationOrder {
+    let change = Some(Change::Direct(DirectChange { what: Some(what) }));
+    OperationOrder { reason: reason.to_owned(), change, ..OperationOrder::default() }
+}
+
+/// The record of a new map, unless no ground has changed. Both maps have the same regions in the same order.
+fn record_of_map(before: &WorldMap, after: &WorldMap, reason: &str) -> Option<OperationOrder> {
+    let changed = before.regions.iter().zip(&after.regions).filter(|(was, is)| was != is).take(GROUNDS_RECORDED_MAX);
+    let record = |ground: &RegionGround| ground.record(0);
+    let (was, is): (Vec<_>, _) = changed.map(|(was, is)| (record(was), record(is))).unzip();
+    (!was.is_empty()).then(|| OperationOrder { before: was, after: is, ..record_of(What::MapEpoch(after.epoch), reason) })
+}
+
+impl<W: Write> Terminal<'_, W> {
+    /// Records a change, if there was one, and prints the answer. A missing record is told, but the change stands.
+    async fn conclude<T: Serialize>(&mut self, answer: &T, people: fn(&T) -> String, record: Option<OperationOrder>) -> Ended {
+        let Some(record) = record else { return self.print(answer, people) };
+        let recorded = operations::record(self.cluster, OperationOrder { key: random()?, ..record }).await;
+        let mut text = people(answer);
+        text += &match &recorded {
+            Ok(id) => format!("recorded as operation {id}\n"),
+            Err(why) => format!("not recorded in the audit log: {why}\n"),
+        };
+        let answer = Recorded { answer, operation: recorded.clone().ok(), not_recorded: recorded.err() };
+        put(self.out, self.json, &answer, |_| text)?;
+        Ok(Outcome::Well)
+    }
+
+    pub(super) async fn seed(&mut self, count: u64, prefix: &str) -> Ended {
+        let bar = bar(self.json, count);
+        let seeded = seed(self.cluster, count, prefix, |made| bar.set_position(made)).await?;
+        bar.finish_and_clear();
+        self.conclude(&seeded, made, Some(record_of(What::Characters(seeded.count), ""))).await
+    }
+
+    pub(super) async fn move_owner(&mut self, region: u32, to: Option<u32>) -> Ended {
+        let moved = move_owner(self.cluster, RegionId(region), to.map(NodeId)).await?;
+        let what = What::Moved(RegionMove { region, to: moved.to, from: moved.from });
+        self.conclude(&moved, went, (moved.from != moved.to).then(|| record_of(what, ""))).await
+    }
+
+    pub(super) async fn skip_entry(&mut self, region: u32, index: u64, reason: &str) -> Ended {
+        let skipped = skip_entry(self.cluster, RegionId(region), LogIndex(index), reason).await?;
+        // This command takes any text as its reason.
+        let reason = reason.replace(char::is_control, " ");
+        let reason = &reason[..reason.floor_char_boundary(ORDER_TEXT_MAX_BYTES)];
+        self.conclude(&skipped, told, Some(record_of(What::Skipped(EntrySkipped { region, index }), reason))).await
+    }
+
+    pub(super) async fn upgrade(&mut self, like: Option<u32>, reason: &str) -> Ended {
+        let bar = bar(self.json, 0);
+        let upgraded = upgrade(self.cluster, like.map(NodeId), |done, all| {
+            bar.set_length(all);
+            bar.set_position(done);
+        })
+        .await;
+        bar.finish_and_clear();
+        let upgraded = upgraded?;
+        let (rules, regions) = (upgraded.rules, upgraded.changed);
+        let what = What::Rules(RulesChanged { version: rules.version, content: rules.content, regions });
+        self.conclude(&upgraded, renewed, (regions > 0).then(|| record_of(what, reason))).await?;
+        Ok(if upgraded.kept.is_empty() { Outcome::Well } else { Outcome::Wrong })
+    }
+
+    pub(super) async fn map(&mut self, args: &MapArgs) -> Ended {
+        let from_file = args.change.as_deref().map(WorldMap::from_file).transpose()?;
+        let before = world_map(self.cluster).await?;
+        let wanted = match (from_file, args.border, args.by) {
+            (Some(map), ..) => map,
+            (None, Some([a, b]), Some(by_m)) => move_border(&before, a, b, by_m)?,
+            _ => return self.print(&before, ground),
+        };
+        let regions = wanted.regions.len() as u64;
+        let bar = bar(self.json, regions);
+        let waits = |waiting: u32| bar.set_position(regions.saturating_sub(waiting.into()));
+        let after = change_map(self.cluster, &wanted, Duration::from_secs(args.timeout_s), waits).await;
+        bar.finish_and_clear();
+        let after = after?;
+        self.conclude(&after, ground, record_of_map(&before, &after, &args.reason)).await?;
+        Ok(if after.waiting > 0 { Outcome::Wrong } else { Outcome::Well })
+    }
+}

@@ -1,0 +1,323 @@
+//! The commands `region list | split | merge`, `operation`, `balancer` and `dashboard`.
+
+use std::io::Write;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args, Subcommand, value_parser};
+use futures::future::join_all;
+use indicatif::ProgressBar;
+use marchland_proto::cluster::TicketRequest;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::region_split::Line;
+use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionSplit};
+use serde::Serialize;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use super::output::{put, table};
+use super::{CommandError, Outcome};
+use crate::MINUTES_MAX;
+use crate::client::AdminCluster;
+use crate::map::RegionGround;
+use crate::operations::{self, BalancerView, Mode, OperateError, OperationView, PAGE_MAX, State, WorldView};
+
+/// Longer than an operation's two states may last under one leader.
+const WATCH_FOR: Duration = Duration::from_mins(65);
+
+#[derive(Clone, Debug, Default, PartialEq, Args)]
+pub(super) struct OrderArgs {
+    /// Show what would be done, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Why, for the audit.
+    #[arg(long)]
+    reason: Option<String>,
+    /// A name for this order. Given again, the command shows the first operation and begins no other.
+    #[arg(long)]
+    key: Option<String>,
+    /// End when the order is recorded. The operation goes on in any case.
+    #[arg(long)]
+    no_wait: bool,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum ShapeCommand {
+    /// Every region with its ground, owner and load.
+    List,
+    /// Give a part of a region's ground to another region. Without a line, divide the load evenly.
+    #[command(after_help = "Example:\n  marchland admin --ready-file r.json region split --region 1 --x 96 --dry-run")]
+    Split {
+        /// The region's number. It keeps the western or northern part.
+        #[arg(long)]
+        region: u32,
+        /// A line from north to south, so many metres east.
+        #[arg(long, conflicts_with = "z", allow_negative_numbers = true)]
+        x: Option<f32>,
+        /// A line from west to east, so many metres south.
+        #[arg(long, allow_negative_numbers = true)]
+        z: Option<f32>,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+    /// Give all of a region's ground to a neighbour with which it shares a whole edge.
+    #[command(after_help = "Example:\n  marchland admin --ready-file r.json region merge --region 2 --into 1")]
+    Merge {
+        /// The region that leaves the map.
+        #[arg(long)]
+        region: u32,
+        /// The region that stays.
+        #[arg(long)]
+        into: u32,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum OperationCommand {
+    /// The newest operations: the audit log.
+    List {
+        /// How many.
+        #[arg(long, default_value_t = 20, value_parser = value_parser!(u32).range(1..=i64::from(PAGE_MAX)))]
+        count: u32,
+        /// Begin with this one instead of the newest.
+        #[arg(long, value_name = "ID")]
+        up_to: Option<u64>,
+    },
+    /// One operation, with the regions before and after.
+    Show { id: u64 },
+    /// Wait for an operation's end. Exit code 0: done. 1: failed, cancelled, or still running after an hour.
+    Watch { id: u64 },
+    /// Cancel an operation that has not changed the map yet, or a change of nodes.
+    Cancel {
+        id: u64,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum BalancerCommand {
+    /// Its settings, and what it would do next or why nothing.
+    Status,
+    /// Change its settings.
+    #[command(group = ArgGroup::new("settings").args(["mode", "players_max"]).required(true).multiple(true))]
+    Set {
+        /// Whether it acts.
+        #[arg(long, value_enum)]
+        mode: Option<Mode>,
+        /// A region with more players is split.
+        #[arg(long)]
+        players_max: Option<u32>,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+    /// Have it do nothing for a while. It resumes by itself.
+    Pause {
+        /// Such as 30s, 10m, 2h or 1d.
+        #[arg(value_name = "TIME", value_parser = seconds)]
+        pause_s: u32,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+    /// End a pause.
+    Resume(OrderArgs),
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum DashboardCommand {
+    /// Make a ticket with your name and role, for the dashboard and the HTTP API. It replaces your last one.
+    SignIn {
+        /// How long it lasts.
+        #[arg(long, default_value_t = 60, value_parser = value_parser!(u32).range(1..=i64::from(MINUTES_MAX)))]
+        minutes: u32,
+    },
+    /// End your ticket.
+    SignOut,
+}
+
+fn seconds(text: &str) -> Result<u32, &'static str> {
+    let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
+    [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)].into_iter().find_map(with).ok_or("a time is written 30s, 10m, 2h or 1d")
+}
+
+/// 128 bits in hex.
+pub(super) fn random() -> Result<String, CommandError> {
+    let bytes = ring::rand::generate(&ring::rand::SystemRandom::new()).map_err(|_| CommandError::NoEntropy)?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes.expose())))
+}
+
+#[derive(Default, Serialize)]
+struct SignedIn {
+    ticket: Option<String>,
+    pages: Vec<String>,
+    /// Nodes that keep the ticket that they had.
+    unreached: Vec<String>,
+}
+
+/// Whom a command asks, and where it prints.
+pub(super) struct Terminal<'a, W> {
+    pub(super) cluster: &'a AdminCluster,
+    pub(super) json: bool,
+    pub(super) out: &'a mut W,
+}
+
+pub(super) type Ended = Result<Outcome, CommandError>;
+
+impl<W: Write> Terminal<'_, W> {
+    pub(super) fn print<T: Serialize>(&mut self, answer: &T, people: fn(&T) -> String) -> Ended {
+        put(self.out, self.json, answer, people)?;
+        Ok(Outcome::Well)
+    }
+
+    pub(super) async fn order(&mut self, change: Change, args: &OrderArgs) -> Ended {
+        let key = args.key.clone().filter(|key| !key.is_empty()).map_or_else(random, Ok)?;
+        let order = OperationOrder {
+            key,
+            reason: args.reason.clone().unwrap_or_default(),
+            change: Some(change),
+            ..OperationOrder::default()
+        };
+        let begun = operations::order(self.cluster, order, args.dry_run).await?;
+        if args.dry_run || args.no_wait { self.print(&begun, one) } else { self.watch(begun.id).await }
+    }
+
+    async fn watch(&mut self, id: u64) -> Ended {
+        let spinner = if self.json { ProgressBar::hidden() } else { ProgressBar::new_spinner() };
+        let seen = |operation: &OperationView| spinner.set_message(format!("operation {id}: {}", progress(operation)));
+        let operation = operations::watch(self.cluster, id, WATCH_FOR, seen).await;
+        spinner.finish_and_clear();
+        let operation = operation?;
+        self.print(&operation, one)?;
+        Ok(if operation.state == State::Done { Outcome::Well } else { Outcome::Wrong })
+    }
+
+    pub(super) async fn shape(&mut self, command: &ShapeCommand) -> Ended {
+        match *command {
+            ShapeCommand::List => self.print(&operations::world(self.cluster).await?, regions),
+            ShapeCommand::Split { region, x, z, ref order } => {
+                self.order(Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }), order).await
+            }
+            ShapeCommand::Merge { region, into, ref order } => {
+                self.order(Change::Merge(RegionMerge { region, into }), order).await
+            }
+        }
+    }
+
+    pub(super) async fn operation(&mut self, command: &OperationCommand) -> Ended {
+        match *command {
+            OperationCommand::List { count, up_to } => {
+                self.print(&operations::list(self.cluster, up_to, count).await?, |all| audit(all))
+            }
+            OperationCommand::Show { id } => self.print(&operations::watch(self.cluster, id, Duration::ZERO, |_| ()).await?, one),
+            OperationCommand::Watch { id } => self.watch(id).await,
+            OperationCommand::Cancel { id, ref order } => self.order(Change::Cancel(id), order).await,
+        }
+    }
+
+    pub(super) async fn balancer(&mut self, command: &BalancerCommand) -> Ended {
+        let pause = |pause_s| BalancerChange { pause_s: Some(pause_s), ..BalancerChange::default() };
+        let (wanted, order) = match *command {
+            BalancerCommand::Status => return self.print(&operations::world(self.cluster).await?.balancer, balancer),
+            BalancerCommand::Set { mode, players_max, ref order } => {
+                (BalancerChange { mode: mode.map(Into::into), players_max, pause_s: None }, order)
+            }
+            BalancerCommand::Pause { pause_s, ref order } => (pause(pause_s), order),
+            BalancerCommand::Resume(ref order) => (pause(0), order),
+        };
+        self.order(Change::Balancer(wanted), order).await
+    }
+
+    pub(super) async fn dashboard(&mut self, command: &DashboardCommand) -> Ended {
+        let minutes = match command {
+            DashboardCommand::SignIn { minutes } => *minutes,
+            DashboardCommand::SignOut => 0,
+        };
+        let request = TicketRequest { ticket: random()?, minutes };
+        let mut told = SignedIn { ticket: (minutes > 0).then(|| request.ticket.clone()), ..SignedIn::default() };
+        for answer in join_all(self.cluster.nodes.iter().map(|node| node.admit_ticket(request.clone()))).await {
+            match answer {
+                Ok(reply) if minutes > 0 && !reply.http.is_empty() => {
+                    told.pages.push(format!("{}/#ticket={}", reply.http, request.ticket))
+                }
+                Ok(_) => {}
+                Err(error) if told.unreached.len() + 1 == self.cluster.nodes.len() => {
+                    return Err(OperateError::from(error).into());
+                }
+                Err(error) => told.unreached.push(error.to_string()),
+            }
+        }
+        self.print(&told, |told| {
+            let first = told.ticket.as_ref().map_or("signed out".to_owned(), |ticket| format!("ticket {ticket}"));
+            [&[first][..], &told.pages, &told.unreached].concat().join("\n") + "\n"
+        })
+    }
+}
+
+fn progress(operation: &OperationView) -> String {
+    let state = match operation.state {
+        State::DryRun => "nothing was changed",
+        State::Preparing => "preparing",
+        State::HandingOff => "handing off",
+        State::Done => "done",
+        State::Cancelled => "cancelled",
+        State::Failed => "FAILED",
+    };
+    if operation.note.is_empty() { state.to_owned() } else { format!("{state} ({})", operation.note) }
+}
+
+fn when(operation: &OperationView) -> String {
+    let time = OffsetDateTime::from_unix_timestamp((operation.ordered_ms / 1000) as i64).ok();
+    time.and_then(|time| time.format(&Rfc3339).ok()).unwrap_or_default()
+}
+
+fn extent(ground: &RegionGround) -> String {
+    format!("x {} to {}, z {} to {}", ground.min_x, ground.max_x, ground.min_z, ground.max_z)
+}
+
+fn one(operation: &OperationView) -> String {
+    let OperationView { id, what, actor, reason, before, after, .. } = operation;
+    let mut lines = match id {
+        0 => vec![format!("dry run: {what}: {}", progress(operation))],
+        _ => {
+            vec![format!("operation {id}: {what}: {}", progress(operation)), format!("  by      {actor} at {}", when(operation))]
+        }
+    };
+    lines.extend((!reason.is_empty()).then(|| format!("  reason  {reason}")));
+    for (side, grounds) in [("before", before), ("after", after)].into_iter().filter(|_| before != after) {
+        lines.extend(grounds.iter().map(|ground| match ground.region {
+            0 => format!("  {side:8}another region: {}", extent(ground)),
+            region => format!("  {side:8}region {region}: {}", extent(ground)),
+        }));
+    }
+    lines.join("\n") + "\n"
+}
+
+fn audit(operations: &[OperationView]) -> String {
+    let mut rows = table(&["id", "ordered", "what", "state", "by", "reason"]);
+    for each in operations {
+        rows.add_row([&each.id.to_string(), &when(each), &each.what, &progress(each), &each.actor, &each.reason]);
+    }
+    format!("{rows}\n")
+}
+
+fn regions(world: &WorldView) -> String {
+    let mut rows = table(&["region", "ground", "owner", "players", "entities", "step", "entry", "load"]);
+    for region in &world.regions {
+        rows.add_row([
+            region.ground.region.to_string(),
+            extent(&region.ground),
+            region.owner.map_or("none".to_owned(), |node| format!("node {node}")),
+            region.players.to_string(),
+            region.entities.to_string(),
+            format!("{} µs", region.step_us),
+            format!("{} B", region.entry_bytes),
+            if region.asleep { "asleep".to_owned() } else { format!("{} %", region.load_percent) },
+        ]);
+    }
+    format!("{rows}\n\nmap epoch {}, {} spare\n", world.map_epoch, world.spares.len())
+}
+
+fn balancer(view: &BalancerView) -> String {
+    format!("mode {:?}, players_max {}\n", view.mode, view.players_max).to_lowercase() + &view.advice + "\n"
+}

@@ -1,0 +1,221 @@
+//! Answers of admin commands, as tables and sentences or as JSON.
+
+use std::fmt::Write as _;
+use std::io::Write;
+
+use comfy_table::{Table, presets};
+use indicatif::{ProgressBar, ProgressStyle};
+use serde::Serialize;
+
+use crate::backup::Made;
+use crate::client::{ClusterView, NodeAnswer};
+use crate::health::WorldHealth;
+use crate::map::WorldMap;
+use crate::relocate::Moved;
+use crate::seed::Seeded;
+use crate::skip::Skipped;
+use crate::upgrade::Upgraded;
+use crate::verify::VerifyReport;
+
+/// How far a long command is.
+const BAR: &str = "{bar:40} {pos}/{len} {per_sec}, {eta} to go";
+
+/// What a long command shows while it works; nothing beside a JSON document.
+pub(super) fn bar(json: bool, length: u64) -> ProgressBar {
+    let bar = if json { ProgressBar::hidden() } else { ProgressBar::new(length) };
+    bar.with_style(ProgressStyle::with_template(BAR).unwrap_or_else(|_| ProgressStyle::default_bar()))
+}
+
+pub(super) fn put<T: Serialize>(
+    out: &mut impl Write,
+    json: bool,
+    answer: &T,
+    people: impl FnOnce(&T) -> String,
+) -> std::io::Result<()> {
+    if json {
+        serde_json::to_writer_pretty(&mut *out, answer).map_err(std::io::Error::other)?;
+        writeln!(out)?;
+    } else {
+        out.write_all(people(answer).as_bytes())?;
+    }
+    out.flush()
+}
+
+/// A backup, for people.
+pub(super) fn backed_up(made: &Made) -> String {
+    let Made { backup, cut, groups, characters, bytes, new_bytes, sound } = made;
+    let verdict = if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
+    format!("backup {backup} at cut {cut}: {groups} groups, {characters} characters, {bytes} bytes, {new_bytes} new; {verdict}\n")
+}
+
+/// Characters that were made, for people.
+pub(super) fn made(seeded: &Seeded) -> String {
+    let Seeded { first, count, prefix } = seeded;
+    format!("{count} characters are in the vaults: {prefix}{first} to {prefix}{}\n", first + count - 1)
+}
+
+/// A world that got other rules, for people.
+pub(super) fn renewed(upgraded: &Upgraded) -> String {
+    let Upgraded { rules, regions, changed, longest_still_ms, kept, .. } = upgraded;
+    let mut text = match (changed, kept.len()) {
+        (0, 0) => format!("all {regions} regions have rules {rules} already\n"),
+        _ => format!("{changed} of {regions} regions got rules {rules}; none stood still for more than {longest_still_ms} ms\n"),
+    };
+    for region in kept {
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "{} went on with the rules that it had: {}", region.group, region.reason);
+    }
+    text
+}
+
+/// A region that was moved, for people.
+pub(super) fn went(moved: &Moved) -> String {
+    let Moved { group, from, to } = moved;
+    format!("{group} is owned by node {to}, and was by node {from}\n")
+}
+
+/// A skipped entry for people.
+pub(super) fn told(skipped: &Skipped) -> String {
+    let Skipped { group, index, order_index, tick, node } = skipped;
+    format!("{group} skipped entry {index} by the order in entry {order_index}, and is at tick {tick} (node {node})\n")
+}
+
+/// A world's regions for people.
+pub(super) fn ground(map: &WorldMap) -> String {
+    let mut rows = table(&["region", "west", "north", "east", "south"]);
+    for ground in &map.regions {
+        let edges = [ground.min_x, ground.min_z, ground.max_x, ground.max_z].map(|edge_m| edge_m.to_string());
+        rows.add_row([ground.region.to_string()].into_iter().chain(edges));
+    }
+    let waiting = match map.waiting {
+        0 => "every region goes by it".to_owned(),
+        1 => "1 region has not taken it yet, but will".to_owned(),
+        several => format!("{several} regions have not taken it yet, but will"),
+    };
+    format!("{rows}\n\nmap epoch {}: {waiting}\n", map.epoch)
+}
+
+pub(super) fn table(head: &[&str]) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_header(head.iter().copied());
+    table
+}
+
+/// The verdict for people.
+pub(super) fn verdict(report: &VerifyReport) -> String {
+    let mut rows =
+        table(&["regions", "replicas", "divergent", "items", "duplicated", "missing", "unexplained", "in two places", "nowhere"]);
+    rows.add_row([
+        report.regions,
+        report.replicas,
+        report.divergent,
+        report.items,
+        report.duplicated_items,
+        report.missing_items,
+        report.unexplained_items,
+        report.characters_in_two_places,
+        report.characters_missing,
+    ]);
+    let mut text = format!("{rows}\n");
+    for divergence in &report.divergences {
+        let differs = divergence.components.join(", ");
+        // Writing to a String cannot fail, here and below.
+        let _ = writeln!(text, "replica {} of {} differs in: {differs}", divergence.replica, divergence.group);
+    }
+    for (what, ids) in [
+        ("items present more than once", &report.duplicated_item_ids),
+        ("characters present more than once", &report.doubled_character_ids),
+        ("characters that are nowhere", &report.missing_character_ids),
+    ] {
+        if !ids.is_empty() {
+            let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
+            let _ = writeln!(text, "{what}: {}", ids.join(", "));
+        }
+    }
+    for channel in &report.broken_channels {
+        let _ = writeln!(text, "messages were lost {channel}: restore a backup");
+    }
+    text.push_str(if report.sound() { "sound\n" } else { "NOT SOUND\n" });
+    text
+}
+
+/// Findings that are told to people; `--json` has all of them.
+const FINDINGS_MAX: usize = 20;
+
+/// The health of a world for people.
+pub(super) fn wellness(health: &WorldHealth) -> String {
+    let mut text = format!("{}\n", health.line);
+    for told in health.findings.iter().take(FINDINGS_MAX) {
+        let nodes: Vec<_> = told.nodes.iter().map(ToString::to_string).collect();
+        let whose = match &nodes[..] {
+            [] => String::new(),
+            [node] => format!("node {node}: "),
+            several => format!("nodes {}: ", several.join(", ")),
+        };
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "\n{whose}{}\n    {}", told.cause, told.remedy);
+    }
+    if health.findings.len() > FINDINGS_MAX {
+        let _ = writeln!(text, "\n… and {} more, which --json shows", health.findings.len() - FINDINGS_MAX);
+    }
+    text
+}
+
+/// The cluster for people.
+pub(super) fn overview(view: &ClusterView) -> String {
+    let mut nodes = table(&["node", "address", "state", "players", "up", "version"]);
+    let mut groups =
+        table(&["group", "replica", "role", "term", "tick", "rate", "sessions", "entities", "applied", "durable", "remarks"]);
+    for NodeAnswer { address, status, error } in &view.nodes {
+        let Some(status) = status else {
+            let error = error.as_deref().unwrap_or("no answer");
+            nodes.add_row(["?", address, error, "", "", ""]);
+            continue;
+        };
+        let state = match (status.ready, status.not_ready_because.as_str()) {
+            (true, _) => "ready",
+            (false, "") => "not ready",
+            (false, reason) => reason,
+        };
+        nodes.add_row([
+            &status.node.to_string(),
+            address,
+            state,
+            &status.clients.to_string(),
+            &format!("{} s", status.uptime_ms / 1000),
+            &status.version,
+        ]);
+        for group in &status.groups {
+            let ticks = group.time_rate > 0;
+            let mut remarks: Vec<&str> = Vec::new();
+            remarks.extend(group.owner.then_some("owner"));
+            remarks.extend(group.asleep.then_some("asleep"));
+            remarks.extend(group.awaits_rules.then_some("waits for other rules"));
+            remarks.extend(group.diverged.then_some("DIVERGED"));
+            remarks.extend((!group.fault.is_empty()).then_some(group.fault.as_str()));
+            let halted = format!("HALTED at entry {}: {}", group.halted_index, group.halted_because);
+            remarks.extend((group.halted_index != 0).then_some(halted.as_str()));
+            let counts = [
+                (group.panics, "panics of rules"),
+                (group.dead_letters, "set aside"),
+                (group.skipped_entries, "entries skipped"),
+            ];
+            let counts: Vec<String> = counts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+            remarks.extend(counts.iter().map(String::as_str));
+            groups.add_row([
+                &group.group,
+                &group.replica,
+                &group.role,
+                &group.term.to_string(),
+                &if ticks { group.tick.to_string() } else { "–".into() },
+                &if ticks { format!("{} %", group.time_rate) } else { "–".into() },
+                &group.sessions.to_string(),
+                &group.entities.to_string(),
+                &group.applied_index.to_string(),
+                &group.durable_index.to_string(),
+                &remarks.join(", "),
+            ]);
+        }
+    }
+    format!("{nodes}\n\n{groups}\n")
+}

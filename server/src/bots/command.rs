@@ -1,0 +1,95 @@
+//! `marchland bots`: headless players in a running cluster.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::bail;
+use clap::Args;
+use indicatif::ProgressBar;
+use tokio::time::{Instant, sleep};
+
+use super::{Behaviour, BotOptions, Bots, Target};
+use crate::up::ready::{ReadyFile, ReadyNode};
+
+/// Arguments of `marchland bots`.
+#[derive(Args, Clone, Debug)]
+#[command(
+    after_help = "Example: marchland bots --url ws://127.0.0.1:7301,ws://127.0.0.1:7302 --count 100 --seconds 30 --json\n\n\
+    Exit code 0: nothing was lost, doubled or taken back. 1: something was, or nobody could play."
+)]
+pub struct BotsArgs {
+    /// Edges to spread over.
+    #[arg(long, value_delimiter = ',', required_unless_present = "ready_file")]
+    pub url: Vec<String>,
+    /// Take the edges from the ready file of `marchland up` instead.
+    #[arg(long, conflicts_with = "url")]
+    pub ready_file: Option<PathBuf>,
+    /// World of the ready file; needed when there are several.
+    #[arg(long, value_name = "NAME", requires = "ready_file")]
+    pub world: Option<String>,
+    /// Pages of the nodes, which give out tokens, in the order of --url. Default: port 100 below the edge's, as with `up`.
+    #[arg(long, value_delimiter = ',', requires = "url")]
+    pub http: Vec<String>,
+    /// Number of players.
+    #[arg(long)]
+    pub count: usize,
+    /// How long they play.
+    #[arg(long)]
+    pub seconds: u64,
+    /// What they do.
+    #[arg(long, value_enum, default_value = "wander")]
+    pub behaviour: Behaviour,
+    /// Beginning of the players' names.
+    #[arg(long, default_value = "bot")]
+    pub name: String,
+    /// Print one JSON document and nothing else.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Runs `marchland bots`.
+pub async fn run(args: BotsArgs) -> anyhow::Result<ExitCode> {
+    let (targets, authority) = match &args.ready_file {
+        Some(path) => {
+            let ready = ReadyFile::read(path)?;
+            let nodes = ready.one_world(args.world.as_deref())?;
+            (nodes.into_iter().map(ReadyNode::target).collect::<anyhow::Result<Vec<_>>>()?, Some(ready.authority))
+        }
+        None => {
+            if !args.http.is_empty() && args.http.len() != args.url.len() {
+                bail!("--http names {} pages for {} edges", args.http.len(), args.url.len());
+            }
+            let pair = |(i, url): (usize, &String)| Target::parse(url, args.http.get(i).map(String::as_str));
+            (args.url.iter().enumerate().map(pair).collect::<anyhow::Result<Vec<_>>>()?, None)
+        }
+    };
+    let options = BotOptions { count: args.count, targets, authority, behaviour: args.behaviour, name: args.name.clone() };
+    let bots = Bots::start(options)?;
+    let counters = bots.counters();
+    let mut stop = std::pin::pin!(crate::signals::stop_requested()?);
+    let bar = if args.json { ProgressBar::hidden() } else { ProgressBar::new(args.seconds) };
+    let end = Instant::now() + Duration::from_secs(args.seconds);
+    while Instant::now() < end {
+        tokio::select! {
+            () = &mut stop => break,
+            () = sleep(Duration::from_secs(1).min(end - Instant::now())) => {}
+        }
+        bar.inc(1);
+        bar.set_message(counters.line());
+    }
+    bar.finish_and_clear();
+    let report = bots.stop().await;
+    match args.json {
+        true => println!("{}", serde_json::to_string(&report)?),
+        false => println!("{report}"),
+    }
+    Ok(if report.sound() && report.frames > 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
+}
+
+impl ReadyNode {
+    /// Its edge, as players reach it.
+    pub fn target(&self) -> anyhow::Result<Target> {
+        Target::parse(&self.ws, Some(&self.http))
+    }
+}

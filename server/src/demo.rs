@@ -1,0 +1,65 @@
+//! The demo world, as this server serves it.
+
+use std::process::ExitCode;
+
+use anyhow::Context;
+use frontier::map::FrontierMap;
+use frontier::{ANIMALS_MAX, Frontier, Parameters};
+use prost::Message;
+
+use crate::config::{GridConfig, GroundConfig, WorldConfig};
+use crate::replay::{AnyServe, ReplayArgs};
+use crate::seams::Production;
+use crate::served::{AnyServed, Served};
+use marchland_node::play;
+
+/// [`serve`], for commands that do not know the game's type.
+pub struct Demo;
+
+impl AnyServe for Demo {
+    fn serve(&self, world: &WorldConfig) -> anyhow::Result<AnyServed<Production>> {
+        Ok(serve(world)?.into())
+    }
+
+    fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
+        crate::replay::main(args, serve)
+    }
+}
+
+/// Checks what only the demo world limits.
+///
+/// # Errors
+/// What is wrong, with the key.
+pub fn check(world: &WorldConfig) -> Result<(), String> {
+    if world.animals > ANIMALS_MAX {
+        return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
+    }
+    Ok(())
+}
+
+/// The demo world, on the ground that its configuration asks for.
+///
+/// # Errors
+/// The configuration asks for more than [`check`] allows, or the map cannot be used.
+pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
+    check(world).map_err(anyhow::Error::msg)?;
+    let game = match &world.map {
+        Some(path) => Frontier::on(FrontierMap::load(path)?),
+        None => Frontier::new().context("the demo world's content")?,
+    };
+    let parameters = match world.ground {
+        GroundConfig::Map => Parameters::map(),
+        GroundConfig::Open { side_m } => Parameters::open(side_m, 0),
+    };
+    let parameters = parameters.grid(world.grid.columns, world.grid.rows).animals(world.animals);
+    let map_json = map_json(world.ground, world.grid, game.aurora())?;
+    Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
+}
+
+/// The ground as the browser client draws it.
+fn map_json(ground: GroundConfig, grid: GridConfig, map: &FrontierMap) -> anyhow::Result<String> {
+    Ok(match ground {
+        GroundConfig::Open { side_m } => play::open_json(side_m, grid),
+        GroundConfig::Map => play::map_json(map.ground(), &map.tiles, &map.tile_names, grid)?,
+    })
+}
