@@ -12,10 +12,13 @@ use futures::future::join_all;
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
-    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
+    TicketRequest,
 };
-use marchland_proto::net::{CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel};
+use marchland_proto::net::{
+    CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
+};
 use marchland_types::{CutNumber, GroupId, NodeId, text};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -156,8 +159,12 @@ impl AdminEndpoint {
         let text = text::read(path).map_err(|error| EndpointError::Unreadable { path: path.to_owned(), error })?;
         let file: ReadyFile = serde_json::from_str(&text)
             .map_err(|e| EndpointError::NotReadyFile { path: path.to_owned(), reason: e.to_string() })?;
-        let files =
-            TlsFiles { authority: file.authority, certificate: file.admin_certificate, key: file.admin_key, denied: None };
+        let files = TlsFiles {
+            authority: file.authority,
+            certificate: file.admin_certificate,
+            key: file.admin_key,
+            denied: None,
+        };
         let world = match (worlds, &file.worlds[..]) {
             (Worlds::All, _) | (Worlds::Only, [] | [_]) => None,
             (Worlds::Named(name), worlds) if worlds.iter().any(|world| world == name) => Some(name),
@@ -289,7 +296,11 @@ impl AdminNode {
         request
     }
 
-    async fn within<M>(&self, limit: Duration, call: impl Future<Output = Result<Response<M>, Status>>) -> Result<M, CallError> {
+    async fn within<M>(
+        &self,
+        limit: Duration,
+        call: impl Future<Output = Result<Response<M>, Status>>,
+    ) -> Result<M, CallError> {
         let address = self.address.clone();
         match tokio::time::timeout(limit, call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
@@ -341,9 +352,9 @@ impl ClusterView {
     #[must_use]
     pub fn healthy(&self) -> bool {
         self.nodes.iter().all(|node| {
-            node.status
-                .as_ref()
-                .is_some_and(|s| s.ready && s.groups.iter().all(|g| g.fault.is_empty() && !g.diverged && g.halted_index == 0))
+            node.status.as_ref().is_some_and(|s| {
+                s.ready && s.groups.iter().all(|g| g.fault.is_empty() && !g.diverged && g.halted_index == 0)
+            })
         })
     }
 }
@@ -361,7 +372,8 @@ struct Word {
 /// Asks every node how it is: those that were added too, and not those that have left.
 pub async fn ask_all(cluster: &AdminCluster) -> Words {
     let words = ask_each(cluster).await;
-    let said: Vec<_> = words.0.iter().filter_map(|word| Some((word.address.as_str(), word.said.as_ref().ok()?))).collect();
+    let said: Vec<_> =
+        words.0.iter().filter_map(|word| Some((word.address.as_str(), word.said.as_ref().ok()?))).collect();
     match cluster.changed(&said) {
         Some(current) => ask_each(&current).await,
         None => words,
@@ -391,7 +403,11 @@ impl Words {
                 CallError::NoAnswer { reason, .. } => reason.clone(),
                 CallError::Refused { reason, .. } => format!("it refuses: {reason}"),
             }),
-            ahead_ms: said.as_ref().ok().filter(|said| said.wall_ms != 0).and_then(|said| Some(said.wall_ms as i64 - (*at_ms)?)),
+            ahead_ms: said
+                .as_ref()
+                .ok()
+                .filter(|said| said.wall_ms != 0)
+                .and_then(|said| Some(said.wall_ms as i64 - (*at_ms)?)),
         };
         judge_world(&self.0.iter().map(word).collect::<Vec<_>>())
     }

@@ -156,7 +156,11 @@ impl From<&Neighbour> for RegionGround {
 
 impl From<&ChangeMapReply> for WorldMap {
     fn from(reply: &ChangeMapReply) -> Self {
-        Self { epoch: reply.map_epoch, waiting: reply.waiting, regions: sorted(reply.map.iter().map(RegionGround::from)) }
+        Self {
+            epoch: reply.map_epoch,
+            waiting: reply.waiting,
+            regions: sorted(reply.map.iter().map(RegionGround::from)),
+        }
     }
 }
 
@@ -291,7 +295,8 @@ pub fn move_border(map: &WorldMap, a: RegionId, b: RegionId, by_m: f32) -> Resul
     (*high_edge, *low_edge) = (border, border);
     one.check()?;
     other.check()?;
-    let moved = |ground: &RegionGround| [one, other].into_iter().find(|new| new.region == ground.region).unwrap_or(*ground);
+    let moved =
+        |ground: &RegionGround| [one, other].into_iter().find(|new| new.region == ground.region).unwrap_or(*ground);
     Ok(WorldMap { epoch: map.epoch, waiting: map.waiting, regions: map.regions.iter().map(moved).collect() })
 }
 
@@ -362,10 +367,14 @@ impl<'a> Directory<'a> {
                         Some(Code::NotLeader) => reason = reply.reason,
                         Some(Code::Unavailable) => (open, reason) = (true, reply.reason),
                         // With this epoch in force, it is another order that has it; with a later one, nobody knows.
-                        _ if open && reply.map_epoch > request.map_epoch => return Err(unknown(request, reply.reason, group)),
+                        _ if open && reply.map_epoch > request.map_epoch => {
+                            return Err(unknown(request, reply.reason, group));
+                        }
                         _ => return Err(MapError::Refused { group, reason: reply.reason }),
                     },
-                    Err(error @ CallError::Refused { .. }) if open => return Err(unknown(request, error.to_string(), group)),
+                    Err(error @ CallError::Refused { .. }) if open => {
+                        return Err(unknown(request, error.to_string(), group));
+                    }
                     Err(error @ CallError::Refused { .. }) => return Err(error.into()),
                     Err(error @ CallError::NoAnswer { .. }) => (open, reason) = (true, error.to_string()),
                 }

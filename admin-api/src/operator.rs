@@ -62,7 +62,9 @@ impl fmt::Display for Operator {
 
 #[cfg(test)]
 mod tests {
-    use marchland_proto::net::{Authority, PeerIdentity, make_authority, make_node_certificate, make_operator_certificate};
+    use marchland_proto::net::{
+        Authority, PeerIdentity, make_authority, make_node_certificate, make_operator_certificate,
+    };
 
     use super::*;
 

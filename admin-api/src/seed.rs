@@ -56,7 +56,12 @@ pub enum SeedError {
 }
 
 /// Makes `count` characters, and tells how many there are after each part.
-pub async fn seed(cluster: &AdminCluster, count: u64, prefix: &str, mut made: impl FnMut(u64)) -> Result<Seeded, SeedError> {
+pub async fn seed(
+    cluster: &AdminCluster,
+    count: u64,
+    prefix: &str,
+    mut made: impl FnMut(u64),
+) -> Result<Seeded, SeedError> {
     let (directory, vaults) = groups(cluster).await.ok_or(SeedError::NoVaults)?;
     // Nobody has this id: the directory says which is the next one.
     let (mut first, mut done) = (0, 0);

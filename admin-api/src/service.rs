@@ -11,8 +11,9 @@ use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
-    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
+    TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
@@ -49,12 +50,18 @@ impl AdminService {
     fn viewer<M>(&self, request: &Request<M>) -> Result<Operator, Status> {
         let certificate = certificate_of(request)?;
         let Some(operator) = Operator::of(certificate) else {
-            return Err(Status::permission_denied(format!("{} has not the role admin or viewer", certificate.identity)));
+            return Err(Status::permission_denied(format!(
+                "{} has not the role admin or viewer",
+                certificate.identity
+            )));
         };
         let Some(token) = &self.token else {
-            return Err(Status::permission_denied("this node has no admin token configured and refuses every admin call"));
+            return Err(Status::permission_denied(
+                "this node has no admin token configured and refuses every admin call",
+            ));
         };
-        let presented = request.metadata().get("authorization").ok_or_else(|| Status::unauthenticated("no admin token"))?;
+        let presented =
+            request.metadata().get("authorization").ok_or_else(|| Status::unauthenticated("no admin token"))?;
         let presented = presented.to_str().ok().and_then(|text| text.strip_prefix("Bearer "));
         match presented {
             Some(presented) if token.admits(presented) => Ok(operator),
@@ -73,7 +80,9 @@ impl AdminService {
         if !operator.gives_orders {
             tracing::warn!(%operator, order = what, "audit: refused, for a viewer gives no orders");
             let name = operator.name();
-            return Err(Status::permission_denied(format!("{name} is a viewer: {what} is for operators with the role admin")));
+            return Err(Status::permission_denied(format!(
+                "{name} is a viewer: {what} is for operators with the role admin"
+            )));
         }
         Ok(operator)
     }
@@ -91,7 +100,9 @@ impl Admin for AdminService {
             Some(GroupKind::Directory) => tracing::warn!(%operator, %group, cut, "audit: backup"),
             _ => tracing::info!(%operator, %group, cut, "audit: backup"),
         }
-        Ok(Response::new(self.backend.read_cut(group, CutNumber(cut)).map_ok(|piece| CutPiece { piece: Some(piece) }).boxed()))
+        Ok(Response::new(
+            self.backend.read_cut(group, CutNumber(cut)).map_ok(|piece| CutPiece { piece: Some(piece) }).boxed(),
+        ))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
@@ -123,7 +134,10 @@ impl Admin for AdminService {
         Ok(Response::new(reply))
     }
 
-    async fn seed_characters(&self, request: Request<SeedCharactersRequest>) -> Result<Response<SeedCharactersReply>, Status> {
+    async fn seed_characters(
+        &self,
+        request: Request<SeedCharactersRequest>,
+    ) -> Result<Response<SeedCharactersReply>, Status> {
         let operator = self.commander(&request, "making characters")?;
         let request = request.into_inner();
         let (group, first, count) = (GroupId(request.group), request.first, request.count);
@@ -140,7 +154,8 @@ impl Admin for AdminService {
         };
         let request = request.into_inner();
         let (group, epoch, regions) = (GroupId(request.group), request.map_epoch, request.map.len());
-        let refuse = |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
+        let refuse =
+            |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
         let reply = if regions > MAP_REGIONS_MAX {
             refuse(Code::TooLarge, format!("a map has at most {MAP_REGIONS_MAX} regions"))
         } else if epoch == 0 && regions > 0 {

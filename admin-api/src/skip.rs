@@ -46,7 +46,12 @@ pub enum SkipError {
 }
 
 /// Has a region go on without an entry.
-pub async fn skip_entry(cluster: &AdminCluster, region: RegionId, index: LogIndex, reason: &str) -> Result<Skipped, SkipError> {
+pub async fn skip_entry(
+    cluster: &AdminCluster,
+    region: RegionId,
+    index: LogIndex,
+    reason: &str,
+) -> Result<Skipped, SkipError> {
     give_leader(cluster, region, async |node, number, group| {
         let request = SkipEntryRequest { group: group.0, index: index.0, reason: reason.to_owned() };
         let reply = node.skip_entry(request).await.map_err(|error| match error {
@@ -59,9 +64,10 @@ pub async fn skip_entry(cluster: &AdminCluster, region: RegionId, index: LogInde
                 let skipped = Skipped { group: group.to_string(), index: index.0, order_index, tick, node: number.0 };
                 Ok(Given::Done(skipped))
             }
-            Some(Code::NotLeader) => {
-                Ok(Given::NotLeader(format!("replica {} leads, as far as node {number} knows", ReplicaId(reply.leader))))
-            }
+            Some(Code::NotLeader) => Ok(Given::NotLeader(format!(
+                "replica {} leads, as far as node {number} knows",
+                ReplicaId(reply.leader)
+            ))),
             Some(Code::Refused) => Err(SkipError::Refused { group, reason: reply.reason }),
             _ => Err(SkipError::Unknown(reply.reason)),
         }

@@ -56,15 +56,19 @@ impl Health for Readiness {
     }
 
     async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
-        let changes = stream::unfold((self.clone(), request.into_inner().service, None), |(node, service, told)| async move {
-            loop {
-                let status = node.of(&service);
-                if told != Some(status) {
-                    return Some((Ok(HealthCheckResponse { status: status.into() }), (node, service, Some(status))));
+        let changes =
+            stream::unfold((self.clone(), request.into_inner().service, None), |(node, service, told)| async move {
+                loop {
+                    let status = node.of(&service);
+                    if told != Some(status) {
+                        return Some((
+                            Ok(HealthCheckResponse { status: status.into() }),
+                            (node, service, Some(status)),
+                        ));
+                    }
+                    tokio::time::sleep(WATCH_EVERY).await;
                 }
-                tokio::time::sleep(WATCH_EVERY).await;
-            }
-        });
+            });
         Ok(Response::new(changes.boxed()))
     }
 }

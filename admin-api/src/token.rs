@@ -32,7 +32,9 @@ impl AdminToken {
     #[must_use]
     pub fn admits(&self, presented: &str) -> bool {
         let presented = digest(presented);
-        let is = |own: &[u8; 32]| std::hint::black_box(own.iter().zip(presented).fold(0, |bits, (a, b)| bits | (a ^ b))) == 0;
+        let is = |own: &[u8; 32]| {
+            std::hint::black_box(own.iter().zip(presented).fold(0, |bits, (a, b)| bits | (a ^ b))) == 0
+        };
         // Each is looked at, whichever fits.
         self.0.read().unwrap_or_else(PoisonError::into_inner).iter().fold(false, |any, own| any | is(own))
     }

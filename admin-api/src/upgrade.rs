@@ -165,13 +165,15 @@ impl Look {
         let is_old = |node: &StatusReply| node.groups.iter().any(|replica| replica.outgrown);
         let builds = self.said().filter(|node| !is_old(node)).filter_map(|node| node.rules.as_ref().map(Rules::from));
         // What some regions have and others lack is new as well: an earlier order came that far.
-        let is_new = |rules: &Rules| rules.version >= newest.version && regions.values().flatten().any(|had| had != rules);
+        let is_new =
+            |rules: &Rules| rules.version >= newest.version && regions.values().flatten().any(|had| had != rules);
         let new: BTreeSet<Rules> = builds.filter(is_new).collect();
         match (new.first(), new.len()) {
             (None, _) => Err(UpgradeError::NothingNew(newest)),
             (Some(new), 1) => Ok(*new),
             _ => {
-                let build = |node: &StatusReply| Some(format!("node {} has {}", node.node, Rules::from(node.rules.as_ref()?)));
+                let build =
+                    |node: &StatusReply| Some(format!("node {} has {}", node.node, Rules::from(node.rules.as_ref()?)));
                 Err(UpgradeError::Several(self.said().filter_map(build).collect::<Vec<_>>().join(", ")))
             }
         }
@@ -195,7 +197,8 @@ impl Look {
 
     /// Why the new build did not take a region over, if one said so.
     fn refusal(&self, group: GroupId) -> Option<String> {
-        let refused = self.replicas().filter(|(_, replica)| replica.group == group.0 && !replica.refused_rules.is_empty());
+        let refused =
+            self.replicas().filter(|(_, replica)| replica.group == group.0 && !replica.refused_rules.is_empty());
         refused.map(|(node, replica)| format!("on node {}, {}", node.node, replica.refused_rules)).next()
     }
 }
@@ -215,7 +218,8 @@ pub async fn upgrade(
     let old: Vec<GroupId> =
         regions.iter().filter(|(_, had)| had.is_some_and(|had| had != rules)).map(|(group, _)| *group).collect();
     try_all(cluster, &look, &old, rules).await?;
-    let mut upgraded = Upgraded { rules, regions: regions.len() as u64, changed: 0, longest_still_ms: 0, kept: Vec::new() };
+    let mut upgraded =
+        Upgraded { rules, regions: regions.len() as u64, changed: 0, longest_still_ms: 0, kept: Vec::new() };
     for (done, group) in (0..).zip(&old) {
         progress(done, old.len() as u64);
         match change(cluster, *group, rules).await {
@@ -287,7 +291,8 @@ async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules) -> Result<
             if leader.rules.as_ref().map(Rules::from) == Some(rules) {
                 return Ok(began.elapsed());
             }
-            let reason = look.refusal(group).unwrap_or_else(|| "no node with the new build took the region over in time".into());
+            let reason =
+                look.refusal(group).unwrap_or_else(|| "no node with the new build took the region over in time".into());
             return Err(reason);
         }
         sleep(LOOK_AGAIN).await;
@@ -330,9 +335,15 @@ mod tests {
     #[test]
     fn the_build_that_waits_for_the_world_is_meant_and_never_one_that_the_world_left_behind() {
         assert_eq!(wanted(vec![node(1, 1, &[1, 1]), node(2, 1, &[1, 1]), node(3, 2, &[1, 1])], None), Ok(rules(2)));
-        assert_eq!(wanted(vec![node(1, 1, &[1]), None, node(3, 1, &[1])], None), Err(UpgradeError::NothingNew(rules(1))));
+        assert_eq!(
+            wanted(vec![node(1, 1, &[1]), None, node(3, 1, &[1])], None),
+            Err(UpgradeError::NothingNew(rules(1)))
+        );
         // The same order again, before the other nodes are replaced, and in the middle.
-        assert_eq!(wanted(vec![node(1, 1, &[2, 2]), node(3, 2, &[2, 2])], None), Err(UpgradeError::NothingNew(rules(2))));
+        assert_eq!(
+            wanted(vec![node(1, 1, &[2, 2]), node(3, 2, &[2, 2])], None),
+            Err(UpgradeError::NothingNew(rules(2)))
+        );
         assert_eq!(wanted(vec![node(1, 1, &[2, 1]), node(3, 2, &[2, 1])], None), Ok(rules(2)));
         assert_eq!(wanted(vec![node(1, 1, &[])], None), Err(UpgradeError::NoRegions));
     }

@@ -107,7 +107,8 @@ impl Admission {
             return self.displace(counts, other, now);
         }
         let since = |here: &Here| here.silent.values().next().map(|oldest| oldest.since);
-        let (_, oldest) = counts.by_address.iter().filter_map(|(address, here)| Some((since(here)?, *address))).min()?;
+        let (_, oldest) =
+            counts.by_address.iter().filter_map(|(address, here)| Some((since(here)?, *address))).min()?;
         self.displace(counts, oldest, now.saturating_sub(PATIENCE))
     }
 
@@ -221,11 +222,19 @@ mod tests {
             let mut told = std::pin::pin!(leave.notified());
             told.as_mut().enable()
         };
-        assert_eq!(first.iter().map(told).collect::<Vec<_>>(), [[true; 5], [false; 5]].concat(), "the oldest are told to go");
+        assert_eq!(
+            first.iter().map(told).collect::<Vec<_>>(),
+            [[true; 5], [false; 5]].concat(),
+            "the oldest are told to go"
+        );
         assert!(admission.enter(ms(10_999), 0, silent, false).is_none());
-        assert!(admission.enter(ms(11_000), 0, silent, false).is_some(), "one that is silent for long makes room for its like");
+        assert!(
+            admission.enter(ms(11_000), 0, silent, false).is_some(),
+            "one that is silent for long makes room for its like"
+        );
         for _ in 0..4 {
-            let (number, _) = admission.enter(ms(11_001), 0, ip("192.0.2.3"), false).expect("as long as some are silent");
+            let (number, _) =
+                admission.enter(ms(11_001), 0, ip("192.0.2.3"), false).expect("as long as some are silent");
             speaks(&admission, number, ip("192.0.2.3"));
         }
         assert_eq!((admission.counts().all, admission.workers[0].load(Relaxed)), (10, 10));
@@ -244,6 +253,9 @@ mod tests {
             let (number, _) = admission.enter(ms(10_000), 0, address, false).unwrap();
             speaks(&admission, number, address);
         }
-        assert!(admission.enter(ms(19_000), 0, one, false).is_none() && admission.enter(ms(19_000), 0, other, false).is_none());
+        assert!(
+            admission.enter(ms(19_000), 0, one, false).is_none()
+                && admission.enter(ms(19_000), 0, other, false).is_none()
+        );
     }
 }

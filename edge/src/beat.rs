@@ -54,7 +54,8 @@ impl Beat {
     pub(crate) fn leave_by(&self, now: Duration) -> Duration {
         match self.0 {
             Some(expected) if now.saturating_sub(expected.heard_at) < SILENCE.max(expected.every * 2) => {
-                let ticks = now.saturating_sub(expected.leave_by).as_micros().div_ceil(expected.every.as_micros().max(1));
+                let ticks =
+                    now.saturating_sub(expected.leave_by).as_micros().div_ceil(expected.every.as_micros().max(1));
                 let next = expected.leave_by + expected.every * u32::try_from(ticks).unwrap_or(u32::MAX);
                 next.min(now + WAIT_MAX)
             }
@@ -99,9 +100,17 @@ mod tests {
     fn slow_time_has_longer_ticks_and_what_is_due_at_once_leaves_at_once() {
         let mut beat = Beat::default();
         beat.heard(ms(1000), Some(ms(90)), 50);
-        assert_eq!([1084, 1085].map(|now| beat.leave_by(ms(now))), [1084, 1135].map(ms), "nothing waits longer than a tick");
+        assert_eq!(
+            [1084, 1085].map(|now| beat.leave_by(ms(now))),
+            [1084, 1135].map(ms),
+            "nothing waits longer than a tick"
+        );
         beat.heard(ms(1000), Some(ms(30)), 0);
-        assert_eq!([1024, 1025].map(|now| beat.leave_by(ms(now))), [1024, 1075].map(ms), "no rate at all is one percent");
+        assert_eq!(
+            [1024, 1025].map(|now| beat.leave_by(ms(now))),
+            [1024, 1075].map(ms),
+            "no rate at all is one percent"
+        );
         beat.heard(ms(1000), Some(Duration::MAX / 4), 100);
         assert_eq!(beat.leave_by(ms(1000)), ms(1050), "whatever a node says");
     }

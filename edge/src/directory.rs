@@ -25,8 +25,11 @@ use crate::line::{Errand, Outlook};
 use crate::worker::Worker;
 
 /// An attempt is longer than a commit and shorter than an election. The longest pause adds little to an election.
-pub(crate) const BACKOFF: Backoff =
-    Backoff { attempt: Duration::from_millis(1_500), pause: Duration::from_millis(50), pause_max: Duration::from_millis(400) };
+pub(crate) const BACKOFF: Backoff = Backoff {
+    attempt: Duration::from_millis(1_500),
+    pause: Duration::from_millis(50),
+    pause_max: Duration::from_millis(400),
+};
 /// How long the directory is asked to sign somebody in: a second less than the client waits, so that it hears why it is refused.
 const SIGN_IN_MS: u64 = JOIN_DEADLINE_MS - 1_000;
 /// How often somebody who waits in line is told how long it will take.
@@ -92,9 +95,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         })?;
         match answer {
             Some(answer) if code == Code::Ok as u32 => Ok(answer),
-            None if code == Code::Ok as u32 => {
-                Err(SignInRefused { code: Code::Internal as u32, reason: "the directory answered without an answer".into() })
-            }
+            None if code == Code::Ok as u32 => Err(SignInRefused {
+                code: Code::Internal as u32,
+                reason: "the directory answered without an answer".into(),
+            }),
             _ => Err(SignInRefused { code: Code::inner(code, cause), reason }),
         }
     }

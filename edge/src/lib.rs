@@ -98,7 +98,8 @@ impl Edge {
         let sockets = Arc::new(Semaphore::new(options.limits.sockets_max.min(Semaphore::MAX_PERMITS)));
         let served = served::Served::new(workers, options.own_node.is_none());
         let (counters, stop) = (Counters::default(), watch::Sender::new(false));
-        let (nodes, other_edges, edges) = (options.nodes.clone(), options.other_edges.clone(), options.session.edges.clone());
+        let (nodes, other_edges, edges) =
+            (options.nodes.clone(), options.other_edges.clone(), options.session.edges.clone());
         let peers = watch::Sender::new(EdgePeers { nodes, other_edges, edges, drains: false });
         let shared = Arc::new(Shared { options, counters, admission, sockets, served, peers, stop });
         let workers = (0..workers)

@@ -236,7 +236,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_wait_is_told_by_what_others_took() {
         let line = Line::new();
-        let mut under_way: VecDeque<Turn> = (0..UNDER_WAY_MAX).map(|_| line.enter(Errand::SignIn).take_turn()).collect();
+        let mut under_way: VecDeque<Turn> =
+            (0..UNDER_WAY_MAX).map(|_| line.enter(Errand::SignIn).take_turn()).collect();
         let mut waiting: VecDeque<Waiting> = (0..400).map(|_| line.enter(Errand::SignIn)).collect();
         for _ in 0..200 {
             tokio::time::advance(Duration::from_millis(20)).await;

@@ -38,7 +38,11 @@ impl Drop for Link {
 }
 
 /// Keeps a stream to `node` up.
-pub(crate) fn open<T: Transport, C: Clock, E: Entropy>(worker: &Rc<Worker<T, C, E>>, node: NodeId, channel: Channel) -> Link {
+pub(crate) fn open<T: Transport, C: Clock, E: Entropy>(
+    worker: &Rc<Worker<T, C, E>>,
+    node: NodeId,
+    channel: Channel,
+) -> Link {
     Link { up: None, task: tokio::task::spawn_local(run(worker.clone(), node, channel)).abort_handle() }
 }
 

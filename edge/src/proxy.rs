@@ -41,7 +41,11 @@ impl Proxies {
     }
 
     /// What a proxy says before the client's first byte, if it is one that does so. Nothing beyond that is read.
-    pub(crate) async fn read_first<S: AsyncRead + Unpin>(&self, from: IpAddr, stream: &mut S) -> io::Result<Option<IpAddr>> {
+    pub(crate) async fn read_first<S: AsyncRead + Unpin>(
+        &self,
+        from: IpAddr,
+        stream: &mut S,
+    ) -> io::Result<Option<IpAddr>> {
         match self.named_by {
             NamedBy::ProxyProtocol if self.has(from) => read_proxy_protocol(stream).await,
             NamedBy::ProxyProtocol | NamedBy::ForwardedFor => Ok(None),
@@ -189,10 +193,18 @@ mod tests {
         };
         let one = Some(ip("203.0.113.9"));
         assert_eq!(client("10.0.0.1", &["203.0.113.9"]), one);
-        assert_eq!(client("10.0.0.1", &["198.51.100.1, 203.0.113.9:4711, 10.0.0.2"]), one, "what a client invents stands first");
+        assert_eq!(
+            client("10.0.0.1", &["198.51.100.1, 203.0.113.9:4711, 10.0.0.2"]),
+            one,
+            "what a client invents stands first"
+        );
         assert_eq!(client("10.0.0.1", &["198.51.100.1", "203.0.113.9"]), one, "on two lines");
         assert_eq!(client("10.0.0.1", &["[2001:db8::1]:80"]), Some(ip("2001:db8::1")));
-        assert_eq!(client("10.0.0.1", &["203.0.113.9, unknown"]), None, "before what cannot be read, anything may stand");
+        assert_eq!(
+            client("10.0.0.1", &["203.0.113.9, unknown"]),
+            None,
+            "before what cannot be read, anything may stand"
+        );
         assert_eq!(client("10.0.0.1", &[]), None);
         assert_eq!(client("203.0.113.1", &["203.0.113.9"]), None, "whoever is no proxy speaks for itself");
     }

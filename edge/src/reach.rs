@@ -74,7 +74,8 @@ impl Reach {
         let asking = self.asking.get_or_insert(Asking { since: now, next: now });
         let mut others = nodes.iter().filter(|node| Some(**node) != self.own).peekable();
         // A world of one node has nobody else to hear.
-        let alone = others.peek().is_some() && !others.any(|node| self.heard_at.get(node).is_some_and(|at| *at >= asking.since));
+        let alone = others.peek().is_some()
+            && !others.any(|node| self.heard_at.get(node).is_some_and(|at| *at >= asking.since));
         if alone && now.saturating_sub(asking.since) >= CUT_OFF {
             self.asking = None;
             return Look::CutOff;

@@ -10,7 +10,9 @@ use marchland_proto::cluster::{NodeToEdge, RegionBatch};
 use marchland_proto::net::Transport;
 use marchland_proto::records::OwnState;
 use marchland_types::seam::{Clock, Entropy};
-use marchland_types::{AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point};
+use marchland_types::{
+    AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point,
+};
 use tokio_tungstenite::tungstenite::Error as WsError;
 
 use crate::connection::{Conn, ConnRef};
@@ -227,7 +229,9 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
             }
             match conn_mut.is_writable() {
                 Ok(true) => {
-                    let (Some(viewer), Some(replies)) = (&mut conn_mut.viewer, conn_mut.session.replies_mut()) else { continue };
+                    let (Some(viewer), Some(replies)) = (&mut conn_mut.viewer, conn_mut.session.replies_mut()) else {
+                        continue;
+                    };
                     viewer.hold_cells(views, map, interest, own.position[0], own.position[2]);
                     let from = out.len();
                     if writer.write(views, interest, viewer, &mut conn_mut.own, replies, out) {

@@ -46,7 +46,9 @@ impl No {
         let Self { status, reason } = self;
         // RFC 9110, section 15.5.22: 426 says what to upgrade to; RFC 6455, section 4.4: and in which version.
         let upgrade = match *status {
-            StatusCode::UPGRADE_REQUIRED => "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nConnection: Upgrade, close\r\n",
+            StatusCode::UPGRADE_REQUIRED => {
+                "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nConnection: Upgrade, close\r\n"
+            }
             _ => "Connection: close\r\n",
         };
         let length = reason.len() + 1;
@@ -113,7 +115,9 @@ async fn read_request<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<Result
             continue;
         }
         match Request::try_parse(&head) {
-            Ok(Some((length, request))) if length <= HEAD_MAX_BYTES => return Ok(Ok((request, head.split_off(length)))),
+            Ok(Some((length, request))) if length <= HEAD_MAX_BYTES => {
+                return Ok(Ok((request, head.split_off(length))));
+            }
             Ok(None) if head.len() <= HEAD_MAX_BYTES => {}
             Ok(_) => return Ok(Err(No::bad(format!("the head of the request is above {HEAD_MAX_BYTES} bytes")))),
             Err(error) => return Ok(Err(No::bad(error.to_string()))),
@@ -187,7 +191,10 @@ mod tests {
         for (request, expected) in [
             (good(""), 101),
             (get(&["Upgrade: websocket\r\nConnection: keep-alive, Upgrade\r\n", KEY, version, OURS]), 101),
-            (get(&["Connection: keep-alive\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n", KEY, version, OURS]), 101),
+            (
+                get(&["Connection: keep-alive\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n", KEY, version, OURS]),
+                101,
+            ),
             (get(&["upgrade: h2c\r\nupgrade: WebSocket\r\nconnection: upgrade\r\n", KEY, version, OURS]), 101),
             (get(&[UPGRADE, KEY, version, "Sec-WebSocket-Protocol: chat\r\n", OURS]), 101),
             (get(&[UPGRADE, KEY, version, "Sec-WebSocket-Protocol: chat,marchland.v1,\r\n"]), 101),

@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_edge_core::{Effect, Session, SessionConfig};
 use marchland_proto::client::{
-    Action, ClientMessage, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, client_message::Body, hello::How,
-    input::What,
+    Action, ClientMessage, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, client_message::Body,
+    hello::How, input::What,
 };
 use marchland_proto::cluster::AttachAnswer;
 use marchland_proto::storage::SignInAnswer;
@@ -34,7 +34,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let input = |seq, what| Input { seq, client_tick: 9, duration_ms: 50, what: Some(what) };
     let step = What::Move(Move { x: 1.0, z: 0.5, yaw: 3 });
     let act = What::Action(Action { code: 1, body: Bytes::from_static(b"hello") });
-    let commands = message(Body::Commands(Commands { inputs: vec![input(1, step), input(2, act)], acked_reply_seq: 1 }));
+    let commands =
+        message(Body::Commands(Commands { inputs: vec![input(1, step), input(2, act)], acked_reply_seq: 1 }));
     let (ping, goodbye) = (message(Body::Ping(Ping { client_ms: 7 })), message(Body::Goodbye(Goodbye {})));
     let resume = Resume {
         character_id: CHARACTER,

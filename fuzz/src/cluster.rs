@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use marchland_edge_core::RegionView;
 use marchland_proto::cluster::{
-    DeliverRequest, EdgeToNode, EdgeToRegion, GhostPost, GhostRequest, NodeToEdge, RaftBatch, RegionBatch, SignInRequest,
+    DeliverRequest, EdgeToNode, EdgeToRegion, GhostPost, GhostRequest, NodeToEdge, RaftBatch, RegionBatch,
+    SignInRequest,
 };
 use marchland_proto::records::OwnState;
 use marchland_proto::storage::{AttachOrder, GhostBatch, SessionInputs, StoredInput, TickEntry};
@@ -34,7 +35,10 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let tagged = |kind: u8, message: Vec<u8>| [vec![kind], message].concat();
     vec![
         tagged(0, EdgeToNode { regions: vec![to_region] }.encode_to_vec()),
-        tagged(1, GhostRequest { posts: vec![GhostPost { batch: Some(ghosts), ..GhostPost::default() }] }.encode_to_vec()),
+        tagged(
+            1,
+            GhostRequest { posts: vec![GhostPost { batch: Some(ghosts), ..GhostPost::default() }] }.encode_to_vec(),
+        ),
         tagged(2, DeliverRequest { messages: vec![Default::default()], ..DeliverRequest::default() }.encode_to_vec()),
         tagged(3, NodeToEdge { regions: vec![batch] }.encode_to_vec()),
         tagged(4, SignInRequest { token: "t".into(), ..SignInRequest::default() }.encode_to_vec()),
@@ -52,7 +56,10 @@ pub(crate) fn run(data: &[u8]) {
         }
         1 => {
             let Ok(message) = GhostRequest::decode(data) else { return };
-            tick(TickEntry { ghosts: message.posts.into_iter().filter_map(|post| post.batch).collect(), ..TickEntry::default() });
+            tick(TickEntry {
+                ghosts: message.posts.into_iter().filter_map(|post| post.batch).collect(),
+                ..TickEntry::default()
+            });
         }
         2 => {
             let Ok(message) = DeliverRequest::decode(data) else { return };

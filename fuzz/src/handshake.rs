@@ -19,7 +19,8 @@ const REQUEST: &str = "GET / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\nCo
                        Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\
                        Sec-WebSocket-Protocol: marchland.v1\r\n\r\n";
 
-static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Builder::new_current_thread().enable_time().build().expect("a runtime"));
+static RUNTIME: LazyLock<Runtime> =
+    LazyLock::new(|| Builder::new_current_thread().enable_time().build().expect("a runtime"));
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let frame = |first: u8, payload: &[u8]| [&[first, 0x80 | payload.len() as u8, 0, 0, 0, 0][..], payload].concat();
@@ -44,7 +45,8 @@ pub(crate) fn run(data: &[u8]) {
             .read_buffer_size(1024)
             .max_message_size(Some(CLIENT_MESSAGE_MAX_BYTES))
             .max_frame_size(Some(CLIENT_MESSAGE_MAX_BYTES));
-        let Ok((mut ws, _)) = upgrade(stream, config, |fields| proxies(NamedBy::ForwardedFor).read_fields(from, fields)).await
+        let Ok((mut ws, _)) =
+            upgrade(stream, config, |fields| proxies(NamedBy::ForwardedFor).read_fields(from, fields)).await
         else {
             return;
         };

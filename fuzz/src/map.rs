@@ -19,8 +19,7 @@ const DATA: [&str; 6] = [
     r#"<data encoding="base64" compression="zstd">KLUv/SAIQQAAAQAAAAIAAAA=</data>"#,
 ];
 const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
-const OBJECTS: &str =
-    r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
+const OBJECTS: &str = r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
 
 fn map(infinite: u8, before: &str, data: &str) -> String {
     format!(

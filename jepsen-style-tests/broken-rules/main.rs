@@ -16,8 +16,8 @@ use marchland_jepsen::broken::{
     LETTER_LOOPS, LETTER_PANICS, RULES_FILE, RULES_THAT_REFUSE, SAY_PANIC, SLOW_FILE, TICK_LOOPS, TICK_PANICS,
 };
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Letter, Refusal, Registry, RulesId, Spawn,
-    Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Letter, Refusal, Registry,
+    RulesId, Spawn, Timer, World,
 };
 use marchland_server::served::Served;
 

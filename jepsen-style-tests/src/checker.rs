@@ -141,7 +141,9 @@ impl Player {
                 }
                 if *next_seq <= state.acknowledged {
                     let acknowledged = state.acknowledged;
-                    return Err(format!("acknowledged up to {acknowledged}, but {next_seq} is expected next: commands are lost"));
+                    return Err(format!(
+                        "acknowledged up to {acknowledged}, but {next_seq} is expected next: commands are lost"
+                    ));
                 }
             }
             Fact::Shown { tick } => {
@@ -167,7 +169,8 @@ impl Player {
                 if *upto <= state.acknowledged {
                     return Ok(());
                 }
-                let walked = state.sent.range(state.acknowledged + 1..=*upto).filter(|(_, op)| **op == Op::Move).count() as u64;
+                let walked =
+                    state.sent.range(state.acknowledged + 1..=*upto).filter(|(_, op)| **op == Op::Move).count() as u64;
                 verdict.exercised.entry(Op::Move.name()).or_default().ok += walked;
                 verdict.acknowledged += upto - state.acknowledged;
                 state.acknowledged = *upto;
@@ -181,7 +184,10 @@ impl Player {
                 if *command_seq == 0 {
                     return Ok(());
                 }
-                let op = *state.sent.get(command_seq).ok_or(format!("an answer to command {command_seq}, which was not sent"))?;
+                let op = *state
+                    .sent
+                    .get(command_seq)
+                    .ok_or(format!("an answer to command {command_seq}, which was not sent"))?;
                 if !state.answered.insert(*command_seq) {
                     return Err(format!("a second answer to command {command_seq}"));
                 }
@@ -260,7 +266,8 @@ impl Player {
         }
         for (epoch, state) in &self.epochs {
             for (seq, op) in &state.sent {
-                let unanswered = if *op == Op::Move { *seq > state.acknowledged } else { !state.answered.contains(seq) };
+                let unanswered =
+                    if *op == Op::Move { *seq > state.acknowledged } else { !state.answered.contains(seq) };
                 if unanswered {
                     verdict.exercised.entry(op.name()).or_default().unknown += 1;
                     if state.settled && *seq <= state.acknowledged {

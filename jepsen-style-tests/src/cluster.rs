@@ -109,7 +109,8 @@ impl Binary {
     /// Runs it to its end, within `within`; returns status and everything that it printed.
     pub async fn run(&self, arguments: &[&str], within: Duration) -> anyhow::Result<(ExitStatus, String)> {
         let output = self.command().args(arguments).output();
-        let output = timeout(within, output).await.with_context(|| format!("{arguments:?} did not end within {within:?}"))??;
+        let output =
+            timeout(within, output).await.with_context(|| format!("{arguments:?} did not end within {within:?}"))??;
         let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
         Ok((output.status, text))
     }
@@ -259,7 +260,12 @@ impl Cluster {
         let log = self.data().join(format!("node-{number}/node.log"));
         let log = std::fs::OpenOptions::new().create(true).append(true).open(log)?;
         let mut command = self.binary.command();
-        command.args(["node", "--config"]).arg(self.node_config(number)).args(arguments).stdout(log.try_clone()?).stderr(log);
+        command
+            .args(["node", "--config"])
+            .arg(self.node_config(number))
+            .args(arguments)
+            .stdout(log.try_clone()?)
+            .stderr(log);
         command.envs(environment.iter().map(|(name, value)| (name, value)));
         let child = command.process_group(0).spawn().context("cannot start the binary")?;
         let ready = self.ready.as_mut().context("the cluster does not run")?;
@@ -282,7 +288,9 @@ impl Cluster {
     /// Waits for the end of a node that was started by hand.
     pub async fn node_ended(&mut self, number: u32, within: Duration) -> anyhow::Result<ExitStatus> {
         let child = self.by_hand.get_mut(&number).context("it does not run")?;
-        let status = timeout(within, child.wait()).await.with_context(|| format!("node {number} goes on after {within:?}"))??;
+        let status = timeout(within, child.wait())
+            .await
+            .with_context(|| format!("node {number} goes on after {within:?}"))??;
         self.by_hand.remove(&number);
         Ok(status)
     }
@@ -293,7 +301,8 @@ impl Cluster {
         let pid = child.id().context("it has ended by itself")?;
         // SAFETY: plain system call; our own child, not yet waited for.
         unsafe { libc::kill(pid as i32, libc::SIGTERM) };
-        let status = timeout(STOP_WITHIN, child.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
+        let status =
+            timeout(STOP_WITHIN, child.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
         ensure!(status.success(), "node {number} stopped with {status}:\n{}", self.last_words());
         Ok(())
     }
@@ -414,7 +423,8 @@ impl Cluster {
         let pid = up.id().context("up has ended by itself")?;
         // SAFETY: plain system call; our own child, not yet waited for.
         unsafe { libc::kill(pid as i32, libc::SIGTERM) };
-        let status = timeout(STOP_WITHIN, up.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
+        let status =
+            timeout(STOP_WITHIN, up.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
         ensure!(status.success(), "stopped with {status}:\n{}", self.last_words());
         Ok(())
     }
@@ -542,7 +552,8 @@ fn free_base_port() -> anyhow::Result<u16> {
     static CLUSTERS: AtomicU16 = AtomicU16::new(0);
     let blocks = (PORTS_TO - PORTS_FROM) / PORTS_APART;
     // Runs that begin at the same time look at different places first, too.
-    let first = (std::process::id() as u16).wrapping_mul(7).wrapping_add(CLUSTERS.fetch_add(1, Ordering::Relaxed)) % blocks;
+    let first =
+        (std::process::id() as u16).wrapping_mul(7).wrapping_add(CLUSTERS.fetch_add(1, Ordering::Relaxed)) % blocks;
     let bases = (0..blocks).map(|i| PORTS_FROM + (first + i) % blocks * PORTS_APART);
     let free = |base: &u16| {
         let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=6).map(move |k| base + offset + k));

@@ -98,7 +98,12 @@ impl Load {
         let report = cluster.verify().await?;
         ensure!(report.sound(), "verify: {}", serde_json::to_string_pretty(&report)?);
         let verdict = check(&self.history.events(), &cluster.at_the_end().await?, required);
-        ensure!(verdict.violations.is_empty(), "{} violations:\n{}", verdict.violations.len(), verdict.violations.join("\n"));
+        ensure!(
+            verdict.violations.is_empty(),
+            "{} violations:\n{}",
+            verdict.violations.len(),
+            verdict.violations.join("\n")
+        );
         Ok(verdict)
     }
 }

@@ -162,7 +162,8 @@ fn join(prefix: &[u8], sections: &[Section]) -> Vec<u8> {
 
 /// Replaces every occurrence; tells how many there were.
 fn replace(bytes: &mut [u8], from: &[u8], to: &[u8]) -> usize {
-    let places: Vec<usize> = bytes.windows(from.len()).enumerate().filter(|(_, w)| *w == from).map(|(at, _)| at).collect();
+    let places: Vec<usize> =
+        bytes.windows(from.len()).enumerate().filter(|(_, w)| *w == from).map(|(at, _)| at).collect();
     for at in &places {
         bytes[*at..*at + from.len()].copy_from_slice(to);
     }

@@ -279,7 +279,13 @@ impl Player {
             if reply.code == 0 {
                 self.held.extend(items.iter().copied());
             }
-            self.note(Fact::Reply { epoch, reply_seq: reply.reply_seq, command_seq: reply.command_seq, code: reply.code, items });
+            self.note(Fact::Reply {
+                epoch,
+                reply_seq: reply.reply_seq,
+                command_seq: reply.command_seq,
+                code: reply.code,
+                items,
+            });
         }
         let applied = client.view.applied_seq();
         if applied > self.noted_applied {
@@ -309,7 +315,9 @@ impl Player {
         match nearest {
             Some(way) if length(way) < REACH_M && dice < 60 => return act(Op::Gather, action::GATHER, Vec::new()),
             // Straight at it three times of four, else on as before: walls are walked around by chance.
-            Some(way) if length(way) >= REACH_M && dice < 80 => self.heading = (way.0 / length(way), way.1 / length(way)),
+            Some(way) if length(way) >= REACH_M && dice < 80 => {
+                self.heading = (way.0 / length(way), way.1 / length(way))
+            }
             _ if dice.is_multiple_of(10) => {
                 let turn = self.chance.below(628) as f32 / 100.0;
                 self.heading = (turn.cos(), turn.sin());
@@ -326,7 +334,9 @@ fn length((x, z): (f32, f32)) -> f32 {
 }
 
 async fn send(client: &mut Client) -> Result<(), ClientError> {
-    timeout(SEND_WITHIN, client.flush()).await.unwrap_or_else(|_| Err(ClientError::Lost("the socket takes nothing".into())))
+    timeout(SEND_WITHIN, client.flush())
+        .await
+        .unwrap_or_else(|_| Err(ClientError::Lost("the socket takes nothing".into())))
 }
 
 /// Items that a reply's body names. The bodies of the demo world are told apart by the command they answer; for items alone, both
@@ -334,8 +344,11 @@ async fn send(client: &mut Client) -> Result<(), ClientError> {
 fn items_of(body: &[u8]) -> Vec<u64> {
     match Items::decode(body) {
         Ok(list) if !list.items.is_empty() => list.items.into_iter().map(|item| item.id).collect(),
-        _ => {
-            Gathered::decode(body).ok().filter(|gathered| gathered.item != 0).map(|gathered| gathered.item).into_iter().collect()
-        }
+        _ => Gathered::decode(body)
+            .ok()
+            .filter(|gathered| gathered.item != 0)
+            .map(|gathered| gathered.item)
+            .into_iter()
+            .collect(),
     }
 }

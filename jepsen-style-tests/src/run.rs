@@ -30,7 +30,11 @@ impl Run {
     #[must_use]
     pub fn begin_in_memory() -> Option<Self> {
         let memory = Path::new("/dev/shm");
-        RealDisk.free_bytes(memory).ok().filter(|free| *free >= MEMORY_BYTES).and_then(|_| Self::begin_below(memory).ok())
+        RealDisk
+            .free_bytes(memory)
+            .ok()
+            .filter(|free| *free >= MEMORY_BYTES)
+            .and_then(|_| Self::begin_below(memory).ok())
     }
 
     fn begin_below(base: &Path) -> anyhow::Result<Self> {
@@ -124,7 +128,8 @@ fn end_processes(folder: &Path) {
 /// Unmounts whatever is mounted below `folder`.
 pub(crate) fn unmount_below(folder: &Path) {
     let Ok(mounts) = std::fs::read_to_string("/proc/self/mounts") else { return };
-    let targets = mounts.lines().filter_map(|line| line.split(' ').nth(1)).map(Path::new).filter(|t| t.starts_with(folder));
+    let targets =
+        mounts.lines().filter_map(|line| line.split(' ').nth(1)).map(Path::new).filter(|t| t.starts_with(folder));
     for target in targets {
         let Ok(path) = std::ffi::CString::new(target.as_os_str().as_encoded_bytes()) else { continue };
         // SAFETY: the string ends with a zero and lives over the call.
@@ -147,7 +152,8 @@ mod tests {
             // The shell's command line names the folder, as a node's does. Linux lets the parent go on before the new program's
             // command line can be read, so it is found for certain only after it has said something.
             let script = format!("echo started; sleep 60; : {}/node.toml", folder.display());
-            let mut child = Command::new("sh").args(["-c", &script]).stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+            let mut child =
+                Command::new("sh").args(["-c", &script]).stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
             let mut said = [0; 8];
             child.stdout.take().unwrap().read_exact(&mut said).unwrap();
             child

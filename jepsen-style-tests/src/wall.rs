@@ -44,7 +44,8 @@ impl Wall {
     /// Writes the passages into a node's configuration: where it believes the others to be.
     pub fn stands_around(&self, node: u32, config: &Path) -> anyhow::Result<()> {
         let mut text: toml::Table = std::fs::read_to_string(config)?.parse().context("configuration")?;
-        let members = text.get_mut("members").and_then(toml::Value::as_array_mut).context("a configuration without members")?;
+        let members =
+            text.get_mut("members").and_then(toml::Value::as_array_mut).context("a configuration without members")?;
         for member in members.iter_mut().filter_map(toml::Value::as_table_mut) {
             let to = member.get("node").and_then(toml::Value::as_integer).context("a member without a number")?;
             if let Some(address) = self.addresses.get(&(node, u32::try_from(to)?)) {

@@ -20,18 +20,22 @@ pub async fn get(base: &str, path: &str) -> anyhow::Result<(u16, String)> {
 /// The same with a ticket for the API. With a JSON body it is a POST.
 pub async fn call(base: &str, path: &str, ticket: &str, body: Option<&str>) -> anyhow::Result<(u16, String)> {
     let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
-    let fields = format!("authorization: Bearer {ticket}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
+    let fields =
+        format!("authorization: Bearer {ticket}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
     let host = base.strip_prefix("http://").with_context(|| format!("{base} is not an http:// address"))?;
     let ask = async {
         let mut stream = TcpStream::connect(host).await?;
-        let request = format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{fields}\r\n\r\n{body}");
+        let request =
+            format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{fields}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).await?;
         let mut answer = Vec::new();
         stream.take(ANSWER_MAX_BYTES).read_to_end(&mut answer).await?;
         anyhow::Ok(String::from_utf8(answer)?)
     };
     let answer = timeout(WITHIN, ask).await.with_context(|| format!("{base}{path} gave no answer"))??;
-    let Some((head, body)) = answer.split_once("\r\n\r\n") else { bail!("{base}{path}: not an HTTP answer: {answer:?}") };
+    let Some((head, body)) = answer.split_once("\r\n\r\n") else {
+        bail!("{base}{path}: not an HTTP answer: {answer:?}")
+    };
     let code = head.split(' ').nth(1).and_then(|code| code.parse().ok());
     ensure!(!head.to_ascii_lowercase().contains("transfer-encoding"), "{base}{path}: chunked");
     Ok((code.with_context(|| format!("{base}{path}: {head}"))?, body.to_owned()))

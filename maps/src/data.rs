@@ -90,7 +90,8 @@ fn unpack(packed: &[u8], compression: Option<&str>, expected: usize) -> Result<V
 }
 
 fn zstd(packed: &[u8], most: u64, bytes: &mut Vec<u8>) -> io::Result<usize> {
-    let decoder = StreamingDecoder::new_with_max_window_size(packed, most.max(WINDOW_BYTES)).map_err(io::Error::other)?;
+    let decoder =
+        StreamingDecoder::new_with_max_window_size(packed, most.max(WINDOW_BYTES)).map_err(io::Error::other)?;
     let mut whole = decoder.take(most);
     let read = whole.read_to_end(bytes)?;
     let decoder = whole.into_inner().into_frame_decoder();

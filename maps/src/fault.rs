@@ -60,7 +60,9 @@ impl fmt::Display for Fault {
 #[non_exhaustive]
 pub enum Lack {
     /// The file system refused.
-    #[error("the file cannot be read ({0}); put it where the map looks for it, with the same capital letters in its name")]
+    #[error(
+        "the file cannot be read ({0}); put it where the map looks for it, with the same capital letters in its name"
+    )]
     Unreadable(String),
     /// This file, or all files of the map together.
     #[error(
@@ -83,7 +85,9 @@ pub enum Lack {
     #[error("the file defines XML entities, which Tiled never writes; save it in Tiled again")]
     Entities,
     /// More elements than a map may have.
-    #[error("the file has more than {0} XML elements; choose Base64 (zlib compressed) as Tile Layer Format in Map Properties")]
+    #[error(
+        "the file has more than {0} XML elements; choose Base64 (zlib compressed) as Tile Layer Format in Map Properties"
+    )]
     Elements(u32),
     /// Tiled's other format.
     #[error("this is Tiled's JSON format; save the map as .tmx, and its tilesets as .tsx")]
@@ -185,7 +189,9 @@ pub enum Lack {
     #[error("no tile layer has a tile; objects and images are no ground: draw one on a tile layer")]
     NoTiles,
     /// Nobody could be anywhere.
-    #[error("every tile is solid, so there is nowhere to stand; clear the property solid of those that can be walked on")]
+    #[error(
+        "every tile is solid, so there is nowhere to stand; clear the property solid of those that can be walked on"
+    )]
     NoFreeTile,
     /// A layer of places that the game needs.
     #[error("there is no object on an object layer named {0:?}; add that layer, and a point on it with Insert Point")]

@@ -74,7 +74,8 @@ fn declared(bytes: &[u8]) -> Result<&'static Encoding, Lack> {
         return Ok(UTF_8);
     };
     let label = value.split(['"', '\'']).nth(1).unwrap_or_default();
-    let encoding = Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| Lack::Encoding(label.to_owned()))?;
+    let encoding =
+        Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| Lack::Encoding(label.to_owned()))?;
     // The declaration was read byte by byte, so the text is not in UTF-16 any more: an editor saved it anew.
     Ok(if encoding == UTF_16LE || encoding == UTF_16BE { UTF_8 } else { encoding })
 }

@@ -34,8 +34,16 @@ impl<'a> Layers<'a> {
     }
 
     /// What is in a group that is shifted, solid and nested so far.
-    fn gather(&mut self, map: Source<'a>, group: Node<'a, 'a>, above: ([f64; 2], Option<bool>, u32), faults: &mut Faults) {
-        for node in group.children().filter(|child| ["layer", "objectgroup", "group"].contains(&child.tag_name().name())) {
+    fn gather(
+        &mut self,
+        map: Source<'a>,
+        group: Node<'a, 'a>,
+        above: ([f64; 2], Option<bool>, u32),
+        faults: &mut Faults,
+    ) {
+        for node in
+            group.children().filter(|child| ["layer", "objectgroup", "group"].contains(&child.tag_name().name()))
+        {
             let name = node.attribute("name").unwrap_or_default().to_owned();
             let mut told = |lack| faults.add(|| map.fault(node, Some(&name), lack));
             let shift = ["offsetx", "offsety"].map(|side| finite(node, side).map_err(&mut told).unwrap_or(0.0));

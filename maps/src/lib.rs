@@ -161,8 +161,11 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], files: &mut Files<'_>, fault
     }
     // Whether places are free can be said without a scale: then only those in a wall are told.
     let scale = tile_m.unwrap_or(*TILE_M.end());
-    let ground = TileGround::new(cells.size[0] as u32, scale, cells.cells.iter().map(|cell| cell.is_solid()).collect())?;
-    let at = |object: &Placed<'_>| [0, 1].map(|axis: usize| metres(object.at_px[axis], tile_px[axis], cells.at[axis], scale));
+    let ground =
+        TileGround::new(cells.size[0] as u32, scale, cells.cells.iter().map(|cell| cell.is_solid()).collect())?;
+    let at = |object: &Placed<'_>| {
+        [0, 1].map(|axis: usize| metres(object.at_px[axis], tile_px[axis], cells.at[axis], scale))
+    };
     for object in placed.iter().filter(|object| places.iter().any(|places| places.layer == object.layer)) {
         if !ground.is_free(at(object)) {
             let [column, row] = [0, 1].map(|axis: usize| (object.at_px[axis] / tile_px[axis]).floor() as i64);

@@ -40,7 +40,11 @@ impl Look {
             name: node.attribute("name").map(str::to_owned),
             class: class(node).map(str::to_owned),
             properties: properties(node),
-            size_px: if own { Some([finite(node, "width")?, finite(node, "height")?]) } else { tile.map(|(size, _)| size) },
+            size_px: if own {
+                Some([finite(node, "width")?, finite(node, "height")?])
+            } else {
+                tile.map(|(size, _)| size)
+            },
             turned_degrees: node.has_attribute("rotation").then(|| finite(node, "rotation")).transpose()?,
             anchor: tile.map(|(_, anchor)| anchor),
         })

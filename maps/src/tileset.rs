@@ -120,7 +120,14 @@ impl Tilesets {
 }
 
 impl Tileset {
-    fn load(first: u32, beside: &Path, source: &str, files: &mut Files<'_>, classes: &mut Classes, faults: &mut Faults) -> Self {
+    fn load(
+        first: u32,
+        beside: &Path,
+        source: &str,
+        files: &mut Files<'_>,
+        classes: &mut Classes,
+        faults: &mut Faults,
+    ) -> Self {
         let path = beside.parent().unwrap_or(Path::new("")).join(source);
         let text = files.text(&path);
         let document = text.as_deref().map_err(Clone::clone).and_then(parse);
@@ -158,13 +165,22 @@ impl Tileset {
             Extent::Unknown
         });
         let size_px = ["tilewidth", "tileheight"].map(|side| finite(node, side).unwrap_or(0.0));
-        Self { first, name, extent, tiles, size_px, anchor: anchor(node.attribute("objectalignment").unwrap_or_default()) }
+        Self {
+            first,
+            name,
+            extent,
+            tiles,
+            size_px,
+            anchor: anchor(node.attribute("objectalignment").unwrap_or_default()),
+        }
     }
 }
 
 /// What Tiled writes as `tilecount`; versions before 0.13 leave it to be counted in the image.
 fn extent(tileset: Node<'_, '_>) -> Result<Extent, Lack> {
-    let Some(image) = tileset.children().find(|child| child.has_tag_name("image")) else { return Ok(Extent::Described) };
+    let Some(image) = tileset.children().find(|child| child.has_tag_name("image")) else {
+        return Ok(Extent::Described);
+    };
     if let Some(count) = number(tileset, "tilecount")? {
         return Ok(Extent::Count(count));
     }

@@ -17,7 +17,11 @@ pub(crate) fn number<T: FromStr>(node: Node<'_, '_>, attribute: &'static str) ->
 /// The same for one that must be there.
 pub(crate) fn needed<T: FromStr>(node: Node<'_, '_>, attribute: &'static str) -> Result<T, Lack> {
     let element = node.tag_name().name();
-    number(node, attribute)?.ok_or_else(|| Lack::Number { element: element.to_owned(), attribute, found: "none".to_owned() })
+    number(node, attribute)?.ok_or_else(|| Lack::Number {
+        element: element.to_owned(),
+        attribute,
+        found: "none".to_owned(),
+    })
 }
 
 /// A number that is finite: 0 if it is not there.
@@ -37,13 +41,18 @@ pub(crate) fn properties(node: Node<'_, '_>) -> BTreeMap<String, String> {
     let list = node.children().filter(|child| child.has_tag_name("properties")).flat_map(|list| list.children());
     let named = list.filter_map(|property| Some((property.attribute("name")?, property)));
     named
-        .map(|(name, property)| (name.to_owned(), property.attribute("value").map_or_else(|| text(property), str::to_owned)))
+        .map(|(name, property)| {
+            (name.to_owned(), property.attribute("value").map_or_else(|| text(property), str::to_owned))
+        })
         .collect()
 }
 
 /// A custom property, whatever its type and however its name is capitalised: older versions of Tiled write all as text.
 pub(crate) fn property(node: Node<'_, '_>, name: &str) -> Option<String> {
-    properties(node).into_iter().find(|(found, _)| found.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim().to_owned())
+    properties(node)
+        .into_iter()
+        .find(|(found, _)| found.eq_ignore_ascii_case(name))
+        .map(|(_, value)| value.trim().to_owned())
 }
 
 /// Whether tiles are solid, by the element's property. `what` names it.

@@ -11,9 +11,9 @@ use marchland_admin::health::{Finding, Level, is_served, judge_node};
 use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
-    CertificateStatus, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DescriptorStatus, DiskStatus,
-    EdgeStatus, GroupStatus as WireStatus, InspectCode, InspectReply, MoveOwnerReply, OperateReply, OperateRequest, PeerStatus,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    CertificateStatus, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DescriptorStatus,
+    DiskStatus, EdgeStatus, GroupStatus as WireStatus, InspectCode, InspectReply, MoveOwnerReply, OperateReply,
+    OperateRequest, PeerStatus, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, RegionEntry, region_entry};
@@ -256,9 +256,11 @@ impl<C: Clock> NodeAdmin<C> {
             return refuse(Code::NotLeader, 0, format!("no replica of {group} is here"));
         };
         match raft.skip(index, Bytes::from(order)).await {
-            Ok(done) => {
-                SkipEntryReply { order_index: done.position.index.0, tick: region.facts().tick.0, ..SkipEntryReply::default() }
-            }
+            Ok(done) => SkipEntryReply {
+                order_index: done.position.index.0,
+                tick: region.facts().tick.0,
+                ..SkipEntryReply::default()
+            },
             Err(ProposeError::NotLeader { leader, .. }) => {
                 refuse(Code::NotLeader, leader.map_or(0, |l| l.0), format!("node {} does not lead {group}", self.node))
             }
@@ -318,8 +320,10 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                 facts.groups.iter().map(status).collect()
             });
             let roster = self.members.have_changed().then(|| self.members.registry.roster().clone());
-            let cards =
-                self.members.cards(roster.iter().flat_map(|roster| &roster.nodes).map(|entry| NodeId(entry.node))).collect();
+            let cards = self
+                .members
+                .cards(roster.iter().flat_map(|roster| &roster.nodes).map(|entry| NodeId(entry.node)))
+                .collect();
             StatusReply {
                 stands_still: self.stands_still.load(Ordering::Relaxed),
                 outside: facts.is_outside,
@@ -410,8 +414,11 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn seed(&self, request: SeedCharactersRequest) -> Answer<'_, SeedCharactersReply> {
         Box::pin(async move {
-            let refuse =
-                |code: Code, reason: String| SeedCharactersReply { code: code as u32, reason, ..SeedCharactersReply::default() };
+            let refuse = |code: Code, reason: String| SeedCharactersReply {
+                code: code as u32,
+                reason,
+                ..SeedCharactersReply::default()
+            };
             let group = GroupId(request.group);
             let (Some(groups), Some(keyed)) = (self.groups.get(), self.keyed(group)) else {
                 return refuse(Code::NotLeader, format!("no replica of {group} is here"));
@@ -425,7 +432,8 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn change_map(&self, request: ChangeMapRequest) -> Answer<'_, ChangeMapReply> {
         Box::pin(async move {
-            let refuse = |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
+            let refuse =
+                |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
             let group = GroupId(request.group);
             if group.kind() != Some(GroupKind::Directory) {
                 return refuse(Code::Refused, format!("{group} is not a directory and has no map"));
@@ -433,7 +441,8 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             match self.keyed(group) {
                 Some(keyed) => {
                     let reply = keyed.change_map(request).await;
-                    let unconcerned = self.groups.get().map_or(0, |groups| groups.sleepers.count(reply.map_epoch, &reply.map));
+                    let unconcerned =
+                        self.groups.get().map_or(0, |groups| groups.sleepers.count(reply.map_epoch, &reply.map));
                     ChangeMapReply { waiting: reply.waiting.saturating_sub(unconcerned), ..reply }
                 }
                 None => refuse(Code::NotLeader, format!("no replica of {group} is here")),
@@ -474,10 +483,18 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn mint_token(&self, account: &str) -> Option<MintedToken> {
         let pages = self.pages.get()?;
-        let token =
-            SignInToken { account: account.to_owned(), world: pages.world, expires_ms: self.clock.wall_ms() + TOKEN_VALID_MS };
+        let token = SignInToken {
+            account: account.to_owned(),
+            world: pages.world,
+            expires_ms: self.clock.wall_ms() + TOKEN_VALID_MS,
+        };
         let token = pages.signer.as_ref()?.mint(&token).ok()?;
-        Some(MintedToken { token, world: pages.world_name.clone(), ws: pages.ws.clone(), edges: self.members.for_edge().edges })
+        Some(MintedToken {
+            token,
+            world: pages.world_name.clone(),
+            ws: pages.ws.clone(),
+            edges: self.members.for_edge().edges,
+        })
     }
 
     fn mints_for_anyone(&self) -> bool {

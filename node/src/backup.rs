@@ -19,11 +19,13 @@ impl<C: Clock> NodeAdmin<C> {
         if let Some(groups) = self.groups.get()
             && let Some(machine) = groups.stores.get(&group)
         {
-            let section = (group.kind() == Some(GroupKind::Directory)).then(|| Piece::WorldSection(groups.world_section.clone()));
+            let section =
+                (group.kind() == Some(GroupKind::Directory)).then(|| Piece::WorldSection(groups.world_section.clone()));
             return stream::iter(section).map(Ok).chain(machine.clone().read_cut(cut)).map_err(unavailable).boxed();
         }
         let Some((_, region)) = self.region(group) else {
-            return stream::iter([Err(Status::not_found(format!("node {} has no replica of {group}", self.node)))]).boxed();
+            return stream::iter([Err(Status::not_found(format!("node {} has no replica of {group}", self.node)))])
+                .boxed();
         };
         let pieces = stream::once(region.state_at(cut)).map_ok(|(state, hash)| {
             let chunks: Vec<_> = state.chunks(CHUNK_BYTES).map(|chunk| Piece::Chunk(state.slice_ref(chunk))).collect();

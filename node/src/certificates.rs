@@ -16,7 +16,8 @@ pub(super) fn certificates(config: &NodeConfig) -> anyhow::Result<Vec<Certificat
     found.extend(chain(&config.tls.certificate)?.map(|validity| of(Certificate::Node, validity)));
     // While an authority is replaced there are two of them, and either one will do.
     let authorities = read(&config.tls.authority)?;
-    found.extend(authorities.into_iter().max_by_key(|validity| validity.ends_ms).map(|v| of(Certificate::Authority, v)));
+    found
+        .extend(authorities.into_iter().max_by_key(|validity| validity.ends_ms).map(|v| of(Certificate::Authority, v)));
     if let Some(tls) = &config.edge.tls {
         found.extend(chain(&tls.certificate)?.map(|validity| of(Certificate::Players, validity)));
     }

@@ -49,7 +49,8 @@ pub struct NodeClock<C> {
 impl<C: Clock> NodeClock<C> {
     /// The clock of a node of a world of `members`.
     pub(super) fn new(own: C, members: &Members) -> Self {
-        let clock = Self { own, agreement: Arc::new(Mutex::new(Agreement::new(0, false))), answered_at: Arc::default() };
+        let clock =
+            Self { own, agreement: Arc::new(Mutex::new(Agreement::new(0, false))), answered_at: Arc::default() };
         clock.count(members);
         clock
     }
@@ -112,7 +113,9 @@ impl<C: Clock> NodeClock<C> {
                 members.answered(node, address, reply.into_inner().greeting.unwrap_or_default());
             }
             // A node of an earlier version.
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => self.agreement().answered(node, now, None),
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
+                self.agreement().answered(node, now, None)
+            }
             // Whoever does not answer is forgotten after a while.
             Ok(Err(_)) | Err(_) => return false,
         }
@@ -166,7 +169,10 @@ pub(super) struct OwnClock<C>(C, Members);
 impl<C: Clock> Clocks for OwnClock<C> {
     async fn tell(&self, request: Request<ClockRequest>) -> Result<Response<ClockReply>, Status> {
         let peer = peer_of(&request)?.clone();
-        Ok(Response::new(ClockReply { wall_ms: self.0.wall_ms(), greeting: self.1.called(&peer, request.into_inner().greeting) }))
+        Ok(Response::new(ClockReply {
+            wall_ms: self.0.wall_ms(),
+            greeting: self.1.called(&peer, request.into_inner().greeting),
+        }))
     }
 }
 
@@ -190,7 +196,9 @@ impl Warning {
                     if offset_ms > 0 { "ahead of" } else { "behind" }
                 );
             }
-            false if self.said.take().is_some() => tracing::info!(offset_ms, "this node's clock agrees with the others again"),
+            false if self.said.take().is_some() => {
+                tracing::info!(offset_ms, "this node's clock agrees with the others again")
+            }
             _ => {}
         }
     }

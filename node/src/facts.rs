@@ -22,7 +22,8 @@ impl<C: Clock> NodeAdmin<C> {
             is_outside,
             waits_for: self.waits_for(),
             groups: groups.map_or_else(Vec::new, |groups| self.replicas(groups)),
-            is_registered: groups.map(|groups| self.members.registry.standing(groups.raft.replica()) == Standing::Issued),
+            is_registered: groups
+                .map(|groups| self.members.registry.standing(groups.raft.replica()) == Standing::Issued),
             edge: self.edge.get().map(|edge| {
                 let now = self.clock.monotonic();
                 let reach = edge.reach();
@@ -70,7 +71,9 @@ impl<C: Clock> NodeAdmin<C> {
             ..ReplicaFacts::of_group(id)
         };
         // Only a replica that is being given another state is closed while its node runs.
-        let Some(group) = groups.raft.group(id) else { return ReplicaFacts { state: ReplicaState::Rebuilding, ..facts } };
+        let Some(group) = groups.raft.group(id) else {
+            return ReplicaFacts { state: ReplicaState::Rebuilding, ..facts };
+        };
         let status = group.status();
         let unheeded = group.unheeded_leader();
         let applied = status.applied.unwrap_or(LogIndex(0));

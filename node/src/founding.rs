@@ -177,7 +177,9 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
 pub(super) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own: ReplicaId) {
     let first = group.id().serial() as usize % members.len().max(1);
     // A replica that is not in the plan replaces a lost one, and is taken in by the leader.
-    let Some(turn) = members.iter().cycle().skip(first).take(members.len()).position(|member| *member == own) else { return };
+    let Some(turn) = members.iter().cycle().skip(first).take(members.len()).position(|member| *member == own) else {
+        return;
+    };
     if is_pristine(&group.status()) {
         sleep(OPENED_WITHIN + LED_WITHIN * turn as u32).await;
         if let Err(Unfounded(reason)) = initialise(group.clone(), members).await {
@@ -246,7 +248,11 @@ pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
                 match service.order(realm_entry::Body::Genesis(genesis.clone())).await {
                     Ok(answer) if answer.code == 0 => tracing::info!("the realm has begun"),
                     Ok(answer) => {
-                        tracing::error!(code = answer.code, reason = answer.reason, "the realm cannot begin as configured");
+                        tracing::error!(
+                            code = answer.code,
+                            reason = answer.reason,
+                            "the realm cannot begin as configured"
+                        );
                         sleep(REFUSED_PAUSE).await;
                     }
                     Err(error) => tracing::warn!(%error, "the realm could not begin yet"),

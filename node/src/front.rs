@@ -9,7 +9,8 @@ use std::sync::{Arc, OnceLock};
 
 use marchland_proto::cluster::directory_server::Directory;
 use marchland_proto::cluster::{
-    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply, SignInRequest,
+    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply,
+    SignInRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, peer_of};
@@ -43,7 +44,12 @@ impl<K, C> Clone for Front<K, C> {
 
 impl<K: KeyedStore, C: Clock> Front<K, C> {
     pub(super) fn new() -> Self {
-        Self { directories: Directories::default(), vaults: Vaults::default(), realm: RealmSlot::default(), past: Arc::default() }
+        Self {
+            directories: Directories::default(),
+            vaults: Vaults::default(),
+            realm: RealmSlot::default(),
+            past: Arc::default(),
+        }
     }
 
     /// Where directories are put when they are open.

@@ -9,8 +9,8 @@ use marchland_proto::storage::{DirectoryGenesis, GroupPlan, RealmGenesis, RealmW
 use marchland_raft::{BoxFuture, RaftNode};
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::{
-    AtCut, Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm, RealmClient,
-    Vault, report_to_realm,
+    AtCut, Audited, ClientOptions, Directory, DirectoryOptions, Issuer, PeerDelivery, Peers, PumpOptions, Realm,
+    RealmClient, Vault, report_to_realm,
 };
 use marchland_router_core::MapRegion;
 use marchland_storage::checkpoint::Checkpoints;
@@ -96,7 +96,8 @@ impl<S: Seams> Opening<'_, S> {
         for k in 1..=VAULTS {
             let id = GroupId::vault(world, k);
             let options = DirectoryOptions::default();
-            let vault = Vault::open(raft, (world, k), keyed.namespace(id), self.clock.clone(), &replicas, options).await?;
+            let vault =
+                Vault::open(raft, (world, k), keyed.namespace(id), self.clock.clone(), &replicas, options).await?;
             front.vaults().insert(vault.service());
             audited.insert(id, vault.service());
             stores.insert(id, vault.machine());
@@ -133,7 +134,8 @@ impl<S: Seams> Opening<'_, S> {
         let opened = opener.open_new().await?;
         let founded = opened.iter().map(|(_, group)| group.clone()).filter(|group| opener.is_founding(group.id()));
 
-        let groups: Vec<GroupId> = audited.keys().copied().chain(map.regions().iter().map(|region| region.group)).collect();
+        let groups: Vec<GroupId> =
+            audited.keys().copied().chain(map.regions().iter().map(|region| region.group)).collect();
         let plan = |group: &GroupId| plan(*group, &voters);
         let directory_genesis = DirectoryGenesis {
             world: world.0,
@@ -214,7 +216,8 @@ impl<S: Seams> Opening<'_, S> {
             return Ok(None);
         }
         // Whichever replicas the nodes have now.
-        let replicas: Vec<_> = members.realm_hosts().iter().map(|(node, _)| ReplicaId::new(*node, Incarnation(0))).collect();
+        let replicas: Vec<_> =
+            members.realm_hosts().iter().map(|(node, _)| ReplicaId::new(*node, Incarnation(0))).collect();
         let told = (self.clock.clone(), members.registry.clone());
         let realm = Realm::open(raft, store, told, &replicas, DirectoryOptions::default()).await?;
         let voters = settings.realm_voters();

@@ -53,7 +53,9 @@ pub(super) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerRe
     };
     match group.transfer_leadership(heir).await {
         Ok(()) => answer(Code::Ok, Some(heir), String::new()),
-        Err(ProposeError::NotLeader { leader, .. }) => answer(Code::NotLeader, leader, format!("{} is not led here", group.id())),
+        Err(ProposeError::NotLeader { leader, .. }) => {
+            answer(Code::NotLeader, leader, format!("{} is not led here", group.id()))
+        }
         Err(error @ ProposeError::Refused { .. }) => answer(Code::Refused, status.leader, error.to_string()),
         Err(error) => answer(Code::Unavailable, None, error.to_string()),
     }

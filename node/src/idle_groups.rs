@@ -20,8 +20,9 @@ pub(super) async fn let_rest(raft: RaftNode) {
     loop {
         sleep(LOOK_EVERY).await;
         let groups = raft.groups();
-        let keyed =
-            |group: &&Group| matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault));
+        let keyed = |group: &&Group| {
+            matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault))
+        };
         for group in groups.iter().filter(keyed).filter(|group| !group.is_at_rest()) {
             if idle.look(group.id(), &group.status(), Instant::now()) && group.rest().await {
                 tracing::debug!(group = %group.id(), "rests");

@@ -173,8 +173,11 @@ pub(super) async fn learn<S: Seams>(
             tracing::info!(waiting_for, "new data folder: waiting to learn its incarnation");
         }
         let is_lost = settings.world_exists && !folder.is_anew();
-        let doubt =
-            if is_lost { ". Its data folder is empty, but it was part of the world: is the disk not mounted?" } else { "" };
+        let doubt = if is_lost {
+            ". Its data folder is empty, but it was part of the world: is the disk not mounted?"
+        } else {
+            ""
+        };
         waits(format!("{waiting_for}{doubt}"));
         round = round.wrapping_add(1);
         sleep(PAUSE).await;
@@ -190,7 +193,11 @@ pub(super) async fn learn<S: Seams>(
     Ok(issued)
 }
 
-async fn ask<S: Seams>(peers: &Peers<S::Transport>, (node, address): (NodeId, &str), request: RegisterRequest) -> Heard {
+async fn ask<S: Seams>(
+    peers: &Peers<S::Transport>,
+    (node, address): (NodeId, &str),
+    request: RegisterRequest,
+) -> Heard {
     let mut client = Grpc::over(peers.channel(node, address));
     match timeout(ASK_WITHIN, client.register(request)).await {
         Ok(Ok(reply)) => {
@@ -222,7 +229,9 @@ pub(super) async fn register<S: Seams>(
         match client.register(registration(&settings, folder, Some(own)), REGISTER_WITHIN).await {
             Ok(incarnation) if incarnation == own => return,
             Ok(other) => {
-                fatal.send_replace(Some(format!("the directory knows this data folder as incarnation {other}, it says {own}")));
+                fatal.send_replace(Some(format!(
+                    "the directory knows this data folder as incarnation {other}, it says {own}"
+                )));
                 return;
             }
             Err(DirectoryError::Refused { code: Code::Superseded, reason }) => {
@@ -255,7 +264,9 @@ pub(super) async fn stand_down(registry: Registry, own: ReplicaId, fatal: watch:
 }
 
 /// How many regions a world began with, and its record. `None` before it has begun.
-pub(super) async fn founded<K: KeyedStore>(view: &DirectoryView<K>) -> Result<Option<(usize, DirectoryGenesis)>, ReadError> {
+pub(super) async fn founded<K: KeyedStore>(
+    view: &DirectoryView<K>,
+) -> Result<Option<(usize, DirectoryGenesis)>, ReadError> {
     // In this order: the first operation is recorded before any changes the map.
     let (world, founded) = (view.world().await?, view.operations().await?.founded as usize);
     Ok(world.map(|world| (if founded == 0 { world.map.len() } else { founded }, world)))
@@ -294,7 +305,11 @@ pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
                 match service.order(Body::Genesis(genesis.clone())).await {
                     Ok(answer) if answer.code == 0 => tracing::info!("the world is made"),
                     Ok(answer) => {
-                        tracing::error!(code = answer.code, reason = answer.reason, "the world cannot be made as configured");
+                        tracing::error!(
+                            code = answer.code,
+                            reason = answer.reason,
+                            "the world cannot be made as configured"
+                        );
                         sleep(REFUSED_PAUSE).await;
                     }
                     Err(error) => tracing::warn!(%error, "the world could not be made yet"),

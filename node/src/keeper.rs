@@ -183,12 +183,15 @@ impl<T: Transport> Keeper<T> {
             let me = self.raft.replica();
             let asked: Vec<_> =
                 status.voters.iter().copied().filter(|id| id.node() != me.node() && !told.contains_key(id)).collect();
-            told.extend(join_all(asked.into_iter().map(|id| self.ask(group, id, suspicion))).await.into_iter().flatten());
+            told.extend(
+                join_all(asked.into_iter().map(|id| self.ask(group, id, suspicion))).await.into_iter().flatten(),
+            );
             let others: Vec<u64> = told.values().copied().collect();
             let verdict = judge(suspicion.own, &others, status.voters.len());
             let everyone = told.len() + 1 >= status.voters.len();
             if verdict != Verdict::Open || everyone || Instant::now() >= end {
-                let sound = told.iter().filter(|(_, hash)| Verdict::Diverged(**hash) == verdict).map(|(id, _)| *id).collect();
+                let sound =
+                    told.iter().filter(|(_, hash)| Verdict::Diverged(**hash) == verdict).map(|(id, _)| *id).collect();
                 return (verdict, sound);
             }
             sleep(ASK_PAUSE).await;

@@ -65,8 +65,16 @@ const COUNTERS: &[Counted] = &[
         Of::Node,
         "Times that the log was lost and the node rejoined as a new replica.",
     ),
-    counted("marchland_rot_found_total", Of::Each("in", &["checkpoint", "log", "journal"]), "Rot found in what is stored."),
-    counted("marchland_region_step_overruns_total", Of::Regions, "Entries that took longer to apply than rules.step_budget_ms."),
+    counted(
+        "marchland_rot_found_total",
+        Of::Each("in", &["checkpoint", "log", "journal"]),
+        "Rot found in what is stored.",
+    ),
+    counted(
+        "marchland_region_step_overruns_total",
+        Of::Regions,
+        "Entries that took longer to apply than rules.step_budget_ms.",
+    ),
     counted("marchland_region_standby_waits_total", Of::Regions, "Ticks that waited for the other replicas."),
     counted("process_cpu_seconds_total", Of::Node, "Processor time that the process used, in seconds."),
 ];
@@ -79,7 +87,11 @@ const GAUGES: &[(&str, Unit, &str)] = &[
         Unit::Seconds,
         "For how long players here have heard no owner, in seconds; 0 when all do.",
     ),
-    ("marchland_group_term", Unit::Count, "The group's term: every election, and every transfer of leadership, raises it."),
+    (
+        "marchland_group_term",
+        Unit::Count,
+        "The group's term: every election, and every transfer of leadership, raises it.",
+    ),
     (
         "marchland_group_majority_age_seconds",
         Unit::Seconds,
@@ -96,8 +108,16 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_replica_diverged", Unit::Count, "1 while the replica's state is not the majority's."),
     ("marchland_ready", Unit::Count, "1 while the node serves its players, as /readyz says."),
     ("marchland_findings", Unit::Count, "What is wrong with the node, counted; 0 when it is well."),
-    ("marchland_clock_offset_seconds", Unit::Seconds, "By how much the clock is ahead of the other nodes' clocks, in seconds."),
-    ("marchland_certificate_expiry_timestamp_seconds", Unit::Seconds, "When the certificate ends, in seconds since 1970."),
+    (
+        "marchland_clock_offset_seconds",
+        Unit::Seconds,
+        "By how much the clock is ahead of the other nodes' clocks, in seconds.",
+    ),
+    (
+        "marchland_certificate_expiry_timestamp_seconds",
+        Unit::Seconds,
+        "When the certificate ends, in seconds since 1970.",
+    ),
     ("marchland_disk_short", Unit::Count, "1 while the disk of the data folder has no room for new work."),
     ("marchland_disk_free_bytes", Unit::Bytes, "Bytes free on the disk of the data folder."),
     ("marchland_disk_reserve_bytes", Unit::Bytes, "Bytes that should be free there: storage.reserve_mb."),
@@ -133,7 +153,11 @@ pub(super) fn install() -> Result<PrometheusHandle, BuildError> {
     for (name, unit, help) in GAUGES {
         describe_gauge!(*name, *unit, *help);
     }
-    describe_histogram!(TICK_TO_FLUSH, Unit::Seconds, "From a tick's arrival until all frames were written, in seconds.");
+    describe_histogram!(
+        TICK_TO_FLUSH,
+        Unit::Seconds,
+        "From a tick's arrival until all frames were written, in seconds."
+    );
     describe_histogram!(OLD[0], Unit::Milliseconds, "The same in milliseconds; its old name.");
     let (_, _) = (histogram!(TICK_TO_FLUSH), histogram!(OLD[0]));
     for name in ["marchland_edge_clients", "marchland_disk_short"] {
@@ -188,7 +212,8 @@ fn set_gauges(node: &NodeFacts, host: &Host) {
         gauge!("marchland_replica_lag_entries", "group" => group.clone()).set(lag as f64);
         let halted = matches!(replica.state, ReplicaState::Halted { .. });
         gauge!("marchland_replica_halted", "group" => group.clone()).set(flag(halted));
-        gauge!("marchland_replica_failed", "group" => group).set(flag(matches!(replica.state, ReplicaState::Failed { .. })));
+        gauge!("marchland_replica_failed", "group" => group)
+            .set(flag(matches!(replica.state, ReplicaState::Failed { .. })));
     }
     if let Some(edge) = &node.edge {
         gauge!("marchland_edge_unserved_seconds").set(edge.unserved.unwrap_or_default().as_secs_f64());
@@ -202,7 +227,8 @@ fn set_gauges(node: &NodeFacts, host: &Host) {
             Certificate::Authority => "authority",
             Certificate::Players => "players",
         };
-        gauge!("marchland_certificate_expiry_timestamp_seconds", "certificate" => of).set(certificate.ends_ms as f64 / 1e3);
+        gauge!("marchland_certificate_expiry_timestamp_seconds", "certificate" => of)
+            .set(certificate.ends_ms as f64 / 1e3);
     }
     if let Some(disk) = node.disk {
         gauge!("marchland_disk_free_bytes").set(disk.free_bytes as f64);
@@ -240,7 +266,13 @@ mod tests {
 
     fn named() -> BTreeSet<&'static str> {
         let gauges = GAUGES.iter().map(|(name, ..)| *name);
-        COUNTERS.iter().map(|counter| counter.name).chain(gauges).chain([TICK_TO_FLUSH]).chain(OLD.iter().copied()).collect()
+        COUNTERS
+            .iter()
+            .map(|counter| counter.name)
+            .chain(gauges)
+            .chain([TICK_TO_FLUSH])
+            .chain(OLD.iter().copied())
+            .collect()
     }
 
     /// Names in a text that are written like those of metrics, after `before`.

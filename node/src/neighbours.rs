@@ -93,7 +93,9 @@ impl<T: Transport> Neighbours<T> {
                 }
             };
         }
-        told.get(&group).copied().or_else(|| self.members.inside().into_iter().find(|node| *node != self.raft.replica().node()))
+        told.get(&group)
+            .copied()
+            .or_else(|| self.members.inside().into_iter().find(|node| *node != self.raft.replica().node()))
     }
 
     async fn send(&self, node: NodeId, address: &str, posts: Vec<GhostPost>) -> Option<GhostAnswer> {

@@ -97,7 +97,8 @@ mod tests {
     #[test]
     fn a_note_is_of_one_world_and_goes_only_when_the_data_is_gone() {
         let folder = tempfile::tempdir().unwrap();
-        let (file, config) = (&folder.path().join("node.toml"), &NodeConfig { data: folder.path().join("data"), ..sample() });
+        let (file, config) =
+            (&folder.path().join("node.toml"), &NodeConfig { data: folder.path().join("data"), ..sample() });
         assert!(!was_part(file, config));
         leave(file, config);
         assert!(was_part(file, config));

@@ -75,7 +75,11 @@ mod tests {
                 assert!(all >= (limits.connections_max + 1) as u64 || open_files < 128, "{open_files}: {limits:?}");
                 assert_eq!(needed.is_some(), limits.connections_max < connections);
                 if let Some(needed) = needed {
-                    assert_eq!(fit(asked(connections), needed, 2).1, None, "{connections} connections fit into {needed} files");
+                    assert_eq!(
+                        fit(asked(connections), needed, 2).1,
+                        None,
+                        "{connections} connections fit into {needed} files"
+                    );
                 }
             }
         }

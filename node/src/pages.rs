@@ -73,7 +73,8 @@ pub(super) fn pages<C: Clock>(
         Some(development) => Some(read_seed(&development.token_key).map_err(anyhow::Error::msg)?),
         None => None,
     };
-    let mints_for_anyone = config.development.as_ref().is_some_and(|development| development.tokens_for == TokensFor::Anyone);
+    let mints_for_anyone =
+        config.development.as_ref().is_some_and(|development| development.tokens_for == TokensFor::Anyone);
     warn_of_development(config, mints_for_anyone);
     let own = config.members.iter().find(|m| m.node == config.node);
     let host = admin.host.clone();
@@ -92,7 +93,8 @@ pub(super) fn pages<C: Clock>(
 
 /// Listens for them. Before anything is opened, so that a port in use is told at once.
 pub(super) fn listen(config: &NodeConfig) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(&config.listen.http).with_context(|| format!("cannot listen on {} (listen.http)", config.listen.http))
+    TcpListener::bind(&config.listen.http)
+        .with_context(|| format!("cannot listen on {} (listen.http)", config.listen.http))
 }
 
 /// A section that belongs on a developer's machine must not go into service unseen.

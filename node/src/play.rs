@@ -16,7 +16,12 @@ pub fn open_json(side_m: f32, grid: GridConfig) -> String {
 ///
 /// # Errors
 /// None that can happen: numbers and texts can always be written.
-pub fn map_json(ground: &TileGround, kinds: &[u8], kind_names: &[String], grid: GridConfig) -> serde_json::Result<String> {
+pub fn map_json(
+    ground: &TileGround,
+    kinds: &[u8],
+    kind_names: &[String],
+    grid: GridConfig,
+) -> serde_json::Result<String> {
     let GridConfig { columns, rows } = grid;
     let [width, height] = ground.size();
     let tiles = (0..height as i32).flat_map(|z| (0..width as i32).map(move |x| (x, z)));
@@ -41,12 +46,15 @@ struct MapJson<'a> {
 pub fn guide_json(guide: Option<&Guide>) -> String {
     let Some(guide) = guide else { return "null".to_owned() };
     let kinds = guide.kinds.iter();
-    let kinds =
-        kinds.map(|kind| json!({ "code": kind.code, "name": kind.name, "colour": kind.colour, "look": fields(kind.look) }));
+    let kinds = kinds
+        .map(|kind| json!({ "code": kind.code, "name": kind.name, "colour": kind.colour, "look": fields(kind.look) }));
     let actions = guide.actions.iter().map(|action| {
         json!({ "code": action.code, "name": action.name, "takes": fields(action.takes), "answers": fields(action.answers) })
     });
-    let events = guide.events.iter().map(|event| json!({ "kind": event.kind, "name": event.name, "tells": fields(event.tells) }));
+    let events = guide
+        .events
+        .iter()
+        .map(|event| json!({ "kind": event.kind, "name": event.name, "tells": fields(event.tells) }));
     let own = guide.own.map(|own| json!({ "action": own.action, "event": own.event, "tells": fields(own.tells) }));
     json!({
         "kinds": kinds.collect::<Vec<_>>(),

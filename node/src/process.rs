@@ -104,7 +104,12 @@ fn check(path: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> {
     for flaw in &flaws {
         eprintln!("{flaw}");
     }
-    anyhow::ensure!(flaws.is_empty(), "{} cannot be used: {} of what it names must be mended", path.display(), flaws.len());
+    anyhow::ensure!(
+        flaws.is_empty(),
+        "{} cannot be used: {} of what it names must be mended",
+        path.display(),
+        flaws.len()
+    );
     println!("{} is valid", path.display());
     Ok(ExitCode::SUCCESS)
 }
@@ -118,7 +123,8 @@ fn start_anew(config: &NodeConfig) -> anyhow::Result<ExitCode> {
     // Refuses a folder that is not there, is not this node's, or is in use.
     FolderOwner::read(&RealDisk, &config.data)?;
     let entropy = crate::seams::SystemEntropy;
-    let aside = DataFolder::open(RealDisk, &config.data, config.node_id(), 0, &entropy)?.start_anew("rejoin", &entropy)?;
+    let aside =
+        DataFolder::open(RealDisk, &config.data, config.node_id(), 0, &entropy)?.start_anew("rejoin", &entropy)?;
     println!(
         "what node {} kept is in {} now; start it again, and it takes its place as a new replica",
         config.node,
@@ -137,7 +143,9 @@ pub fn keep_files_private() {
 /// default leaves every thread with a heap of its own that only grows: measured, a third of a crowd's memory.
 fn give_memory_back() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    for (option, value) in [(libc::M_ARENA_MAX, 2), (libc::M_TRIM_THRESHOLD, 256 * 1024), (libc::M_MMAP_THRESHOLD, 128 * 1024)] {
+    for (option, value) in
+        [(libc::M_ARENA_MAX, 2), (libc::M_TRIM_THRESHOLD, 256 * 1024), (libc::M_MMAP_THRESHOLD, 128 * 1024)]
+    {
         // SAFETY: plain call; called before any other thread is started.
         if unsafe { libc::mallopt(option, value) } == 0 {
             tracing::warn!(option, value, "the allocator does not take an option");
@@ -151,9 +159,11 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     match cores / 4 {
         0 | 1 => tokio::runtime::Builder::new_current_thread().enable_all().build(),
-        workers => {
-            tokio::runtime::Builder::new_multi_thread().worker_threads(workers).thread_name("cluster").enable_all().build()
-        }
+        workers => tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(workers)
+            .thread_name("cluster")
+            .enable_all()
+            .build(),
     }
 }
 

@@ -89,8 +89,11 @@ impl<S: Seams> RegionOpener<S> {
         let count = operations.regions.max(self.first_map.regions().len() as u32);
         let groups = (1..=count).map(|number| GroupId::region(self.settings.world, RegionId(number)));
         let new = busiest_first(&self.raft, groups.filter(|group| self.service.region(*group).is_none()).collect());
-        let opened: Vec<Opened> =
-            futures::stream::iter(new).map(|group| self.open(group, &operations)).buffered(OPENED_AT_ONCE).try_collect().await?;
+        let opened: Vec<Opened> = futures::stream::iter(new)
+            .map(|group| self.open(group, &operations))
+            .buffered(OPENED_AT_ONCE)
+            .try_collect()
+            .await?;
         for (machine, group) in &opened {
             super::metrics::begin_groups(&[group.id()]);
             self.service.add(machine.clone());
@@ -102,7 +105,9 @@ impl<S: Seams> RegionOpener<S> {
         let region = RegionId(group.serial());
         let genesis = match operations.model.clone().filter(|_| !self.is_founding(group)) {
             // Any map without the region makes it spare. The directory's first message has the true one.
-            Some(model) => Genesis { region: region.0, map: vec![self.first_map.entrance().record()], map_epoch: 0, ..model },
+            Some(model) => {
+                Genesis { region: region.0, map: vec![self.first_map.entrance().record()], map_epoch: 0, ..model }
+            }
             None => self.genesis(region),
         };
         let machine = self.served.game.region(RegionMachineOptions {

@@ -195,7 +195,10 @@ mod tests {
         watched.look(false);
         put("a", "2");
         watched.look(false);
-        assert!(watched.refused.as_ref().is_some_and(|refused| !refused.told), "somebody may be about to replace the other one");
+        assert!(
+            watched.refused.as_ref().is_some_and(|refused| !refused.told),
+            "somebody may be about to replace the other one"
+        );
         watched.look(false);
         assert!(watched.refused.as_ref().is_some_and(|refused| refused.told), "nobody is");
         put("b", "2");

@@ -54,7 +54,9 @@ impl<C: Clock> NodeAdmin<C> {
             Ok(state) => Some(state),
             // Nobody runs the region: it is as it was left.
             Err(_) if region.rules().borrow().complete => None,
-            Err(_) if rules.waits && raft.fits().iter().all(|(_, fit)| fit.waits()) => return refuse(Code::Refused, UNFINISHED),
+            Err(_) if rules.waits && raft.fits().iter().all(|(_, fit)| fit.waits()) => {
+                return refuse(Code::Refused, UNFINISHED);
+            }
             Err(error) => return refuse(Code::Unavailable, error),
         };
         point!("rules.before_try");
@@ -83,12 +85,18 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
     }
     if rules.waits && !rules.complete {
         if !raft.heirs().is_empty() {
-            return refuse(Code::Unavailable, "its leader cannot run the region, and is about to hand it to a node that can");
+            return refuse(
+                Code::Unavailable,
+                "its leader cannot run the region, and is about to hand it to a node that can",
+            );
         }
         return refuse(Code::Refused, UNFINISHED);
     }
     if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
-        return refuse(Code::Unavailable, "no replica waits for other rules, as far as the owner of the region was told");
+        return refuse(
+            Code::Unavailable,
+            "no replica waits for other rules, as far as the owner of the region was told",
+        );
     }
     point!("rules.ordered");
     match raft.propose(order_rules(wanted, false).into()).await {

@@ -116,7 +116,9 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         let look = self.look_at_checkpoint(&info).await;
         match look {
             Look::Sound => {}
-            Look::Unknown(reason) => tracing::debug!(path = %info.path.display(), reason, "checkpoint was not looked at"),
+            Look::Unknown(reason) => {
+                tracing::debug!(path = %info.path.display(), reason, "checkpoint was not looked at")
+            }
             Look::Rot(reason) => {
                 self.rotten("checkpoint", &reason);
                 match self.checkpoints.set_one_aside(&info, "rotten") {
@@ -158,7 +160,9 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         let segment = &segments[at];
         match self.look_at_segment(segments, at).await {
             Look::Sound => {}
-            Look::Unknown(reason) => tracing::debug!(path = %segment.path.display(), reason, "segment was not looked at"),
+            Look::Unknown(reason) => {
+                tracing::debug!(path = %segment.path.display(), reason, "segment was not looked at")
+            }
             Look::Rot(reason) => {
                 self.rotten(if segment.live { "log" } else { "journal" }, &reason);
                 if segment.live {

@@ -104,8 +104,9 @@ pub struct Member {
 impl NodeSettings {
     /// From a configuration that was checked. Reads the key files that it names, those of [`NodeSettings::accounts`] aside.
     pub fn from_config(config: &NodeConfig) -> Result<Self, NodeError> {
-        let unreadable =
-            |path: &PathBuf, error: std::io::Error| NodeError::Settings(format!("cannot read {}: {error}", path.display()));
+        let unreadable = |path: &PathBuf, error: std::io::Error| {
+            NodeError::Settings(format!("cannot read {}: {error}", path.display()))
+        };
         let mb = |n: u64| n * 1024 * 1024;
         let token_key = match &config.development {
             Some(development) => read_seed(&development.token_key).map_err(NodeError::Settings)?.public_key(),
@@ -116,7 +117,10 @@ impl NodeSettings {
         let admin_token = match &config.admin {
             Some(admin) => {
                 let text = text::read(&admin.token_file).map_err(|e| unreadable(&admin.token_file, e))?;
-                Some(AdminToken::new(text.trim()).ok_or_else(|| NodeError::Settings("the admin token is empty".into()))?)
+                Some(
+                    AdminToken::new(text.trim())
+                        .ok_or_else(|| NodeError::Settings("the admin token is empty".into()))?,
+                )
             }
             None => None,
         };
@@ -128,8 +132,11 @@ impl NodeSettings {
             }
             None => None,
         };
-        let member =
-            |m: &MemberConfig| Member { grpc: m.grpc.clone(), ws: m.ws.clone(), http: m.http.clone().unwrap_or_default() };
+        let member = |m: &MemberConfig| Member {
+            grpc: m.grpc.clone(),
+            ws: m.ws.clone(),
+            http: m.http.clone().unwrap_or_default(),
+        };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
             cluster: config.cluster.clone(),
@@ -144,7 +151,8 @@ impl NodeSettings {
             members: config.members.iter().map(|m| (NodeId(m.node), member(m))).collect(),
             joins: config.join,
             zone: config.zone.clone(),
-            world_section: toml::to_string(&config.world).map_err(|error| NodeError::Settings(format!("world: {error}")))?,
+            world_section: toml::to_string(&config.world)
+                .map_err(|error| NodeError::Settings(format!("world: {error}")))?,
             realm: config.realm_hosts(),
             log: LogOptions {
                 segment_bytes: mb(config.storage.segment_mb),
@@ -152,7 +160,10 @@ impl NodeSettings {
                 reserve_bytes: mb(config.storage.reserve_mb) / 2,
                 ..LogOptions::default()
             },
-            checkpoints: CheckpointOptions { retain_bytes: mb(config.storage.retain_mb), ..CheckpointOptions::default() },
+            checkpoints: CheckpointOptions {
+                retain_bytes: mb(config.storage.retain_mb),
+                ..CheckpointOptions::default()
+            },
             keyed: KeyedOptions {
                 cache_bytes: mb(config.storage.keyed_cache_mb),
                 engine: match config.storage.keyed_engine {

@@ -142,7 +142,11 @@ impl Source {
         let wrong = fetched.err().map(|error| format!("{error:#}"));
         match (&self.told, &wrong) {
             (before, Some(error)) if before.as_ref() != Some(error) => {
-                tracing::error!(url = self.url, error, "the site gives no keys: those that were fetched before go on counting");
+                tracing::error!(
+                    url = self.url,
+                    error,
+                    "the site gives no keys: those that were fetched before go on counting"
+                );
             }
             (Some(_), None) => tracing::info!(url = self.url, "the site gives its keys again"),
             _ => {}
@@ -159,12 +163,14 @@ mod tests {
 
     use super::*;
 
-    const KEYS: &str = r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
+    const KEYS: &str =
+        r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
 
     /// A site on loopback that answers as it is told, once for each connection.
     fn site() -> (String, Arc<Mutex<String>>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (url, says) = (format!("http://{}/jwks", listener.local_addr().unwrap()), Arc::new(Mutex::new(String::new())));
+        let (url, says) =
+            (format!("http://{}/jwks", listener.local_addr().unwrap()), Arc::new(Mutex::new(String::new())));
         let answer = says.clone();
         std::thread::Builder::new()
             .spawn(move || {

@@ -63,8 +63,9 @@ impl Sleepers {
     /// How many regions of a map need not know it yet.
     pub(super) fn count(&self, map_epoch: u64, map: &[Neighbour]) -> u32 {
         let held = self.held();
-        map.iter().filter(|ground| held.get(&GroupId(ground.group)).is_some_and(|held| held.map_epoch == map_epoch)).count()
-            as u32
+        map.iter()
+            .filter(|ground| held.get(&GroupId(ground.group)).is_some_and(|held| held.map_epoch == map_epoch))
+            .count() as u32
     }
 
     /// Delivers the directory's messages while its replica here leads, until the group stops.
@@ -75,8 +76,11 @@ impl Sleepers {
         delivery: Arc<impl Deliver>,
     ) {
         let (group, mut posted) = (directory.group().id(), machine.posted());
-        let outbox =
-            Sparing { outbox: KeyedOutbox::new(directory, posted.clone()), records: machine.records(), sleepers: self.clone() };
+        let outbox = Sparing {
+            outbox: KeyedOutbox::new(directory, posted.clone()),
+            records: machine.records(),
+            sleepers: self.clone(),
+        };
         let pump = ChannelPump::new(group, Arc::new(outbox), delivery, PumpOptions::default());
         let mut pump = std::pin::pin!(pump.run(machine.roles()));
         loop {
@@ -92,12 +96,15 @@ impl Sleepers {
 
     /// The last of these messages, if none of them concerns the region.
     async fn may_wait(&self, group: GroupId, messages: &[ChannelMessage]) -> Option<Held> {
-        let last = messages.last().filter(|last| matches!(last.body, Some(Body::MapChange(_))) && self.sleeps(group))?;
+        let last =
+            messages.last().filter(|last| matches!(last.body, Some(Body::MapChange(_))) && self.sleeps(group))?;
         let census = timeout(LOOK_EVERY, self.regions.region(group)?.census()).await.ok()?;
         // A split waits for its new region to take a first map, which may equal the one that it was born with.
         let known = census.filter(|census| census.map_epoch.0 > 0)?.map;
         let is_known = |message: &ChannelMessage| match &message.body {
-            Some(Body::MapChange(new)) => new.map.len() == known.len() && new.map.iter().all(|ground| known.contains(ground)),
+            Some(Body::MapChange(new)) => {
+                new.map.len() == known.len() && new.map.iter().all(|ground| known.contains(ground))
+            }
             _ => false,
         };
         messages.iter().all(is_known).then_some(Held { seq: last.seq, map_epoch: last.map_epoch })
@@ -112,8 +119,9 @@ impl<O: Outbox, K: KeyedStore> Outbox for Sparing<O, K> {
     async fn receivers(&self) -> Result<Vec<GroupId>, OutboxError> {
         let channels = self.records.channels().await.map_err(|error| OutboxError(error.to_string()))?;
         let held = self.sleepers.held();
-        let is_due =
-            |c: &&DirectoryChannel| c.posted_seq > held.get(&GroupId(c.group)).map_or(0, |held| held.seq).max(c.acked_seq);
+        let is_due = |c: &&DirectoryChannel| {
+            c.posted_seq > held.get(&GroupId(c.group)).map_or(0, |held| held.seq).max(c.acked_seq)
+        };
         Ok(channels.iter().filter(is_due).map(|channel| GroupId(channel.group)).collect())
     }
 

@@ -56,12 +56,17 @@ pub(super) async fn spread(raft: RaftNode, members: Members) {
             let to = status.voters.iter().copied().find(|voter| voter.node() == preferred);
             let looked = watched.entry(group.id()).or_default().look(&status, Instant::now());
             if let Some(to) = to.filter(|to| {
-                looked && due.len() < AT_ONCE && is_live(&status, *to) && *to != raft.replica() && group.can_take_over(*to)
+                looked
+                    && due.len() < AT_ONCE
+                    && is_live(&status, *to)
+                    && *to != raft.replica()
+                    && group.can_take_over(*to)
             }) {
                 due.push((group.clone(), to));
             }
         }
-        let handed = due.into_iter().map(|(group, to)| async move { (group.id(), to, group.transfer_leadership(to).await) });
+        let handed =
+            due.into_iter().map(|(group, to)| async move { (group.id(), to, group.transfer_leadership(to).await) });
         for (group, to, outcome) in join_all(handed).await {
             match outcome {
                 Ok(()) => tracing::info!(%group, %to, "leadership is spread: handed over"),
@@ -109,7 +114,8 @@ impl Leadership {
             return false;
         }
         // Leaders that fell after a moment, as when a world begins, gave nothing away.
-        let given = |(before, first, last): (_, Instant, Instant)| last >= first + SETTLED_AFTER && is_live(status, before);
+        let given =
+            |(before, first, last): (_, Instant, Instant)| last >= first + SETTLED_AFTER && is_live(status, before);
         let keeps = *self.keeps.get_or_insert_with(|| self.before.is_some_and(given));
         !keeps
     }

@@ -49,8 +49,11 @@ impl<S: Seams> Storage<S> {
     pub(super) fn open(seams: &S, settings: &NodeSettings, folder: DataFolder<S::Disk>) -> Result<Self, NodeError> {
         let disk = seams.disk();
         let wall = seams.clock();
-        let log_options =
-            LogOptions { salt: folder.id().salt(), wall_clock: Some(Arc::new(move || wall.wall_ms())), ..settings.log.clone() };
+        let log_options = LogOptions {
+            salt: folder.id().salt(),
+            wall_clock: Some(Arc::new(move || wall.wall_ms())),
+            ..settings.log.clone()
+        };
         let (log, writer) = SharedLog::open(disk.clone(), &folder.log_dir(), log_options)?;
         let writer_end = seams.run_log_writer(writer)?;
         let checkpoints = Checkpoints::open(disk, &folder.checkpoints_dir(), settings.checkpoints)?;
@@ -152,10 +155,12 @@ impl<'a, S: Seams> Start<'a, S> {
         }
         // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
         if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
-            incarnation::find_world::<S>(peers, settings, &self.members, &disk, |what| source.waits(Some(what))).await?;
+            incarnation::find_world::<S>(peers, settings, &self.members, &disk, |what| source.waits(Some(what)))
+                .await?;
             source.waits(Some(OPENS_FOLDER.into()));
         }
-        let mut folder = DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
+        let mut folder =
+            DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
         if folder.has_lost_log()? {
             // It has forgotten its votes, so it must not speak as who it was.
             let aside = folder.start_anew("lost-log", &seams.entropy())?;
@@ -271,7 +276,8 @@ impl<'a, S: Seams> Start<'a, S> {
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
             ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
         };
-        let (edge, workers) = Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
+        let (edge, workers) =
+            Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
         edge.set_peers(self.members.for_edge());
         let told = edge.clone();
         self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())));

@@ -163,7 +163,10 @@ mod tests {
     fn token_errors_are_sent_as_bad_token_with_a_cause() {
         for code in Code::ALL {
             let (outer, cause) = (code.outer() as u32, code.cause());
-            assert!(outer <= Code::TooManyCharacters as u32, "{code:?} would be sent to older clients that do not know it");
+            assert!(
+                outer <= Code::TooManyCharacters as u32,
+                "{code:?} would be sent to older clients that do not know it"
+            );
             assert_eq!(Code::inner(outer, cause), code as u32);
         }
         assert_eq!((Code::TokenExpired.outer(), Code::TokenExpired.cause()), (Code::BadToken, 27));

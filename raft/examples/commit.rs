@@ -4,7 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate};
+use marchland_proto::net::{
+    ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate,
+};
 use marchland_raft::testkit::commit_latencies;
 use marchland_storage::disk::{Disk, DiskFile, RealDisk};
 use marchland_storage::log::{LogOptions, SharedLog};

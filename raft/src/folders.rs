@@ -58,7 +58,8 @@ impl Folders {
     pub(crate) fn of(call: &MetadataMap) -> Self {
         let text = call.get(HEADER).and_then(|value| value.to_str().ok());
         let tag = |text| u64::from_str_radix(text, 16).ok().map(FolderTag);
-        let folders = text.and_then(|text| text.split_once('-')).and_then(|(own, expected)| Some((tag(own)?, tag(expected)?)));
+        let folders =
+            text.and_then(|text| text.split_once('-')).and_then(|(own, expected)| Some((tag(own)?, tag(expected)?)));
         folders.map_or_else(Self::default, |(own, expected)| Self { own, expected })
     }
 }

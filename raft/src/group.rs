@@ -379,7 +379,9 @@ impl Group {
         Box::pin(async move {
             let inner = &self.0;
             if command.len() > LOG_ENTRY_MAX_BYTES - RECORD_BYTES {
-                return Err(self.refused(format!("command of {} bytes, at most {LOG_ENTRY_MAX_BYTES} fit", command.len())));
+                return Err(
+                    self.refused(format!("command of {} bytes, at most {LOG_ENTRY_MAX_BYTES} fit", command.len()))
+                );
             }
             self.check_running()?;
             if let Some(halt) = inner.state.halts().halted() {
@@ -430,12 +432,15 @@ impl Group {
             match status.halted {
                 Some(halt) if halt.index == index => {}
                 Some(halt) => {
-                    return Err(self.refused(format!("entry {index} is not where it halts, which is entry {}", halt.index)));
+                    return Err(
+                        self.refused(format!("entry {index} is not where it halts, which is entry {}", halt.index))
+                    );
                 }
                 None => {
-                    return Err(
-                        self.refused(format!("it does not halt; entry {} is applied", status.applied.unwrap_or_default()))
-                    );
+                    return Err(self.refused(format!(
+                        "it does not halt; entry {} is applied",
+                        status.applied.unwrap_or_default()
+                    )));
                 }
             }
             let deadline = Duration::from_millis(self.0.timings.chunk_ms);
@@ -521,9 +526,11 @@ impl Group {
     #[must_use]
     pub fn heirs(&self) -> Vec<ReplicaId> {
         let status = self.status();
-        let furthest = |id: &ReplicaId| status.matched.iter().find(|(other, _)| other == id).and_then(|(_, matched)| *matched);
+        let furthest =
+            |id: &ReplicaId| status.matched.iter().find(|(other, _)| other == id).and_then(|(_, matched)| *matched);
         let standby = &self.0.standby;
-        let fit = |id: &ReplicaId| Some(*id) != status.leader && !standby.is_short_of_room(*id) && !standby.fit(*id).waits();
+        let fit =
+            |id: &ReplicaId| Some(*id) != status.leader && !standby.is_short_of_room(*id) && !standby.fit(*id).waits();
         // Who has the log and not the state would first apply what it missed, or stands still.
         let applied = status.applied.unwrap_or(LogIndex(0));
         let is_behind = |id: &ReplicaId| standby.lag_of(*id, applied) > CAUGHT_UP;
@@ -536,7 +543,11 @@ impl Group {
     #[must_use]
     pub fn can_take_over(&self, member: ReplicaId) -> bool {
         // Nobody reports during a rest, which begins only when all is applied.
-        let lag = if self.is_at_rest() { 0 } else { self.0.standby.lag_of(member, self.status().applied.unwrap_or(LogIndex(0))) };
+        let lag = if self.is_at_rest() {
+            0
+        } else {
+            self.0.standby.lag_of(member, self.status().applied.unwrap_or(LogIndex(0)))
+        };
         lag <= CAUGHT_UP && self.heirs().contains(&member)
     }
 
@@ -549,7 +560,9 @@ impl Group {
             self.check_running()?;
             match self.0.raft.initialize(members).await {
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-                Err(RaftError::APIError(error @ InitializeError::NotInMembers(_))) => Err(self.refused(error.to_string())),
+                Err(RaftError::APIError(error @ InitializeError::NotInMembers(_))) => {
+                    Err(self.refused(error.to_string()))
+                }
                 Err(RaftError::Fatal(fatal)) => Err(self.stopped(self.0.reason(&fatal))),
             }
         })
@@ -569,7 +582,9 @@ impl Group {
             let read = self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex);
             match tokio::time::timeout(self.0.propose, read).await {
                 Ok(Ok(read)) => Ok(LogIndex(read.index())),
-                Ok(Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward)))) => Err(self.forward(&forward)),
+                Ok(Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward)))) => {
+                    Err(self.forward(&forward))
+                }
                 Ok(Err(RaftError::APIError(error @ LinearizableReadError::QuorumNotEnough(_)))) => {
                     Err(self.refused(error.to_string()))
                 }

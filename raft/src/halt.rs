@@ -178,7 +178,9 @@ impl Halts {
                 return Way::Superseded;
             }
             match self.help.lock().unwrap_or_else(PoisonError::into_inner).take() {
-                Some(Help::State(snapshot)) if snapshot.applied.position.is_some_and(|last| last.index >= halt.index) => {
+                Some(Help::State(snapshot))
+                    if snapshot.applied.position.is_some_and(|last| last.index >= halt.index) =>
+                {
                     return Way::Given(snapshot);
                 }
                 Some(Help::Nowhere(index)) if has_failed && index == halt.index => return Way::Hopeless,

@@ -49,8 +49,8 @@ mod waiting;
 mod wire;
 
 pub use api::{
-    Applied, BoxFuture, Committed, Entry, Fit, GroupStatus, Halt, Machine, MachineFault, Payload, PersistError, ProposeError,
-    Role, Snapshot, SnapshotBody,
+    Applied, BoxFuture, Committed, Entry, Fit, GroupStatus, Halt, Machine, MachineFault, Payload, PersistError,
+    ProposeError, Role, Snapshot, SnapshotBody,
 };
 pub use folders::FolderTag;
 pub use group::Group;

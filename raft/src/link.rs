@@ -100,7 +100,13 @@ pub(crate) struct Link(mpsc::Sender<Request>);
 
 impl Link {
     /// Hands a request over, in order with those before it, and waits for the answer.
-    pub(crate) async fn call(&self, group: GroupId, body: Body, haste: Haste, deadline: Duration) -> Result<Body, LinkError> {
+    pub(crate) async fn call(
+        &self,
+        group: GroupId,
+        body: Body,
+        haste: Haste,
+        deadline: Duration,
+    ) -> Result<Body, LinkError> {
         let (answer, wait) = oneshot::channel();
         let exchange = async {
             let request = Request { group, body, haste, answer };
@@ -138,7 +144,8 @@ impl ChannelCell {
     }
 
     pub(crate) fn channel(&mut self) -> Result<Channel, String> {
-        let address = self.addresses.address(self.node).ok_or_else(|| format!("address of node {} is unknown", self.node))?;
+        let address =
+            self.addresses.address(self.node).ok_or_else(|| format!("address of node {} is unknown", self.node))?;
         match &self.current {
             Some((known, channel)) if *known == address => Ok(channel.clone()),
             _ => {
@@ -208,8 +215,9 @@ impl Endpoint {
                 Lane::Control => client.control(batches).await,
             }
         };
-        let opened =
-            tokio::time::timeout(CONNECT_TIMEOUT, open).await.map_err(|_| format!("no stream within {CONNECT_TIMEOUT:?}"))?;
+        let opened = tokio::time::timeout(CONNECT_TIMEOUT, open)
+            .await
+            .map_err(|_| format!("no stream within {CONNECT_TIMEOUT:?}"))?;
         self.descriptors.tried(opened.as_ref().err().map(|status| status as _));
         Ok((out, opened.map_err(|status| status.to_string())?.into_inner()))
     }
@@ -284,13 +292,17 @@ impl Endpoint {
 }
 
 /// Takes out what need not be sent, because an append of the same group stands behind it.
-fn part_riders(requests: impl DoubleEndedIterator<Item = Request>) -> (VecDeque<Request>, BTreeMap<GroupId, Vec<Answer>>) {
+fn part_riders(
+    requests: impl DoubleEndedIterator<Item = Request>,
+) -> (VecDeque<Request>, BTreeMap<GroupId, Vec<Answer>>) {
     let mut riders: BTreeMap<GroupId, Vec<Answer>> = BTreeMap::new();
     let mut kept = VecDeque::new();
     let mut appended = BTreeSet::new();
     for request in requests.rev() {
         match request.haste {
-            Haste::MayWait if appended.contains(&request.group) => riders.entry(request.group).or_default().push(request.answer),
+            Haste::MayWait if appended.contains(&request.group) => {
+                riders.entry(request.group).or_default().push(request.answer)
+            }
             Haste::MayWait | Haste::Now => {
                 if matches!(request.body, Body::Append(_)) {
                     appended.insert(request.group);

@@ -133,7 +133,15 @@ pub(crate) struct LogStore {
 impl LogStore {
     pub(crate) fn new(group: GroupId, log: Arc<dyn AnyLog>, fatal: Arc<FatalCell>) -> Self {
         let (progress, halts) = (Arc::new(LogProgress::new()), Arc::new(Halts::new(group)));
-        Self { group, log, progress, fatal, halts, behind: Arc::new(Behind::new()), held_up: Arc::new(watch::Sender::new(0)) }
+        Self {
+            group,
+            log,
+            progress,
+            fatal,
+            halts,
+            behind: Arc::new(Behind::new()),
+            held_up: Arc::new(watch::Sender::new(0)),
+        }
     }
 
     /// Looks in the log, and in what is appended from here on, for orders to skip entries.

@@ -22,13 +22,17 @@ use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use parking::Shared;
 use tokio::sync::{Mutex, watch};
 
-use crate::api::{Applied, BoxFuture, Entry, Halt, Machine, MachineFault, Payload, PersistError, Snapshot, SnapshotBody};
+use crate::api::{
+    Applied, BoxFuture, Entry, Halt, Machine, MachineFault, Payload, PersistError, Snapshot, SnapshotBody,
+};
 use crate::halt::{Halts, Way};
 use crate::lag::Behind;
 use crate::link::LinkError;
 use crate::log_store::LogStore;
 use crate::record;
-use crate::types::{Answer, LogId, RaftEntry, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig, log_id, position};
+use crate::types::{
+    Answer, LogId, RaftEntry, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig, log_id, position,
+};
 
 /// Entries that a machine is given at once.
 const APPLY_ENTRIES: usize = 256;
@@ -198,7 +202,8 @@ impl MachineState {
         }
         let mut rest = self.beyond_state(entries);
         // A machine that waits may find what it waits for, and stands in for nothing.
-        let mut outcome = if self.waits() { self.apply_run(rest.to_vec()).await } else { self.apply_or_skip(rest).await };
+        let mut outcome =
+            if self.waits() { self.apply_run(rest.to_vec()).await } else { self.apply_or_skip(rest).await };
         loop {
             if self.look_at_fit() && matches!(outcome, Err(NotApplied::Failed(_) | NotApplied::Halted(_))) {
                 return Ok(self.pass(entries));
@@ -341,7 +346,9 @@ impl MachineState {
                     .into());
             };
             if begin.log_id.index != next.0 {
-                return Err(self.fail(format!("restored up to {restored:?}, but the log begins at {}", begin.log_id)).into());
+                return Err(self
+                    .fail(format!("restored up to {restored:?}, but the log begins at {}", begin.log_id))
+                    .into());
             }
             next = LogIndex(last.log_id.index + 1);
             self.apply_or_skip(&entries.iter().map(to_machine).collect::<Vec<_>>()).await?;
@@ -390,7 +397,9 @@ impl MachineState {
         point!("raft.persisted");
         let before = std::mem::replace(&mut *self.durable.lock(), durable.clone()).position;
         if durable.position < before {
-            return Err(self.fail(format!("checkpoint went back from {before:?} to {:?}", durable.position)).to_string());
+            return Err(self
+                .fail(format!("checkpoint went back from {before:?} to {:?}", durable.position))
+                .to_string());
         }
         let less = |now: u64| Some(now.saturating_sub(bytes));
         // Never fails: the closure always has a value.
@@ -400,7 +409,11 @@ impl MachineState {
 }
 
 fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
-    panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no text")
+    panic
+        .downcast_ref::<&str>()
+        .copied()
+        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
+        .unwrap_or("no text")
 }
 
 pub(crate) fn meta_of(applied: &Applied) -> io::Result<SnapshotMeta> {

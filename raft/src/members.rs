@@ -25,7 +25,8 @@ impl Group {
     #[must_use]
     pub fn has_settled_members(&self) -> bool {
         let since = *self.0.raft().metrics().borrow_watched().membership_config.log_id();
-        self.joint_goal().is_none() && since.zip(self.applied()).is_some_and(|(since, applied)| since.index <= applied.index.0)
+        self.joint_goal().is_none()
+            && since.zip(self.applied()).is_some_and(|(since, applied)| since.index <= applied.index.0)
     }
 
     /// Adds a replica that receives entries and does not vote. Returns when that is committed, not when it caught up.

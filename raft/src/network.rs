@@ -13,10 +13,12 @@ use futures::{Stream, StreamExt};
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_types::{GroupId, LogIndex, ReplicaId};
 use openraft::error::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::{Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RPCTypes};
+use openraft::network::{
+    Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RPCTypes,
+};
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory};
 use tokio::sync::Semaphore;
@@ -73,7 +75,17 @@ impl Links {
         connector: Connector,
     ) -> Self {
         let sending = Semaphore::new(limits.snapshots_at_once);
-        Self { me, folder, timings, limits, addresses, connector, descriptors: Arc::default(), sending, peers: Mutex::default() }
+        Self {
+            me,
+            folder,
+            timings,
+            limits,
+            addresses,
+            connector,
+            descriptors: Arc::default(),
+            sending,
+            peers: Mutex::default(),
+        }
     }
 
     /// What a call to a replica says of folders.
@@ -114,7 +126,13 @@ impl Links {
     }
 
     /// Asks a peer something that is no matter of the raft library.
-    pub(crate) async fn ask(&self, to: ReplicaId, group: GroupId, body: Body, deadline: Duration) -> Result<Body, LinkError> {
+    pub(crate) async fn ask(
+        &self,
+        to: ReplicaId,
+        group: GroupId,
+        body: Body,
+        deadline: Duration,
+    ) -> Result<Body, LinkError> {
         self.link(to, Lane::Control)?.call(group, body, Haste::Now, deadline).await
     }
 
@@ -198,9 +216,13 @@ fn unreachable(why: impl ToString) -> Failure {
 impl Network {
     fn failure(&self, error: LinkError, action: RPCTypes) -> Failure {
         match error {
-            LinkError::Timeout(timeout) => RPCError::Timeout(Timeout { action, id: self.links.me.0, target: self.to.0, timeout }),
+            LinkError::Timeout(timeout) => {
+                RPCError::Timeout(Timeout { action, id: self.links.me.0, target: self.to.0, timeout })
+            }
             // A refusal does not go away by asking again at once.
-            error @ (LinkError::Unreachable(_) | LinkError::Behind { .. } | LinkError::Refused(_)) => unreachable(error),
+            error @ (LinkError::Unreachable(_) | LinkError::Behind { .. } | LinkError::Refused(_)) => {
+                unreachable(error)
+            }
         }
     }
 
@@ -304,7 +326,11 @@ impl NetStreamAppend<TypeConfig> for Network {
 }
 
 impl NetVote<TypeConfig> for Network {
-    async fn vote(&mut self, request: VoteRequest<TypeConfig>, option: RPCOption) -> Result<VoteResponse<TypeConfig>, Failure> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, Failure> {
         self.ask(&request, false, option).await
     }
 
@@ -367,8 +393,13 @@ impl NetSnapshot<TypeConfig> for Network {
             // Closed by nobody.
             let _turn = links.sending.acquire().await;
             let channel = links.snapshot_channel(self.to)?;
-            let outgoing =
-                Outgoing { group: self.group, from: links.me, to: self.to, vote: Some(vote), timings: links.timings.clone() };
+            let outgoing = Outgoing {
+                group: self.group,
+                from: links.me,
+                to: self.to,
+                vote: Some(vote),
+                timings: links.timings.clone(),
+            };
             snapshots::send(channel, links.folders(self.to), outgoing, snapshot.snapshot).await
         };
         tokio::pin!(cancel);

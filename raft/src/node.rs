@@ -252,7 +252,8 @@ impl NodeInner {
             let config = self.options.config(id).map_err(|e| recovery(e.to_string()))?;
             let standby = Arc::new(Standby::default());
             let probe = Arc::new(self.options.probe());
-            let factory = Factory { group: id, links: self.links.clone(), standby: standby.clone(), probe: probe.clone() };
+            let factory =
+                Factory { group: id, links: self.links.clone(), standby: standby.clone(), probe: probe.clone() };
             let me = self.me().0;
             // What was committed above the restored state is applied once a leader says so.
             let raft = Raft::new(me, config, factory, store.clone(), MachineAdapter(state.clone())).await;
@@ -409,7 +410,11 @@ impl RaftNode {
     ///
     /// # Errors
     /// None does.
-    pub fn state_of_peer<'a>(&'a self, id: GroupId, peers: &'a [ReplicaId]) -> BoxFuture<'a, Result<Snapshot, OpenError>> {
+    pub fn state_of_peer<'a>(
+        &'a self,
+        id: GroupId,
+        peers: &'a [ReplicaId],
+    ) -> BoxFuture<'a, Result<Snapshot, OpenError>> {
         Box::pin(async move { Ok(self.fetch_any(id, peers, LogIndex(0)).await?.1) })
     }
 
@@ -426,7 +431,12 @@ impl RaftNode {
     }
 
     /// The first snapshot that is not older than what is left of the log.
-    async fn fetch_any(&self, id: GroupId, peers: &[ReplicaId], purged: LogIndex) -> Result<(ReplicaId, Snapshot), OpenError> {
+    async fn fetch_any(
+        &self,
+        id: GroupId,
+        peers: &[ReplicaId],
+        purged: LogIndex,
+    ) -> Result<(ReplicaId, Snapshot), OpenError> {
         let mut reason = "there are no peers".to_owned();
         for peer in peers.iter().filter(|peer| peer.node() != self.0.me().node()) {
             match self.0.fetch(id, *peer, purged, Bytes::new()).await {

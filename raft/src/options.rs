@@ -208,7 +208,12 @@ impl NodeOptions {
         if t.heartbeat_ms < 30 || t.election_step_ms < 1 {
             return bad("heartbeat_ms is at least 30, election_step_ms at least 1".into());
         }
-        if t.append_ms < t.heartbeat_ms || t.propose_ms == 0 || t.chunk_ms == 0 || t.install_ms == 0 || t.persist_check_ms == 0 {
+        if t.append_ms < t.heartbeat_ms
+            || t.propose_ms == 0
+            || t.chunk_ms == 0
+            || t.install_ms == 0
+            || t.persist_check_ms == 0
+        {
             return bad("append_ms is at least heartbeat_ms, and no deadline is 0".into());
         }
         let l = &self.limits;

@@ -79,10 +79,13 @@ pub(crate) fn to_entry(at: Position, record: Bytes) -> Result<RaftEntry, BadReco
         Some(&BLANK) => EntryPayload::Blank,
         Some(&COMMAND) => EntryPayload::Normal(Command(record)),
         Some(&MEMBERSHIP) => {
-            let message = RaftMembership::decode(record.slice(1..)).map_err(|e| bad(format!("membership at {at}: {e}")))?;
+            let message =
+                RaftMembership::decode(record.slice(1..)).map_err(|e| bad(format!("membership at {at}: {e}")))?;
             EntryPayload::Membership(members_of(&message)?)
         }
-        Some(kind) => return Err(bad(format!("entry {at} has format and kind {kind:#04x}, this build reads 0x10 to 0x12"))),
+        Some(kind) => {
+            return Err(bad(format!("entry {at} has format and kind {kind:#04x}, this build reads 0x10 to 0x12")));
+        }
         None => return Err(bad(format!("entry {at} is empty"))),
     };
     Ok(RaftEntry::new(log_id(at), payload))

@@ -50,8 +50,11 @@ pub fn next_replacement(status: &GroupStatus, newest: impl Fn(NodeId) -> Option<
     }
     let voters: BTreeSet<ReplicaId> = status.voters.iter().copied().collect();
     // Two voters of a node: a leader died between the joint members and the new ones.
-    let left: BTreeSet<_> =
-        voters.iter().copied().filter(|id| !voters.iter().any(|other| other.node() == id.node() && other > id)).collect();
+    let left: BTreeSet<_> = voters
+        .iter()
+        .copied()
+        .filter(|id| !voters.iter().any(|other| other.node() == id.node() && other > id))
+        .collect();
     if left.len() < voters.len() {
         return change(status, left);
     }
@@ -128,7 +131,11 @@ pub(crate) mod tests {
         let lost = newest(&[(1, 1), (2, 1), (3, 2)]);
         let (one, two, old, new) = (id(1, 1), id(2, 1), id(3, 1), id(3, 2));
         let voters = [(one, ALL), (two, ALL), (old, None)];
-        assert_eq!(next_replacement(&led(&voters, &[]), newest(&[(1, 1), (3, 1)])), Replacement::None, "nobody was lost");
+        assert_eq!(
+            next_replacement(&led(&voters, &[]), newest(&[(1, 1), (3, 1)])),
+            Replacement::None,
+            "nobody was lost"
+        );
         assert_eq!(next_replacement(&led(&voters, &[]), &lost), Replacement::AddLearner(new));
         let waits = next_replacement(&led(&voters, &[(new, Some(900))]), &lost);
         assert_eq!(waits, Replacement::Wait("replica 3.2 has not caught up".into()));
@@ -172,6 +179,9 @@ pub(crate) mod tests {
     #[test]
     fn a_stale_learner_goes() {
         let voters = [(id(1, 1), ALL), (id(2, 1), ALL), (id(3, 2), ALL)];
-        assert_eq!(next_replacement(&led(&voters, &[(id(4, 1), None)]), newest(&[(4, 2)])), Replacement::Remove(id(4, 1)));
+        assert_eq!(
+            next_replacement(&led(&voters, &[(id(4, 1), None)]), newest(&[(4, 2)])),
+            Replacement::Remove(id(4, 1))
+        );
     }
 }

@@ -67,7 +67,9 @@ async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Rescue {
         match node.fetch(group.id(), peer, index, Bytes::new()).await {
             Ok(_) if matches!(group.status().role, Role::Leader(_)) => {
                 match Group(group.clone()).transfer_leadership(peer).await {
-                    Ok(()) => tracing::warn!(group = %group.id(), heir = %peer, "handed over: only this replica stands still"),
+                    Ok(()) => {
+                        tracing::warn!(group = %group.id(), heir = %peer, "handed over: only this replica stands still")
+                    }
                     Err(error) => tracing::info!(group = %group.id(), heir = %peer, %error, "not taken over"),
                 }
                 return Rescue::Later;

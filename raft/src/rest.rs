@@ -104,8 +104,13 @@ impl Pulses {
     pub(crate) fn want(&self, peer: ReplicaId, group: GroupId, now: Instant, heard: bool) -> Option<bool> {
         let live = {
             let mut peers = self.peers();
-            let entry =
-                peers.entry(peer).or_insert(Peer { heard_at: None, live: None, first_wanted_at: now, wanted_at: now, group });
+            let entry = peers.entry(peer).or_insert(Peer {
+                heard_at: None,
+                live: None,
+                first_wanted_at: now,
+                wanted_at: now,
+                group,
+            });
             entry.wanted_at = now;
             if heard {
                 entry.heard_at = Some(now);
@@ -219,7 +224,9 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
     let mut groups = node.groups().to_vec();
     if groups.len() > TURNS {
         // Not all can wake at once: those that have lost their leader come first.
-        groups.sort_by_cached_key(|group| !matches!(group.0.rest(), Rest::Idle(leader) if changes.contains(&Change(leader))));
+        groups.sort_by_cached_key(
+            |group| !matches!(group.0.rest(), Rest::Idle(leader) if changes.contains(&Change(leader))),
+        );
     }
     for Group(group) in &groups {
         if group.fault().is_some() {
@@ -274,7 +281,9 @@ impl GroupInner {
     /// It was opened just now, perhaps with a thousand others: its election timer starts when it is its turn. Entries, and whoever else elects,
     /// are heard before.
     pub(crate) fn take_turn(self: &Arc<Self>, node: &Arc<NodeInner>) {
-        let Some(turn) = node.next_turn().or_else(|| (!node.try_turn(self, Act::Tick)).then(Instant::now)) else { return };
+        let Some(turn) = node.next_turn().or_else(|| (!node.try_turn(self, Act::Tick)).then(Instant::now)) else {
+            return;
+        };
         self.raft().runtime_config().tick(false);
         *self.rest_mut() = Rest::Wakes(turn);
         let group = Arc::downgrade(self);
@@ -307,15 +316,19 @@ impl GroupInner {
         let now = Instant::now();
         let voters: Vec<ReplicaId> = status.voters.iter().copied().filter(|voter| *voter != me).collect();
         // Whoever is wanted is asked for its pulse from now on: if not this time, it is known the next time.
-        let pulses: Vec<Option<bool>> = voters.iter().map(|voter| node.pulses().want(*voter, self.id(), now, false)).collect();
+        let pulses: Vec<Option<bool>> =
+            voters.iter().map(|voter| node.pulses().want(*voter, self.id(), now, false)).collect();
         // A voter that lives and is not asked would hear nothing more, and its first pulse wakes no group.
         if pulses.contains(&None) {
             return false;
         }
-        let live: Vec<ReplicaId> = voters.iter().zip(pulses).filter(|(_, live)| *live == Some(true)).map(|(id, _)| *id).collect();
+        let live: Vec<ReplicaId> =
+            voters.iter().zip(pulses).filter(|(_, live)| *live == Some(true)).map(|(id, _)| *id).collect();
         let is_majority = (live.len() + 1) * 2 > status.voters.len();
-        let ready =
-            matches!(status.role, Role::Leader(_)) && is_majority && status.learners.is_empty() && status.halted.is_none();
+        let ready = matches!(status.role, Role::Leader(_))
+            && is_majority
+            && status.learners.is_empty()
+            && status.halted.is_none();
         let Some((vote, last)) = self.settled().filter(|_| ready && self.is_unused()) else { return false };
         if matches!(self.rest(), Rest::Idle(_)) {
             return true;

@@ -16,7 +16,8 @@ pub fn go_on_alone(log: &GroupLogState, own: ReplicaId, command: Option<&[u8]>) 
     let voted = log.vote.as_deref().map(record::to_vote).transpose()?.map_or(0, |vote| vote.leader_id.term);
     let term = voted.max(log.last.map_or(0, |last| last.term.0)) + 1;
     let members = EntryPayload::Membership(Membership::new_with_defaults(vec![BTreeSet::from([own.0])], []));
-    let payloads = std::iter::once(members).chain(command.map(|command| EntryPayload::Normal(record::command(command))));
+    let payloads =
+        std::iter::once(members).chain(command.map(|command| EntryPayload::Normal(record::command(command))));
     let entries = payloads.zip(log.last.map_or(0, |last| last.index.0 + 1)..).map(|(payload, index)| {
         record::to_log(&RaftEntry::new(log_id(Position { term: Term(term), index: LogIndex(index) }), payload))
     });

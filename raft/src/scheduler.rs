@@ -39,7 +39,8 @@ fn choose(mut candidates: Vec<Candidate>, limit_bytes: u64, limit_age: Duration)
 pub(crate) async fn run(node: Weak<NodeInner>) {
     let Some(first) = node.upgrade() else { return };
     let pause = Duration::from_millis(first.timings().persist_check_ms);
-    let (limit_bytes, limit_age) = (first.limits().persist_bytes, Duration::from_millis(first.timings().persist_age_ms));
+    let (limit_bytes, limit_age) =
+        (first.limits().persist_bytes, Duration::from_millis(first.timings().persist_age_ms));
     drop(first);
     // Since when groups have something to persist.
     let mut since: BTreeMap<GroupId, Instant> = BTreeMap::new();
@@ -105,7 +106,13 @@ mod tests {
     #[test]
     fn the_heaviest_then_the_oldest_then_nobody() {
         let minute = Duration::from_secs(60);
-        let all = [candidate(1, 100, 90), candidate(2, 900, 1), candidate(3, 1200, 1), candidate(4, 0, 999), candidate(5, 1, 91)];
+        let all = [
+            candidate(1, 100, 90),
+            candidate(2, 900, 1),
+            candidate(3, 1200, 1),
+            candidate(4, 0, 999),
+            candidate(5, 1, 91),
+        ];
         let groups = |numbers: &[u64]| numbers.iter().map(|number| GroupId(*number)).collect::<Vec<_>>();
         assert_eq!(choose(all.to_vec(), 800, minute), groups(&[3, 2, 5, 1]));
         assert_eq!(choose(all.to_vec(), 5000, minute), groups(&[5, 1]));

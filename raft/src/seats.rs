@@ -50,7 +50,9 @@ pub fn next_seating(status: &GroupStatus, seats: &BTreeMap<NodeId, Seat>) -> Rep
     let mut waits = Replacement::None;
     for (node, seat) in seats {
         let step = match *seat {
-            Seat::Voter(new) | Seat::Learner(new) if has_seat(status, *node, Seat::None) => Replacement::AddLearner(new),
+            Seat::Voter(new) | Seat::Learner(new) if has_seat(status, *node, Seat::None) => {
+                Replacement::AddLearner(new)
+            }
             // With a voter of an older folder it is a replacement.
             Seat::Voter(new) if status.learners.contains(&new) && voters.iter().all(|voter| voter.node() != *node) => {
                 change(status, &voters | &[new].into())
@@ -68,7 +70,9 @@ pub fn next_seating(status: &GroupStatus, seats: &BTreeMap<NodeId, Seat>) -> Rep
         Some(_) if waits != Replacement::None && voters.len() <= ENOUGH => waits,
         // Planted: a leader waits for another one to put it out.
         Some(old) if status.leader == Some(old) && planted!("leaving-leader-stays") => waits,
-        Some(old) if status.leader == Some(old) => Replacement::HandOver(voters.into_iter().filter(|id| !goes(id)).collect()),
+        Some(old) if status.leader == Some(old) => {
+            Replacement::HandOver(voters.into_iter().filter(|id| !goes(id)).collect())
+        }
         Some(old) => change(status, &voters - &[old].into()),
         None => waits,
     }

@@ -13,7 +13,8 @@ use futures::{FutureExt, Stream, StreamExt};
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::raft_transport_server::{RaftTransport, RaftTransportServer};
 use marchland_proto::cluster::{
-    RaftBatch, RaftEnvelope, RaftError, RaftPulse, RaftRefusal, RaftRestAnswer, SnapshotAnswer, SnapshotChunk, SnapshotRequest,
+    RaftBatch, RaftEnvelope, RaftError, RaftPulse, RaftRefusal, RaftRestAnswer, SnapshotAnswer, SnapshotChunk,
+    SnapshotRequest,
 };
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
@@ -55,9 +56,8 @@ fn may_speak(node: &NodeInner, peer: &PeerIdentity, group: GroupId) -> bool {
     match group.kind() {
         // Its hosts are of whichever worlds: this node was told which ones they are.
         Some(GroupKind::Realm) => peer.roles.contains(&Role::Shard) && node.hosts_realm(peer.node),
-        Some(GroupKind::Directory | GroupKind::Vault | GroupKind::Region | GroupKind::Service | GroupKind::Bench) | None => {
-            peer.may(Role::Shard, group.world())
-        }
+        Some(GroupKind::Directory | GroupKind::Vault | GroupKind::Region | GroupKind::Service | GroupKind::Bench)
+        | None => peer.may(Role::Shard, group.world()),
     }
 }
 
@@ -82,7 +82,10 @@ fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, grou
         return Err(refusal(RaftRefusal::Forbidden, format!("{peer} may not speak raft for {group}")));
     }
     if from.node() != peer.node {
-        return Err(refusal(RaftRefusal::OtherReplica, format!("replica {from} on a connection of node {}", peer.node)));
+        return Err(refusal(
+            RaftRefusal::OtherReplica,
+            format!("replica {from} on a connection of node {}", peer.node),
+        ));
     }
     if to != node.me() {
         return Err(refusal(RaftRefusal::OtherReplica, format!("this is replica {}, not {to}", node.me())));
@@ -275,7 +278,10 @@ impl RaftTransport for RaftService {
         Ok(Response::new(answer))
     }
 
-    async fn fetch_snapshot(&self, request: Request<SnapshotRequest>) -> Result<Response<Self::FetchSnapshotStream>, Status> {
+    async fn fetch_snapshot(
+        &self,
+        request: Request<SnapshotRequest>,
+    ) -> Result<Response<Self::FetchSnapshotStream>, Status> {
         let caller = Caller::of(&request)?;
         let request = request.into_inner();
         let (id, from) = (GroupId(request.group), ReplicaId(request.from));
@@ -293,13 +299,19 @@ impl RaftTransport for RaftService {
         if machine.fit().waits() || !(request.wants.is_empty() || machine.offers(&request.wants)) {
             return Err(Status::failed_precondition("the state here is not what is wanted"));
         }
-        let turn = self.0.fetched().try_acquire_owned().map_err(|_| Status::resource_exhausted("too many snapshots at once"))?;
+        let turn = self
+            .0
+            .fetched()
+            .try_acquire_owned()
+            .map_err(|_| Status::resource_exhausted("too many snapshots at once"))?;
         // Behind what is being applied, which may take long.
         let within = Duration::from_millis(self.0.timings().chunk_ms);
         let snapshot = tokio::time::timeout(within, group.snapshot()).await;
-        let snapshot = snapshot.map_err(|_| Status::unavailable("applying takes too long"))?.map_err(Status::unavailable)?;
+        let snapshot =
+            snapshot.map_err(|_| Status::unavailable("applying takes too long"))?.map_err(Status::unavailable)?;
         let Some(snapshot) = snapshot else { return Err(Status::unavailable("nothing is applied yet")) };
-        let outgoing = Outgoing { group: id, from: self.0.me(), to: from, vote: None, timings: self.0.timings().clone() };
+        let outgoing =
+            Outgoing { group: id, from: self.0.me(), to: from, vote: None, timings: self.0.timings().clone() };
         Ok(Response::new(snapshots::serve(outgoing, snapshot, turn).boxed()))
     }
 }
@@ -323,10 +335,14 @@ impl RaftService {
         let group = group(node, id)?;
         let vote = wire::vote_in(&begin.vote)?;
         group.wake(Duration::ZERO);
-        let _turn = node.received().try_acquire_owned().map_err(|_| refusal(RaftRefusal::Busy, "too many snapshots at once"))?;
-        let received = snapshots::receive_rest(&mut chunks, begin, node.timings(), node.limits().snapshot_bytes).await?;
-        let meta =
-            crate::machine::meta_of(&received.snapshot.applied).map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
+        let _turn = node
+            .received()
+            .try_acquire_owned()
+            .map_err(|_| refusal(RaftRefusal::Busy, "too many snapshots at once"))?;
+        let received =
+            snapshots::receive_rest(&mut chunks, begin, node.timings(), node.limits().snapshot_bytes).await?;
+        let meta = crate::machine::meta_of(&received.snapshot.applied)
+            .map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
         tracing::info!(group = %id, from = %ReplicaId(received.begin.from), last = ?meta.last_log_id, "snapshot received");
         let makes_way = group.state.halts().supersede(meta.last_log_id.as_ref().map(|last| LogIndex(last.index)));
         let snapshot = RaftSnapshot { meta, snapshot: received.snapshot };

@@ -54,7 +54,10 @@ impl RaftTransport for RaftSlot {
         self.get()?.snapshot(request).await
     }
 
-    async fn fetch_snapshot(&self, request: Request<SnapshotRequest>) -> Result<Response<Self::FetchSnapshotStream>, Status> {
+    async fn fetch_snapshot(
+        &self,
+        request: Request<SnapshotRequest>,
+    ) -> Result<Response<Self::FetchSnapshotStream>, Status> {
         self.get()?.fetch_snapshot(request).await
     }
 }

@@ -43,7 +43,12 @@ pub(crate) struct Outgoing {
 }
 
 /// Sends a snapshot and returns the receiver's vote, once it is installed.
-pub(crate) async fn send(channel: Channel, folders: Folders, outgoing: Outgoing, snapshot: Snapshot) -> Result<Vote, LinkError> {
+pub(crate) async fn send(
+    channel: Channel,
+    folders: Folders,
+    outgoing: Outgoing,
+    snapshot: Snapshot,
+) -> Result<Vote, LinkError> {
     let (out, chunks) = mpsc::channel(CHUNKS_AHEAD);
     let mut client = RaftTransportClient::over(channel);
     let install = Duration::from_millis(outgoing.timings.install_ms);
@@ -81,11 +86,12 @@ pub(crate) async fn produce(
     out: &mpsc::Sender<SnapshotChunk>,
 ) -> Result<(), String> {
     let pause = Duration::from_millis(outgoing.timings.chunk_ms);
-    let put = async |chunk: Chunk| match tokio::time::timeout(pause, out.send(SnapshotChunk { body: Some(chunk) })).await {
-        Ok(Ok(())) => Ok(()),
-        Ok(Err(_)) => Err("receiver has gone".to_owned()),
-        Err(_) => Err(format!("receiver took no chunk within {pause:?}")),
-    };
+    let put =
+        async |chunk: Chunk| match tokio::time::timeout(pause, out.send(SnapshotChunk { body: Some(chunk) })).await {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(_)) => Err("receiver has gone".to_owned()),
+            Err(_) => Err(format!("receiver took no chunk within {pause:?}")),
+        };
     put(Chunk::Begin(SnapshotBegin {
         group: outgoing.group.0,
         from: outgoing.from.0,
@@ -270,15 +276,23 @@ mod tests {
     fn snapshot(chunks: Vec<Vec<u8>>) -> Snapshot {
         let chunks: Vec<Bytes> = chunks.into_iter().map(Bytes::from).collect();
         Snapshot {
-            applied: Applied { position: Some(Position { term: Term(1), index: LogIndex(9) }), membership: Bytes::new() },
+            applied: Applied {
+                position: Some(Position { term: Term(1), index: LogIndex(9) }),
+                membership: Bytes::new(),
+            },
             body: Box::new(Collected { chunks: chunks.into_iter() }),
         }
     }
 
     async fn chunks_of(snapshot: Snapshot) -> Vec<Result<SnapshotChunk, Status>> {
         let (out, mut chunks) = mpsc::channel(1000);
-        let outgoing =
-            Outgoing { group: GroupId(1), from: ReplicaId(1), to: ReplicaId(2), vote: None, timings: Timings::default() };
+        let outgoing = Outgoing {
+            group: GroupId(1),
+            from: ReplicaId(1),
+            to: ReplicaId(2),
+            vote: None,
+            timings: Timings::default(),
+        };
         produce(&outgoing, snapshot, &out).await.unwrap();
         drop(out);
         let mut all = Vec::new();

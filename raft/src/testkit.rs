@@ -185,7 +185,9 @@ impl Tally {
                 live.applied.membership = members;
                 Bytes::new()
             }
-            Payload::Command(command) if command == FAULT || (command == FAULT_ALONE && self.alone.load(Ordering::Relaxed)) => {
+            Payload::Command(command)
+                if command == FAULT || (command == FAULT_ALONE && self.alone.load(Ordering::Relaxed)) =>
+            {
                 return Err(self.fault("told to fail"));
             }
             Payload::Command(command) if command == PANIC => panic!("told to panic"),

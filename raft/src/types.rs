@@ -91,7 +91,8 @@ pub(crate) fn vote(term: u64, replica: u64, committed: bool) -> Vote {
 /// Members that vote, sorted.
 pub(crate) fn voters(membership: &StoredMembership) -> Vec<ReplicaId> {
     // Each status has them, and the library's `voter_ids` builds a set first.
-    let mut voters: Vec<_> = membership.membership().get_joint_config().iter().flatten().copied().map(ReplicaId).collect();
+    let mut voters: Vec<_> =
+        membership.membership().get_joint_config().iter().flatten().copied().map(ReplicaId).collect();
     voters.sort_unstable();
     voters.dedup();
     voters
@@ -99,5 +100,11 @@ pub(crate) fn voters(membership: &StoredMembership) -> Vec<ReplicaId> {
 
 /// Members that do not, sorted.
 pub(crate) fn learners(membership: &StoredMembership) -> Vec<ReplicaId> {
-    membership.membership().learner_ids().map(ReplicaId).collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    membership
+        .membership()
+        .learner_ids()
+        .map(ReplicaId)
+        .collect::<std::collections::BTreeSet<_>>()
+        .into_iter()
+        .collect()
 }

@@ -4,13 +4,13 @@
 use bytes::Bytes;
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::{
-    AppendOutcome, RaftAppend, RaftAppendAnswer, RaftEntry as WireEntry, RaftError, RaftLogId, RaftRefusal, RaftTransfer,
-    RaftTransferAnswer, RaftVote, RaftVoteAnswer, RaftVoteId, TransferOutcome,
+    AppendOutcome, RaftAppend, RaftAppendAnswer, RaftEntry as WireEntry, RaftError, RaftLogId, RaftRefusal,
+    RaftTransfer, RaftTransferAnswer, RaftVote, RaftVoteAnswer, RaftVoteId, TransferOutcome,
 };
 use openraft::entry::RaftEntry as _;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 
 use crate::record;
@@ -91,7 +91,12 @@ pub(crate) fn append_in(append: RaftAppend) -> Result<AppendEntriesRequest<TypeC
     for (index, entry) in (first..).zip(append.entries) {
         entries.push(entry_in(entry, index)?);
     }
-    Ok(AppendEntriesRequest { vote: vote_in(&append.vote)?, prev_log_id, entries, leader_commit: opt_in(&append.committed)? })
+    Ok(AppendEntriesRequest {
+        vote: vote_in(&append.vote)?,
+        prev_log_id,
+        entries,
+        leader_commit: opt_in(&append.committed)?,
+    })
 }
 
 fn entry_in(entry: WireEntry, expected_index: u64) -> Result<RaftEntry, Malformed> {
@@ -142,7 +147,11 @@ pub(crate) fn vote_request_in(request: &RaftVote) -> Result<VoteRequest<TypeConf
 }
 
 pub(crate) fn vote_answer_out(answer: &VoteResponse<TypeConfig>) -> RaftVoteAnswer {
-    RaftVoteAnswer { vote: Some(vote_out(&answer.vote)), last: opt_out(&answer.last_log_id), granted: answer.vote_granted }
+    RaftVoteAnswer {
+        vote: Some(vote_out(&answer.vote)),
+        last: opt_out(&answer.last_log_id),
+        granted: answer.vote_granted,
+    }
 }
 
 pub(crate) fn vote_answer_in(answer: &RaftVoteAnswer) -> Result<VoteResponse<TypeConfig>, Malformed> {

@@ -66,8 +66,9 @@ mod tests {
     fn what_arrived_is_taken_once_in_order_and_counts_until_then() {
         let gauge = BacklogGauge::default();
         let arrivals = Arrivals::new(gauge.clone());
-        let message =
-            |inputs| Arrival::Message(EdgeToRegion { inputs: vec![SessionInputs::default(); inputs], ..EdgeToRegion::default() });
+        let message = |inputs| {
+            Arrival::Message(EdgeToRegion { inputs: vec![SessionInputs::default(); inputs], ..EdgeToRegion::default() })
+        };
         arrivals.push(EdgeId(2), message(1));
         arrivals.push(EdgeId(1), message(BACKLOG_PAUSE));
         assert!(gauge.is_long());

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{AdminOrder, AttachOrder, ChannelAck, ChannelMessage, DetachOrder, SessionInputs, TickEntry};
+use marchland_proto::storage::{
+    AdminOrder, AttachOrder, ChannelAck, ChannelMessage, DetachOrder, SessionInputs, TickEntry,
+};
 use marchland_types::level;
 use marchland_types::limits::{INPUTS_PER_TICK_MAX, LOG_ENTRY_MAX_BYTES};
 use prost::Message;
@@ -236,7 +238,11 @@ mod tests {
         backlog.message(admit(8));
         assert_eq!((taken(&mut backlog), backlog.len()), (vec![8], 1), "its admission comes with the same tick");
         assert!(taken(&mut backlog).is_empty());
-        assert_eq!((taken(&mut backlog), backlog.len()), (vec![7], 0), "it has waited long enough: the region refuses it");
+        assert_eq!(
+            (taken(&mut backlog), backlog.len()),
+            (vec![7], 0),
+            "it has waited long enough: the region refuses it"
+        );
 
         backlog.attach(attach(7));
         assert!(taken(&mut backlog).is_empty());

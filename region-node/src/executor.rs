@@ -214,7 +214,8 @@ mod tests {
                 )
                 .unwrap();
         }
-        let seen: Vec<i32> = (0..100).map(|_| receiver.recv_timeout(std::time::Duration::from_secs(5)).unwrap()).collect();
+        let seen: Vec<i32> =
+            (0..100).map(|_| receiver.recv_timeout(std::time::Duration::from_secs(5)).unwrap()).collect();
         assert_eq!(seen, (0..100).collect::<Vec<_>>());
     }
 

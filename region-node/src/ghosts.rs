@@ -103,8 +103,14 @@ mod tests {
                 vec![EdgePlayers { node: tick as u32, characters: vec![] }],
             );
         }
-        assert_eq!(shown.take().iter().map(|batch| (batch.from_group, batch.tick)).collect::<Vec<_>>(), [(1, 9), (2, 7)]);
-        assert_eq!(shown.take_players().into_values().flatten().map(|players| players.node).collect::<Vec<_>>(), [9, 7]);
+        assert_eq!(
+            shown.take().iter().map(|batch| (batch.from_group, batch.tick)).collect::<Vec<_>>(),
+            [(1, 9), (2, 7)]
+        );
+        assert_eq!(
+            shown.take_players().into_values().flatten().map(|players| players.node).collect::<Vec<_>>(),
+            [9, 7]
+        );
         assert!(shown.take().is_empty());
         for from_group in 0..1000 {
             shown.put(GhostBatch { from_group, ..GhostBatch::default() }, vec![]);
@@ -120,7 +126,8 @@ mod tests {
             posts.put(GhostPost { to_group, batch: Some(batch), players: vec![] });
         }
         posts.some().await;
-        let ticks: Vec<(u64, u64)> = posts.take().into_iter().map(|post| (post.to_group, post.batch.unwrap().tick)).collect();
+        let ticks: Vec<(u64, u64)> =
+            posts.take().into_iter().map(|post| (post.to_group, post.batch.unwrap().tick)).collect();
         assert_eq!(ticks, [(2, 6), (2, 1), (3, 4)]);
         assert!(posts.take().is_empty());
     }

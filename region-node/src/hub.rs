@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use marchland_proto::cluster::{
-    AttachAnswer, CellEvent, CellPart, EdgePlayers, EntityRecord, HandedOff, NodeToEdge, RegionBatch, RegionGone, SessionBatch,
-    SessionEnd, SessionMoved,
+    AttachAnswer, CellEvent, CellPart, EdgePlayers, EntityRecord, HandedOff, NodeToEdge, RegionBatch, RegionGone,
+    SessionBatch, SessionEnd, SessionMoved,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::records::{Motion, OwnState};
@@ -469,7 +469,9 @@ fn empty_batch(group: GroupId, region: RegionId, stamp: Stamp) -> RegionBatch {
         index: stamp.index.0,
         server_ms: stamp.server_ms,
         time_rate: stamp.time_rate,
-        next_in_ms: stamp.next_in.map_or(0, |next_in| u32::try_from(next_in.as_millis()).unwrap_or(u32::MAX).saturating_add(1)),
+        next_in_ms: stamp
+            .next_in
+            .map_or(0, |next_in| u32::try_from(next_in.as_millis()).unwrap_or(u32::MAX).saturating_add(1)),
         map_epoch: stamp.map_epoch.0,
         ..RegionBatch::default()
     }

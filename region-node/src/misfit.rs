@@ -55,7 +55,9 @@ impl fmt::Display for Misfit {
         }
         f.write_str(". Nothing was touched: start the build that ran this world, and it goes on; or take another data folder for a new one")?;
         match self {
-            Self::Rules { .. } => f.write_str(". To give a world that runs the rules of this build, start it with --await-rules"),
+            Self::Rules { .. } => {
+                f.write_str(". To give a world that runs the rules of this build, start it with --await-rules")
+            }
             Self::Format { .. } | Self::Parts(_) => Ok(()),
         }
     }

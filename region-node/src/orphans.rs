@@ -91,7 +91,10 @@ mod tests {
     #[test]
     fn an_edge_that_comes_back_in_time_keeps_it() {
         let mut orphans = Orphans::default();
-        assert_eq!([false, false, true, false, false, false, false].map(|followed| look(&mut orphans, 1, followed)), [0; 7]);
+        assert_eq!(
+            [false, false, true, false, false, false, false].map(|followed| look(&mut orphans, 1, followed)),
+            [0; 7]
+        );
         assert_eq!([false, false].map(|followed| look(&mut orphans, 1, followed)), [0, 1]);
     }
 

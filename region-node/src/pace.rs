@@ -90,7 +90,10 @@ mod tests {
                 let phases = phases(region, first_ms, &[]);
                 let off = |phase: u64| (phase + 50 - slot_ms) % 50;
                 assert_eq!(phases[0], first_ms, "the first comes when it is wanted");
-                assert!(phases[26..].iter().all(|phase| matches!(off(*phase), 0..=1 | 49)), "region {region}: {phases:?}");
+                assert!(
+                    phases[26..].iter().all(|phase| matches!(off(*phase), 0..=1 | 49)),
+                    "region {region}: {phases:?}"
+                );
             }
         }
     }

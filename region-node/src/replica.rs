@@ -232,7 +232,8 @@ impl<G: Game> Replica<G> {
         }
         let state = Some(RulesId { rules_version: region.rules_version(), content_hash: region.content_hash() });
         self.outlets.rules.send_if_modified(|known| {
-            let now = RulesFacts { build: known.build, state, awaited: region.awaited_rules(), ..RulesFacts::default() };
+            let now =
+                RulesFacts { build: known.build, state, awaited: region.awaited_rules(), ..RulesFacts::default() };
             let changed = *known != now;
             *known = now;
             changed

@@ -191,7 +191,10 @@ impl Regions for RegionsService {
         }
         let (out, batches) = mpsc::channel(EDGE_BATCHES_MAX);
         let Some(edge) = self.open(peer.node, out) else {
-            return Err(Status::resource_exhausted(format!("{} streams of edges are open", self.options.edge_streams_max)));
+            return Err(Status::resource_exhausted(format!(
+                "{} streams of edges are open",
+                self.options.edge_streams_max
+            )));
         };
         let closing = Closing { service: self.clone(), edge };
         tracing::info!(edge = edge.0, %peer, "edge stream opened");
@@ -277,7 +280,9 @@ impl Regions for RegionsService {
                 Some(others) => others.deliver(&peer, request.into_inner()).await,
                 None => None,
             };
-            return answer.map(Response::new).ok_or_else(|| Status::not_found(format!("no replica of {group} is here")));
+            return answer
+                .map(Response::new)
+                .ok_or_else(|| Status::not_found(format!("no replica of {group} is here")));
         };
         if !peer.may(Role::Shard, group.world()) {
             return Err(Status::permission_denied(format!("{peer} hosts nothing of world {}", group.world())));
@@ -288,10 +293,14 @@ impl Regions for RegionsService {
             return Err(Status::resource_exhausted(format!("{} messages at once", messages.len())));
         }
         Ok(Response::new(match region.deliver(messages).await {
-            DeliverOutcome::Taken(taken_seq, cut) => DeliverAnswer { code: Code::Ok as u32, taken_seq, leader: 0, cut: cut.0 },
-            DeliverOutcome::NotOwner(leader) => {
-                DeliverAnswer { code: Code::NotLeader as u32, leader: leader.map_or(0, |l| l.0), ..DeliverAnswer::default() }
+            DeliverOutcome::Taken(taken_seq, cut) => {
+                DeliverAnswer { code: Code::Ok as u32, taken_seq, leader: 0, cut: cut.0 }
             }
+            DeliverOutcome::NotOwner(leader) => DeliverAnswer {
+                code: Code::NotLeader as u32,
+                leader: leader.map_or(0, |l| l.0),
+                ..DeliverAnswer::default()
+            },
             DeliverOutcome::Busy => DeliverAnswer { code: Code::Unavailable as u32, ..DeliverAnswer::default() },
         }))
     }

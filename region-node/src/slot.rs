@@ -92,7 +92,9 @@ impl<G: Game> Slot<G> {
         let mut next = Some(job);
         while let Some(job) = next {
             // A job that panicked dropped its answer channel, which stops the group; whoever still looks sees the last state.
-            let done = catch_unwind(AssertUnwindSafe(|| job(&mut self.replica.lock().unwrap_or_else(PoisonError::into_inner))));
+            let done = catch_unwind(AssertUnwindSafe(|| {
+                job(&mut self.replica.lock().unwrap_or_else(PoisonError::into_inner))
+            }));
             if done.is_err() {
                 tracing::error!("a region's job panicked; that region stops");
             }

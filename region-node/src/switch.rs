@@ -71,7 +71,8 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
                 Err(error) => tracing::info!(group = %group.id(), %heir, %error, "not taken over"),
             }
         }
-        let refused = fits.iter().any(|(_, fit)| *fit == Fit::Refuses) && fits.iter().all(|(_, fit)| *fit != Fit::Waits);
+        let refused =
+            fits.iter().any(|(_, fit)| *fit == Fit::Refuses) && fits.iter().all(|(_, fit)| *fit != Fit::Waits);
         if began.elapsed() > TAKEN_WITHIN || refused && began.elapsed() > LOOKED_AT_WITHIN {
             tracing::warn!(
                 group = %group.id(), awaited = ?awaits.awaited, refused,

@@ -18,7 +18,8 @@ pub struct Usage {
 
 impl Usage {
     pub(crate) fn tick(&mut self, took: Duration, entry_bytes: usize, handoffs: usize) {
-        let blend = |average: u32, new: u64| ((u64::from(average) * (TICKS - 1) + new.min(u32::MAX.into())) / TICKS) as u32;
+        let blend =
+            |average: u32, new: u64| ((u64::from(average) * (TICKS - 1) + new.min(u32::MAX.into())) / TICKS) as u32;
         self.step_us = blend(self.step_us, took.as_micros() as u64);
         self.entry_bytes = blend(self.entry_bytes, entry_bytes as u64);
         self.handoffs += handoffs as u64;

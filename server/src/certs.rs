@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use marchland_proto::net::{
-    Authority, Denial, Lifetime, PeerCertificate, PeerIdentity, Role, SecurityError, make_authority, make_node_certificate_for,
-    make_operator_certificate,
+    Authority, Denial, Lifetime, PeerCertificate, PeerIdentity, Role, SecurityError, make_authority,
+    make_node_certificate_for, make_operator_certificate,
 };
 use marchland_types::seam::Clock;
 use marchland_types::{NodeId, WorldId, text};
@@ -145,7 +145,8 @@ pub fn run(args: CertsArgs) -> anyhow::Result<()> {
         }
         What::Operator { cluster, name, role, signing } => {
             let identity = PeerIdentity { cluster, node: NodeId(0), roles: [role.role()].into(), worlds: None };
-            signing.sign(&identity, |authority, lifetime| make_operator_certificate(authority, &identity, &name, lifetime))
+            signing
+                .sign(&identity, |authority, lifetime| make_operator_certificate(authority, &identity, &name, lifetime))
         }
         What::Deny { certificate, node } => {
             let line = match (certificate, node) {
@@ -168,7 +169,8 @@ fn numbers(worlds: &[String]) -> anyhow::Result<Option<BTreeSet<WorldId>>> {
     if worlds.iter().any(|world| world == "all") {
         return Ok(None);
     }
-    let number = |world: &String| world.parse().map(WorldId).with_context(|| format!("{world:?} is no number of a world"));
+    let number =
+        |world: &String| world.parse().map(WorldId).with_context(|| format!("{world:?} is no number of a world"));
     worlds.iter().map(number).collect::<anyhow::Result<_>>().map(Some)
 }
 

@@ -73,7 +73,8 @@ fn figures(view: &ClusterView) -> String {
     let groups: Vec<_> = view.nodes.iter().filter_map(|n| n.status.as_ref()).flat_map(|s| &s.groups).collect();
     let regions: BTreeSet<&str> = groups.iter().filter(|g| g.is_region()).map(|g| g.group.as_str()).collect();
     let owned: Vec<_> = groups.iter().filter(|g| g.owner).collect();
-    let (players, entities) = owned.iter().fold((0, 0), |(p, e), g| (p + u64::from(g.sessions), e + u64::from(g.entities)));
+    let (players, entities) =
+        owned.iter().fold((0, 0), |(p, e), g| (p + u64::from(g.sessions), e + u64::from(g.entities)));
     match (&owned[..], regions.len()) {
         ([region], 0 | 1) => text.push_str(&format!(
             " | {} tick {} at {} % owned by {} term {}, {players} players, {entities} entities",

@@ -62,12 +62,16 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     };
     ensure!(are_sources(&sources), "{} does not have Marchland's sources", sources.display());
     let written = sources.to_str().context("the path of Marchland's sources is not UTF-8")?;
-    ensure!(!written.contains(['"', '\\']), "the path of Marchland's sources cannot be written into a Cargo.toml: {written}");
+    ensure!(
+        !written.contains(['"', '\\']),
+        "the path of Marchland's sources cannot be written into a Cargo.toml: {written}"
+    );
     std::fs::create_dir(&args.folder).with_context(|| format!("cannot make the folder {}", args.folder.display()))?;
     for (path, text) in FILES {
         let path = args.folder.join(path);
         std::fs::create_dir_all(path.parent().unwrap_or(&args.folder))?;
-        std::fs::write(&path, text_for(text, name, written)).with_context(|| format!("cannot write {}", path.display()))?;
+        std::fs::write(&path, text_for(text, name, written))
+            .with_context(|| format!("cannot write {}", path.display()))?;
     }
     let addon = sources.join("clients").join(ADDON);
     copy_folder(&addon, &args.folder.join(ADDON)).with_context(|| format!("cannot copy {}", addon.display()))?;
@@ -100,25 +104,48 @@ fn text_for(text: &str, name: &str, sources: &str) -> String {
 
 /// Names that cargo takes for a package, and Rust for a crate.
 fn check_name(name: &str) -> anyhow::Result<()> {
-    const TAKEN: [&str; 12] =
-        ["test", "core", "std", "alloc", "proc-macro", "bytes", "anyhow", "proptest", "rand", "simulation", "crate", "self"];
+    const TAKEN: [&str; 12] = [
+        "test",
+        "core",
+        "std",
+        "alloc",
+        "proc-macro",
+        "bytes",
+        "anyhow",
+        "proptest",
+        "rand",
+        "simulation",
+        "crate",
+        "self",
+    ];
     let first = name.starts_with(|c: char| c.is_ascii_lowercase());
     let others = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_');
     if !first || !others || name.len() > 64 {
-        bail!("a game's name begins with a lower-case letter and has lower-case letters, digits, - and _: {name:?} has not");
+        bail!(
+            "a game's name begins with a lower-case letter and has lower-case letters, digits, - and _: {name:?} has not"
+        );
     }
-    ensure!(!TAKEN.contains(&name) && !name.starts_with("marchland"), "{name} is the name of something else; choose another");
+    ensure!(
+        !TAKEN.contains(&name) && !name.starts_with("marchland"),
+        "{name} is the name of something else; choose another"
+    );
     Ok(())
 }
 
 fn are_sources(folder: &Path) -> bool {
-    ["server/Cargo.toml", "region-node/core/Cargo.toml", "maps/Cargo.toml"].iter().all(|file| folder.join(file).is_file())
+    ["server/Cargo.toml", "region-node/core/Cargo.toml", "maps/Cargo.toml"]
+        .iter()
+        .all(|file| folder.join(file).is_file())
 }
 
 /// A package has them in `share/marchland` beside `bin`, a checkout above `target`.
 fn sources_beside(program: &Path) -> Option<PathBuf> {
     let program = program.canonicalize().ok()?;
-    program.ancestors().skip(1).flat_map(|folder| [folder.join("share/marchland"), folder.to_owned()]).find(|f| are_sources(f))
+    program
+        .ancestors()
+        .skip(1)
+        .flat_map(|folder| [folder.join("share/marchland"), folder.to_owned()])
+        .find(|f| are_sources(f))
 }
 
 #[cfg(test)]
@@ -132,7 +159,9 @@ mod tests {
         let args = NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()) };
         run(&args).unwrap();
         let read = |path: &str| std::fs::read_to_string(args.folder.join(path)).unwrap();
-        assert!(read("Cargo.toml").contains("name = \"my-game\"") && read("src/main.rs").contains("use my_game::Rules;"));
+        assert!(
+            read("Cargo.toml").contains("name = \"my-game\"") && read("src/main.rs").contains("use my_game::Rules;")
+        );
         for (path, _) in FILES {
             assert!(!read(path).contains(SOURCES) && !read(path).contains("meadow::"), "{path}");
         }

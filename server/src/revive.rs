@@ -68,7 +68,8 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         restore(&config)?;
         (config.world.name, "Start this node, and the other members with empty data folders.".to_owned())
     } else {
-        let mut world: WorldConfig = toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
+        let mut world: WorldConfig =
+            toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
         world.name = args.name.clone().unwrap_or(world.name);
         world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
         let served = serve(&world)?;
@@ -76,7 +77,10 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         if let Some(data) = &args.data {
             restore(&new_cluster(data.clone(), &world, served.game.content_hash())?.nodes[0].1)?;
         }
-        (world.name, args.data.as_ref().map(|data| format!("Run: marchland up --data {}", data.display())).unwrap_or_default())
+        (
+            world.name,
+            args.data.as_ref().map(|data| format!("Run: marchland up --data {}", data.display())).unwrap_or_default(),
+        )
     };
     let (cut, groups, characters, sound) = (backup.cut, backup.groups.len(), backup.characters, backup.sound);
     if args.json {
@@ -88,8 +92,12 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         return Ok(());
     }
     match args.check {
-        true => println!("backup {number} of {name:?} is whole and fits this build: {groups} groups, {characters} characters"),
-        false => println!("backup {number} is restored as {name:?}: {groups} groups have their hashes of cut {cut}\n{next}"),
+        true => println!(
+            "backup {number} of {name:?} is whole and fits this build: {groups} groups, {characters} characters"
+        ),
+        false => {
+            println!("backup {number} is restored as {name:?}: {groups} groups have their hashes of cut {cut}\n{next}")
+        }
     }
     if !sound {
         println!("The world was NOT SOUND when this backup was made.");

@@ -115,7 +115,9 @@ impl ClientOptions {
 impl PumpOptions {
     /// Checks the relations between the values.
     pub fn validate(&self) -> Result<(), BadOptions> {
-        if [self.batch_messages, self.destinations_at_once, self.deliveries_at_once].contains(&0) || self.deliver_ms == 0 {
+        if [self.batch_messages, self.destinations_at_once, self.deliveries_at_once].contains(&0)
+            || self.deliver_ms == 0
+        {
             return Err(BadOptions("a limit of 0 lets nothing through".into()));
         }
         if self.batch_bytes + CHANNEL_MESSAGE_MAX_BYTES + 4096 > LOG_ENTRY_MAX_BYTES {

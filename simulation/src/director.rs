@@ -119,9 +119,16 @@ impl Director {
             };
             if let Some(found) = self.waiting.iter().position(aimed) {
                 let Waiting { planned, .. } = self.waiting.swap_remove(found);
-                let number = self.tell_begin(&format!("{} at {point}", name_at_point(&planned.fault)), &machine, &planned);
+                let number =
+                    self.tell_begin(&format!("{} at {point}", name_at_point(&planned.fault)), &machine, &planned);
                 let end: End = Box::new(move |world| world.start(&machine));
-                self.under_way.push(Under { number, until_ms: now_ms + planned.lasts_ms, name: point, counted: true, end });
+                self.under_way.push(Under {
+                    number,
+                    until_ms: now_ms + planned.lasts_ms,
+                    name: point,
+                    counted: true,
+                    end,
+                });
             }
         }
         for (point, machine) in point::take_told() {
@@ -136,7 +143,8 @@ impl Director {
                 self.pending.push(Planned { when, target, ..planned });
             }
         }
-        let (over, under_way) = std::mem::take(&mut self.under_way).into_iter().partition(|u: &Under| u.until_ms <= now_ms);
+        let (over, under_way) =
+            std::mem::take(&mut self.under_way).into_iter().partition(|u: &Under| u.until_ms <= now_ms);
         self.under_way = under_way;
         for under in over {
             self.end(world, under);
@@ -145,7 +153,10 @@ impl Director {
 
     /// Ends a fault, and counts it if only now is known that it took effect.
     fn end(&mut self, world: &mut World, under: Under) {
-        trace::event(|| Mark::FaultEnds { number: under.number }, format_args!("fault {} ends: {}", under.number, under.name));
+        trace::event(
+            || Mark::FaultEnds { number: under.number },
+            format_args!("fault {} ends: {}", under.number, under.name),
+        );
         if (under.end)(world) && !under.counted {
             *self.fired.entry(under.name).or_default() += 1;
         }
@@ -234,7 +245,8 @@ fn resolve(world: &World, target: &Target) -> Option<MachineName> {
         Target::LeaderOf(group) => leader_of(world, GroupId(*group)),
         Target::FollowerOf(group, number) => {
             let leader = leader_of(world, GroupId(*group))?;
-            let followers: Vec<MachineName> = world.nodes_from(&leader).into_iter().filter(|name| *name != leader).collect();
+            let followers: Vec<MachineName> =
+                world.nodes_from(&leader).into_iter().filter(|name| *name != leader).collect();
             followers.get(*number as usize % followers.len().max(1)).cloned()
         }
         Target::Whoever => None,

@@ -29,7 +29,11 @@ pub fn begin() {
 #[must_use]
 pub fn lost() -> [(&'static str, u64); 3] {
     let [writes, torn, names] = LOST.get();
-    [("writes dropped by a power loss", writes), ("writes torn by a power loss", torn), ("names undone by a power loss", names)]
+    [
+        ("writes dropped by a power loss", writes),
+        ("writes torn by a power loss", torn),
+        ("names undone by a power loss", names),
+    ]
 }
 
 /// More than any reserve.
@@ -96,7 +100,14 @@ impl MachineDisk {
     pub fn new(seed: u64, latency: Duration, lies: bool) -> Self {
         let disk = SimDisk::new(seed);
         disk.set_latency(latency);
-        Self { disk, lies, usual_latency: latency, log: LogHealth::default(), hangs: Arc::default(), claims_room: Arc::default() }
+        Self {
+            disk,
+            lies,
+            usual_latency: latency,
+            log: LogHealth::default(),
+            hangs: Arc::default(),
+            claims_room: Arc::default(),
+        }
     }
 
     /// The disk that a power loss at this moment leaves; whoever has this one writes into nothing from here on.

@@ -84,7 +84,9 @@ impl Line {
                 sleep(LOOK_EVERY).await;
             }
             // It stays in the line while it is done, so that whatever comes meanwhile waits its turn.
-            let Some(job) = self.waiting().front_mut().map(|job| std::mem::replace(job, Box::new(|| ()))) else { return };
+            let Some(job) = self.waiting().front_mut().map(|job| std::mem::replace(job, Box::new(|| ()))) else {
+                return;
+            };
             // As on a real worker: whoever waits for its answer hears that there is none.
             if catch_unwind(AssertUnwindSafe(job)).is_err() {
                 tracing::error!("a region's job panicked; that region stops");

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use marchland_types::{
-    CharacterId, CommandSeq, CutNumber, GroupId, ItemId, LogIndex, NodeId, Position, RegionId, ReplicaId, ReplySeq, Term, Tick,
+    CharacterId, CommandSeq, CutNumber, GroupId, ItemId, LogIndex, NodeId, Position, RegionId, ReplicaId, ReplySeq,
+    Term, Tick,
 };
 
 use crate::oracle;
@@ -292,7 +293,9 @@ impl fmt::Display for Fact {
             Self::Leaderless { group } => write!(f, "nobody leads {group}"),
             Self::KeptOut { person, node } => write!(f, "player {person} is not let in by node {node}"),
             Self::Ready { node, ready: true, .. } => write!(f, "node {node} says that it is ready"),
-            Self::Ready { node, ready: false, because } => write!(f, "node {node} says that it is not ready: {because}"),
+            Self::Ready { node, ready: false, because } => {
+                write!(f, "node {node} says that it is not ready: {because}")
+            }
             Self::Disconnected { client, reason } => write!(f, "{client} lost its connection: {reason}"),
             Self::CutTaken { group, cut, at } => write!(f, "cut {cut} of {group} taken at {at}"),
             Self::Acknowledged { client, seq } => write!(f, "{client} was told that {seq} is done"),

@@ -148,8 +148,12 @@ unsafe extern "C" fn getentropy(out: *mut u8, size: usize) -> libc::c_int {
 }
 
 type ThreadMain = extern "C" fn(*mut libc::c_void) -> *mut libc::c_void;
-type PthreadCreate =
-    unsafe extern "C" fn(*mut libc::pthread_t, *const libc::pthread_attr_t, ThreadMain, *mut libc::c_void) -> libc::c_int;
+type PthreadCreate = unsafe extern "C" fn(
+    *mut libc::pthread_t,
+    *const libc::pthread_attr_t,
+    ThreadMain,
+    *mut libc::c_void,
+) -> libc::c_int;
 
 /// # Safety
 /// As `pthread_create(3)`.
@@ -225,7 +229,8 @@ mod tests {
         std::thread::Builder::new()
             .spawn(|| {
                 let _guard = enter(7, Taken::EVERYTHING);
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+                let runtime =
+                    tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
                 runtime.block_on(async {
                     let before = now();
                     tokio::time::sleep(Duration::from_secs(90)).await;

@@ -82,8 +82,9 @@ pub fn violation() -> Option<Violation> {
 pub fn conclude() {
     let found: Vec<Violation> = ORACLE.with(|oracle| {
         let oracle = &mut *oracle.borrow_mut();
-        let last =
-            |invariant: &mut Box<dyn Invariant>| invariant.conclude().err().map(|what| Violation::new(invariant.name(), what));
+        let last = |invariant: &mut Box<dyn Invariant>| {
+            invariant.conclude().err().map(|what| Violation::new(invariant.name(), what))
+        };
         oracle.invariants.iter_mut().filter_map(last).collect()
     });
     for violation in found {

@@ -30,7 +30,8 @@ thread_local! {
 /// Installs the hook, for the whole process.
 pub fn remember() {
     std::panic::set_hook(Box::new(|info| {
-        let panic = Panic { machine: machine::current_name(), message: info.to_string(), by_ghost: machine::is_ghost() };
+        let panic =
+            Panic { machine: machine::current_name(), message: info.to_string(), by_ghost: machine::is_ghost() };
         crate::trace_line!("PANIC {}", panic.message);
         if !panic.by_ghost {
             eprintln!("{panic}");

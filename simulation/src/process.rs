@@ -55,7 +55,11 @@ impl Pool {
     ///
     /// # Errors
     /// A process could not be started, or not be waited for.
-    pub fn run(mut self, jobs: impl IntoIterator<Item = Job>, mut done: impl FnMut(usize, SeedReport) -> bool) -> io::Result<()> {
+    pub fn run(
+        mut self,
+        jobs: impl IntoIterator<Item = Job>,
+        mut done: impl FnMut(usize, SeedReport) -> bool,
+    ) -> io::Result<()> {
         let mut going_on = true;
         let mut jobs = jobs.into_iter().enumerate();
         loop {

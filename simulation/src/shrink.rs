@@ -92,8 +92,9 @@ fn ddmin<T: Clone + PartialEq>(
             parts = 2;
             continue;
         }
-        let without =
-            |part: usize| alone.iter().enumerate().filter(move |(other, _)| *other != part).flat_map(|(_, c)| c.clone());
+        let without = |part: usize| {
+            alone.iter().enumerate().filter(move |(other, _)| *other != part).flat_map(|(_, c)| c.clone())
+        };
         // Of two parts, each is the rest of the other.
         let rests: Vec<Vec<T>> =
             if alone.len() > 2 { (0..alone.len()).map(|part| without(part).collect()).collect() } else { Vec::new() };
@@ -137,7 +138,10 @@ fn shorter(entry: &Planned) -> Vec<Planned> {
 fn earlier(entry: &Planned) -> Vec<Planned> {
     match &entry.when {
         When::AtPoint { point, hit, after_ms } if *hit > 1 => {
-            let at = |hit| Planned { when: When::AtPoint { point: point.clone(), hit, after_ms: *after_ms }, ..entry.clone() };
+            let at = |hit| Planned {
+                when: When::AtPoint { point: point.clone(), hit, after_ms: *after_ms },
+                ..entry.clone()
+            };
             vec![at(1)]
         }
         When::AtPoint { .. } | When::AfterPoint { .. } | When::AtMs(_) => Vec::new(),

@@ -328,7 +328,10 @@ impl Wire {
             .rsplit_once(':')
             .and_then(|(name, port)| Some((name, port.parse::<u16>().ok()?)))
             .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, format!("{address:?} is not host:port")))?;
-        let to = *state.names.get(name).ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no machine {name:?}")))?;
+        let to = *state
+            .names
+            .get(name)
+            .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no machine {name:?}")))?;
         let end = End { connection: state.next_connection, client: true };
         state.next_connection += 1;
         let own_port = state.ports[from];
@@ -485,7 +488,8 @@ impl Wire {
 
 impl State {
     fn is_held(&self, from: Host, to: Host) -> bool {
-        from != to && (self.kernels[to] == Kernel::Dark || self.blocks.get(&(from, to)).is_some_and(|blocks| *blocks > 0))
+        from != to
+            && (self.kernels[to] == Kernel::Dark || self.blocks.get(&(from, to)).is_some_and(|blocks| *blocks > 0))
     }
 
     fn latency_us(&mut self, from: Host, to: Host) -> u64 {
@@ -539,7 +543,8 @@ impl State {
 
     /// Sends out what was held on links that are open by now.
     fn release_all(&mut self) {
-        let open: Vec<(Host, Host)> = self.held.keys().copied().filter(|(from, to)| !self.is_held(*from, *to)).collect();
+        let open: Vec<(Host, Host)> =
+            self.held.keys().copied().filter(|(from, to)| !self.is_held(*from, *to)).collect();
         for link in open {
             for packet in self.held.remove(&link).unwrap_or_default() {
                 let at_us = self.now_us.max(packet.sent_us);

@@ -81,7 +81,8 @@ fn now() -> Instant {
 
 fn percentiles(mut times: Vec<Duration>) -> String {
     times.sort();
-    let at = |share: f64| times.get((times.len().saturating_sub(1) as f64 * share) as usize).copied().unwrap_or_default();
+    let at =
+        |share: f64| times.get((times.len().saturating_sub(1) as f64 * share) as usize).copied().unwrap_or_default();
     format!("p50 {:.1?}, p99 {:.1?}, max {:.1?}", at(0.5), at(0.99), at(1.0))
 }
 
@@ -170,7 +171,9 @@ fn read(dir: &Path, options: KeyedOptions, characters: u64) {
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     let parsed = match &arguments[..] {
-        [_, dir, engine, characters] => Some(PathBuf::from(dir)).zip(KeyedEngine::named(engine)).zip(characters.parse().ok()),
+        [_, dir, engine, characters] => {
+            Some(PathBuf::from(dir)).zip(KeyedEngine::named(engine)).zip(characters.parse().ok())
+        }
         _ => None,
     };
     let Some(((dir, engine), characters)) = parsed else {

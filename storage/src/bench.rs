@@ -159,7 +159,9 @@ impl<C: Clock> Through<C> {
 fn percentiles(times: &mut [Duration]) -> (f64, f64) {
     times.sort();
     let at = |share: f64| {
-        times.get(((times.len().saturating_sub(1)) as f64 * share) as usize).map_or(0.0, |time| time.as_secs_f64() * 1e6)
+        times
+            .get(((times.len().saturating_sub(1)) as f64 * share) as usize)
+            .map_or(0.0, |time| time.as_secs_f64() * 1e6)
     };
     (at(0.5), at(0.99))
 }

@@ -106,7 +106,8 @@ pub fn create_dir_synced<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
         if folder.as_os_str().is_empty() || (folder != path && disk.exists(folder)?) {
             break;
         }
-        parents.extend(folder.parent().map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent }));
+        parents
+            .extend(folder.parent().map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent }));
     }
     disk.create_dir_all(path)?;
     for parent in parents.into_iter().rev() {
@@ -136,7 +137,10 @@ pub fn read_small_file<D: Disk>(disk: &D, path: &Path, max_bytes: u64) -> io::Re
     let file = disk.open(path)?;
     let size_bytes = file.len()?;
     if size_bytes > max_bytes {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{size_bytes} bytes, at most {max_bytes} expected")));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("{size_bytes} bytes, at most {max_bytes} expected"),
+        ));
     }
     let mut bytes = vec![0; size_bytes as usize];
     file.read_exact_at(&mut bytes, 0)?;

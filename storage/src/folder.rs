@@ -203,7 +203,9 @@ fn read_record<D: Disk>(disk: &D, path: &Path) -> Result<Record, FolderError> {
     let bytes = read_small_file(disk, &path.join(RECORD_FILE), RECORD_MAX_BYTES)
         .map_err(|source| FolderError::Io { path: path.to_owned(), source })?;
     decode(&bytes).map_err(|error| match error {
-        DecodeError::Newer(found) => FolderError::NewerVersion { path: path.to_owned(), found, supported: FOLDER_FORMAT_VERSION },
+        DecodeError::Newer(found) => {
+            FolderError::NewerVersion { path: path.to_owned(), found, supported: FOLDER_FORMAT_VERSION }
+        }
         DecodeError::Damaged(what) => FolderError::Damaged { path: path.to_owned(), what },
     })
 }
@@ -271,7 +273,8 @@ fn decode(bytes: &[u8]) -> Result<Record, DecodeError> {
     let incarnation: u32 = value("incarnation").and_then(|text| text.parse().ok()).ok_or(damaged("no incarnation"))?;
     let anew = value("anew").and_then(|text| text.split_once(' '));
     let anew = anew.map(|(state, aside)| Anew { aside: aside.to_owned(), moved: state == MOVED });
-    let record = Record { node: NodeId(node), id, incarnation: (incarnation != 0).then_some(Incarnation(incarnation)), anew };
+    let record =
+        Record { node: NodeId(node), id, incarnation: (incarnation != 0).then_some(Incarnation(incarnation)), anew };
     if record.encode().as_bytes() != bytes {
         return Err(damaged("checksum"));
     }
@@ -280,7 +283,13 @@ fn decode(bytes: &[u8]) -> Result<Record, DecodeError> {
 
 impl<D: Disk> DataFolder<D> {
     /// Opens the folder of `node`, or makes it if it is absent or empty; a mounted disk with nothing but `lost+found` is empty. `reserve_bytes` must be free.
-    pub fn open(disk: D, path: &Path, node: NodeId, reserve_bytes: u64, entropy: &impl Entropy) -> Result<Self, FolderError> {
+    pub fn open(
+        disk: D,
+        path: &Path,
+        node: NodeId,
+        reserve_bytes: u64,
+        entropy: &impl Entropy,
+    ) -> Result<Self, FolderError> {
         let io = |source| FolderError::Io { path: path.to_owned(), source };
         create_dir_synced(&disk, path).map_err(io)?;
         let lock = disk.lock(path).map_err(|error| match error.kind() {
@@ -343,7 +352,8 @@ impl<D: Disk> DataFolder<D> {
         let mut id = FolderId::default();
         entropy.fill(&mut id.0);
         let path = self.path.join(&aside);
-        self.record = Record { node: self.record.node, id, incarnation: None, anew: Some(Anew { aside, moved: false }) };
+        self.record =
+            Record { node: self.record.node, id, incarnation: None, anew: Some(Anew { aside, moved: false }) };
         self.save()?;
         self.finish_moving()?;
         Ok(path)
@@ -466,7 +476,10 @@ mod tests {
         assert!(matches!(open(&RealDisk, &path, 3), Err(FolderError::Locked { .. })));
         drop(folder);
         let folder = DataFolder::open(RealDisk, &path, NodeId(3), 0, &Fixed(9)).unwrap();
-        assert_eq!((folder.id(), folder.incarnation(), folder.was_created()), (FolderId([7; 16]), Some(Incarnation(2)), false));
+        assert_eq!(
+            (folder.id(), folder.incarnation(), folder.was_created()),
+            (FolderId([7; 16]), Some(Incarnation(2)), false)
+        );
     }
 
     #[test]
@@ -507,7 +520,10 @@ mod tests {
         folder.set_incarnation(Incarnation(2)).unwrap();
         drop(folder);
         let mut folder = DataFolder::open(RealDisk, &path, NodeId(3), 0, &Fixed(1)).unwrap();
-        assert_eq!((folder.id(), folder.incarnation(), folder.is_anew()), (FolderId([9; 16]), Some(Incarnation(2)), true));
+        assert_eq!(
+            (folder.id(), folder.incarnation(), folder.is_anew()),
+            (FolderId([9; 16]), Some(Incarnation(2)), true)
+        );
         assert!(folder.has_lost_log().unwrap(), "its log is gone, or was never written");
         std::fs::remove_dir(folder.log_dir()).unwrap();
         assert!(folder.has_lost_log().unwrap());
@@ -536,7 +552,8 @@ mod tests {
             let folder = open(&disk, path, 1).unwrap();
             assert!(done.is_err() || folder.is_anew(), "forgotten after cut {cut}");
             let aside = path.join("set-aside-rot-1");
-            for (sub, name) in [("log", "1.log"), ("log", "2.log"), ("checkpoints", "1.log"), ("checkpoints", "2.log")] {
+            for (sub, name) in [("log", "1.log"), ("log", "2.log"), ("checkpoints", "1.log"), ("checkpoints", "2.log")]
+            {
                 let (old, new) = (path.join(sub).join(name), aside.join(sub).join(name));
                 let places = (disk.exists(&old).unwrap(), disk.exists(&new).unwrap());
                 assert_eq!(places, (!folder.is_anew(), folder.is_anew()), "{sub}/{name} after cut {cut}");
@@ -551,7 +568,10 @@ mod tests {
         let disk = SimDisk::new(1);
         let path = Path::new("/data");
         drop(open(&disk, path, 3).unwrap());
-        assert!(matches!(open(&disk, path, 4), Err(FolderError::OtherNode { found: NodeId(3), expected: NodeId(4), .. })));
+        assert!(matches!(
+            open(&disk, path, 4),
+            Err(FolderError::OtherNode { found: NodeId(3), expected: NodeId(4), .. })
+        ));
         disk.set_capacity_bytes(Some(1_000));
         let full = DataFolder::open(disk.clone(), path, NodeId(3), 5_000, &Fixed(1));
         assert!(matches!(full, Err(FolderError::Full { needed_bytes: 5_000, .. })));

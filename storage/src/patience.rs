@@ -76,7 +76,8 @@ mod tests {
     #[test]
     fn refusals_are_waited_out_and_faults_are_not() {
         let patience = Patience::default();
-        let mut outcomes = vec![Ok(7), Err(io::ErrorKind::StorageFull.into()), Err(io::Error::from_raw_os_error(libc::EMFILE))];
+        let mut outcomes =
+            vec![Ok(7), Err(io::ErrorKind::StorageFull.into()), Err(io::Error::from_raw_os_error(libc::EMFILE))];
         assert_eq!(patience.insist("test", || outcomes.pop().unwrap()).unwrap(), 7);
         let mut faults = 0;
         let fault = patience.insist("test", || {
@@ -85,6 +86,8 @@ mod tests {
         });
         assert_eq!((fault.unwrap_err().to_string(), faults), ("broken".to_owned(), 1));
         patience.end();
-        assert!(is_refusal(&patience.insist("test", || Err::<(), io::Error>(io::ErrorKind::StorageFull.into())).unwrap_err()));
+        assert!(is_refusal(
+            &patience.insist("test", || Err::<(), io::Error>(io::ErrorKind::StorageFull.into())).unwrap_err()
+        ));
     }
 }

@@ -111,7 +111,8 @@ fn skip_reason() -> Option<&'static str> {
 fn nothing_acknowledged_is_lost_by_a_power_cut() {
     if let Some(reason) = skip_reason() {
         // Past the test harness, which shows nothing of a test that passes.
-        let _ = std::io::Write::write_all(&mut std::io::stderr(), format!("power cuts: skipped: {reason}\n").as_bytes());
+        let _ =
+            std::io::Write::write_all(&mut std::io::stderr(), format!("power cuts: skipped: {reason}\n").as_bytes());
         return;
     }
     for engine in KeyedEngine::ALL {

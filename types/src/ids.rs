@@ -358,7 +358,10 @@ mod tests {
         let world = WorldId(3);
         let vault = |character| vault_of(world, 4, CharacterId(character)).serial();
         // SplitMix64 with the seed 0 gives 0xe220a8397b1dcdaf first.
-        assert_eq!(vault_of(world, u32::MAX, CharacterId(0)).serial() as u64, 1 + 0xe220_a839_7b1d_cdaf % u64::from(u32::MAX));
+        assert_eq!(
+            vault_of(world, u32::MAX, CharacterId(0)).serial() as u64,
+            1 + 0xe220_a839_7b1d_cdaf % u64::from(u32::MAX)
+        );
         assert_eq!([1, 2, 3, 4, 5, 1_000_000].map(vault), [2, 3, 2, 3, 3, 4]);
         let mut filled = [0u32; 4];
         (1..=40_000).for_each(|character| filled[vault(character) as usize - 1] += 1);

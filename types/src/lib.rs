@@ -12,7 +12,7 @@ pub mod seam;
 pub mod text;
 
 pub use ids::{
-    AttachNumber, CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, GroupKind, Incarnation, ItemId, LogIndex,
-    MapEpoch, MoveNumber, NodeId, Position, RegionId, ReplicaId, ReplySeq, SecretTag, SessionEpoch, Term, Tick, WorldId,
-    vault_of,
+    AttachNumber, CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, GroupKind, Incarnation, ItemId,
+    LogIndex, MapEpoch, MoveNumber, NodeId, Position, RegionId, ReplicaId, ReplySeq, SecretTag, SessionEpoch, Term,
+    Tick, WorldId, vault_of,
 };

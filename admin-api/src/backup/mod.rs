@@ -23,7 +23,9 @@ use tonic::Streaming;
 
 pub use self::shelf::{GroupState, Manifest, Shelf, ShelfError};
 use crate::client::{AdminCluster, CallError};
-use crate::verify::{Survey, VerifyError, highest_cut, judge, look_at_all, majority, no_new_region, survey, take_everywhere};
+use crate::verify::{
+    Survey, VerifyError, highest_cut, judge, look_at_all, majority, no_new_region, survey, take_everywhere,
+};
 
 /// Owners change and nodes restart. No attempt begins after this time.
 const TRY_FOR: Duration = Duration::from_secs(30);
@@ -100,7 +102,8 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
         group.replicas.retain(|replica| found.nodes.contains_key(&replica.node()));
     }
     let cut = highest_cut(&found).await?.next();
-    let (regions, keyed): (Vec<GroupId>, _) = found.groups.keys().partition(|group| group.kind() == Some(GroupKind::Region));
+    let (regions, keyed): (Vec<GroupId>, _) =
+        found.groups.keys().partition(|group| group.kind() == Some(GroupKind::Region));
     let streams = try_join_all(keyed.iter().map(|group| ask(&found, *group, cut, turn))).await?;
     let of_keyed = try_join_all(keyed.iter().zip(streams).map(|(group, stream)| receive(shelf, *group, stream)));
     let of_regions = async {
@@ -114,25 +117,44 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     };
     let (of_keyed, (answers, of_regions)) = tokio::try_join!(of_keyed, of_regions)?;
     let (mut groups, world): (Vec<_>, String) = of_keyed.into_iter().chain(of_regions).unzip();
-    let agreed: BTreeMap<_, _> = answers.iter().filter_map(|answer| Some((answer.group, majority(&answer.replicas)?))).collect();
+    let agreed: BTreeMap<_, _> =
+        answers.iter().filter_map(|answer| Some((answer.group, majority(&answer.replicas)?))).collect();
     for state in &mut groups {
         let right = agreed.get(&state.id()).filter(|right| state.has_hash(right.state_hash));
-        state.index = right.ok_or_else(|| BackupError::Group(state.id(), "its hash is not the majority's".into()))?.index;
+        state.index =
+            right.ok_or_else(|| BackupError::Group(state.id(), "its hash is not the majority's".into()))?.index;
     }
     let report = judge(&answers);
     let (characters, sound) = (report.characters, report.sound());
-    Ok(Manifest { format: shelf::FORMAT, taken_ms: taken_ms.unwrap_or(0), cut: cut.0, characters, sound, world, groups })
+    Ok(Manifest {
+        format: shelf::FORMAT,
+        taken_ms: taken_ms.unwrap_or(0),
+        cut: cut.0,
+        characters,
+        sound,
+        world,
+        groups,
+    })
 }
 
 /// Each attempt asks another follower.
-async fn ask(found: &Survey<'_>, group: GroupId, cut: CutNumber, turn: usize) -> Result<Streaming<CutPiece>, VerifyError> {
+async fn ask(
+    found: &Survey<'_>,
+    group: GroupId,
+    cut: CutNumber,
+    turn: usize,
+) -> Result<Streaming<CutPiece>, VerifyError> {
     let described = &found.groups[&group];
     let followers = described.replicas.iter().map(|replica| replica.node()).filter(|node| *node != described.owner);
     Ok(found.nodes[&followers.cycle().nth(turn).unwrap_or(described.owner)].read_cut(group, cut).await?)
 }
 
 /// Returns the state, and of a directory the world's configuration.
-async fn receive(shelf: &Shelf, group: GroupId, mut pieces: Streaming<CutPiece>) -> Result<(GroupState, String), BackupError> {
+async fn receive(
+    shelf: &Shelf,
+    group: GroupId,
+    mut pieces: Streaming<CutPiece>,
+) -> Result<(GroupState, String), BackupError> {
     let failed = |why: &str| BackupError::Group(group, why.to_owned());
     let (mut chunks, mut world) = (Vec::new(), String::new());
     loop {

@@ -167,7 +167,11 @@ impl Shelf {
         }
         let path = self.folder.join(CHUNKS).join(name);
         let bytes = fs::read(&path).map_err(at(&path))?;
-        if name_of(&bytes) == name { Ok(bytes.into()) } else { Err(ShelfError::Damaged(path, "its checksum differs".into())) }
+        if name_of(&bytes) == name {
+            Ok(bytes.into())
+        } else {
+            Err(ShelfError::Damaged(path, "its checksum differs".into()))
+        }
     }
 
     /// Reads every chunk of a backup. Returns their bytes.
@@ -219,7 +223,8 @@ impl Shelf {
     /// Whole or not at all.
     fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), ShelfError> {
         let part = self.folder.join(CHUNKS).join("part");
-        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&part).map_err(at(&part))?;
+        let mut file =
+            File::options().write(true).create(true).truncate(true).mode(0o600).open(&part).map_err(at(&part))?;
         file.write_all(bytes).and_then(|()| file.sync_data()).and_then(|()| fs::rename(&part, path)).map_err(at(path))
     }
 }
@@ -230,7 +235,8 @@ mod tests {
 
     fn add(shelf: &Shelf, chunks: &[&str]) -> Manifest {
         let chunks = chunks.iter().map(|chunk| shelf.put(chunk.as_bytes()).unwrap()).collect();
-        let manifest = Manifest { format: FORMAT, groups: vec![GroupState::new(GroupId(1), 7, chunks)], ..Manifest::default() };
+        let manifest =
+            Manifest { format: FORMAT, groups: vec![GroupState::new(GroupId(1), 7, chunks)], ..Manifest::default() };
         assert_eq!(shelf.manifest(shelf.add(&manifest).unwrap()).unwrap(), manifest);
         manifest
     }

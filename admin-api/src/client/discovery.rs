@@ -31,14 +31,17 @@ impl AdminCluster {
 
     /// The same by these answers. `None` if the addresses are right as they are.
     pub(super) fn changed(&self, said: &[(&str, &StatusReply)]) -> Option<Self> {
-        let mut rosters: Vec<_> = said.iter().filter_map(|(_, status)| Some((status.roster.as_ref()?, &status.cards))).collect();
+        let mut rosters: Vec<_> =
+            said.iter().filter_map(|(_, status)| Some((status.roster.as_ref()?, &status.cards))).collect();
         rosters.sort_by_key(|(roster, _)| (roster.floor, roster.epoch));
         // By node: its address, and whether it counts. One that joins does not yet.
         let mut known: BTreeMap<u32, (&str, bool)> = BTreeMap::new();
         for (roster, cards) in rosters {
             for entry in &roster.nodes {
                 let counts = matches!(entry.state(), NodeState::Active | NodeState::Leaving);
-                known.extend(cards.iter().find(|card| card.node == entry.node).map(|card| (card.node, (&*card.grpc, counts))));
+                known.extend(
+                    cards.iter().find(|card| card.node == entry.node).map(|card| (card.node, (&*card.grpc, counts))),
+                );
             }
         }
         for (address, status) in said {
@@ -49,7 +52,10 @@ impl AdminCluster {
         nodes.retain(|node| is(node.address(), true) || !is(node.address(), false));
         let is_new = |address: &str| self.nodes.iter().all(|node| node.address() != address);
         nodes.extend(
-            known.values().filter(|(address, counts)| *counts && is_new(address)).map(|(address, _)| (self.connect)(address)),
+            known
+                .values()
+                .filter(|(address, counts)| *counts && is_new(address))
+                .map(|(address, _)| (self.connect)(address)),
         );
         let differs = nodes.iter().map(AdminNode::address).ne(self.nodes.iter().map(AdminNode::address));
         (differs && !nodes.is_empty()).then(|| Self { nodes, connect: self.connect.clone() })

@@ -51,7 +51,8 @@ fn two_regions(text: &str) -> Result<[RegionId; 2], String> {
 /// Refuses a reason that the audit log would refuse, while nothing is changed yet.
 pub(super) fn reason(text: &str) -> Result<String, String> {
     let fits = text.len() <= ORDER_TEXT_MAX_BYTES && !text.contains(char::is_control);
-    fits.then(|| text.to_owned()).ok_or_else(|| format!("it must be printable text of at most {ORDER_TEXT_MAX_BYTES} bytes"))
+    fits.then(|| text.to_owned())
+        .ok_or_else(|| format!("it must be printable text of at most {ORDER_TEXT_MAX_BYTES} bytes"))
 }
 
 /// A command's answer, with its place in the audit log.
@@ -75,12 +76,21 @@ fn record_of_map(before: &WorldMap, after: &WorldMap, reason: &str) -> Option<Op
     let changed = before.regions.iter().zip(&after.regions).filter(|(was, is)| was != is).take(GROUNDS_RECORDED_MAX);
     let record = |ground: &RegionGround| ground.record(0);
     let (was, is): (Vec<_>, _) = changed.map(|(was, is)| (record(was), record(is))).unzip();
-    (!was.is_empty()).then(|| OperationOrder { before: was, after: is, ..record_of(What::MapEpoch(after.epoch), reason) })
+    (!was.is_empty()).then(|| OperationOrder {
+        before: was,
+        after: is,
+        ..record_of(What::MapEpoch(after.epoch), reason)
+    })
 }
 
 impl<W: Write> Terminal<'_, W> {
     /// Records a change, if there was one, and prints the answer. A missing record is told, but the change stands.
-    async fn conclude<T: Serialize>(&mut self, answer: &T, people: fn(&T) -> String, record: Option<OperationOrder>) -> Ended {
+    async fn conclude<T: Serialize>(
+        &mut self,
+        answer: &T,
+        people: fn(&T) -> String,
+        record: Option<OperationOrder>,
+    ) -> Ended {
         let Some(record) = record else { return self.print(answer, people) };
         let recorded = operations::record(self.cluster, OperationOrder { key: random()?, ..record }).await;
         let mut text = people(answer);

@@ -287,7 +287,8 @@ impl EndpointArgs {
                     key: key.clone(),
                     denied: None,
                 })?,
-                token: text::read(token_file).map_err(|error| EndpointError::Unreadable { path: token_file.clone(), error })?,
+                token: text::read(token_file)
+                    .map_err(|error| EndpointError::Unreadable { path: token_file.clone(), error })?,
             },
             // clap has asked for all of them together.
             _ => return Err(EndpointError::NoAddress),
@@ -343,8 +344,12 @@ impl AdminArgs {
             AdminCommand::Balancer(command) => terminal.balancer(command).await,
             AdminCommand::Dashboard(command) => terminal.dashboard(command).await,
             AdminCommand::Region { command: RegionCommand::Shape(command) } => terminal.shape(command).await,
-            AdminCommand::Region { command: RegionCommand::Move { region, to, order } } if *order != OrderArgs::default() => {
-                terminal.order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order).await
+            AdminCommand::Region { command: RegionCommand::Move { region, to, order } }
+                if *order != OrderArgs::default() =>
+            {
+                terminal
+                    .order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order)
+                    .await
             }
             AdminCommand::Health => {
                 let health = ask_all(&cluster).await.health();
@@ -356,12 +361,18 @@ impl AdminArgs {
                 put(out, self.json, &view, overview)?;
                 Ok(if view.healthy() { Outcome::Well } else { Outcome::Wrong })
             }
-            AdminCommand::Character { command: CharacterCommand::Seed { count, prefix } } => terminal.seed(*count, prefix).await,
-            AdminCommand::Region { command: RegionCommand::Move { region, to, .. } } => terminal.move_owner(*region, *to).await,
+            AdminCommand::Character { command: CharacterCommand::Seed { count, prefix } } => {
+                terminal.seed(*count, prefix).await
+            }
+            AdminCommand::Region { command: RegionCommand::Move { region, to, .. } } => {
+                terminal.move_owner(*region, *to).await
+            }
             AdminCommand::Region { command: RegionCommand::SkipEntry { region, index, reason } } => {
                 terminal.skip_entry(*region, *index, reason).await
             }
-            AdminCommand::World { command: WorldCommand::Upgrade { like, reason } } => terminal.upgrade(*like, reason).await,
+            AdminCommand::World { command: WorldCommand::Upgrade { like, reason } } => {
+                terminal.upgrade(*like, reason).await
+            }
             AdminCommand::Map(args) => terminal.map(args).await,
         }
     }
@@ -402,15 +413,22 @@ mod tests {
         assert!(parses("x admin --ready-file r.json map --border 5,6 --by -40.5"));
         assert!(parses("x admin --ready-file r.json map --border 5,6 --by 4 --reason fair"));
         assert!(!parses("x admin --ready-file r.json world upgrade --reason two\nlines"));
-        for wrong in ["--change a --border 5,6 --by 4", "--border 5,6", "--by 4", "--change a --by 4", "--border 5 --by 4"] {
+        for wrong in
+            ["--change a --border 5,6 --by 4", "--border 5,6", "--by 4", "--change a --by 4", "--border 5 --by 4"]
+        {
             assert!(!parses(&format!("x admin --ready-file r.json map {wrong}")), "{wrong}");
         }
-        for right in
-            ["region split --region 1 --x -4 --dry-run", "operation cancel 4", "balancer pause 10m", "balancer set --mode off"]
-        {
+        for right in [
+            "region split --region 1 --x -4 --dry-run",
+            "operation cancel 4",
+            "balancer pause 10m",
+            "balancer set --mode off",
+        ] {
             assert!(parses(&format!("x admin --ready-file r.json {right}")), "{right}");
         }
-        for wrong in ["region split --region 1 --x 4 --z 4", "balancer pause 10", "balancer pause 9999999d", "balancer set"] {
+        for wrong in
+            ["region split --region 1 --x 4 --z 4", "balancer pause 10", "balancer pause 9999999d", "balancer set"]
+        {
             assert!(!parses(&format!("x admin --ready-file r.json {wrong}")), "{wrong}");
         }
         assert!(parses("x verify --ready-file r.json --world a"));
@@ -434,7 +452,8 @@ mod tests {
         map.waiting = 2;
         assert!(ground(&map).ends_with("2 regions have not taken it yet, but will\n"));
         let json = serde_json::to_string(&map).unwrap();
-        let first = r#"{"epoch":3,"waiting":2,"regions":[{"region":1,"min_x":0.0,"min_z":-0.5,"max_x":40.1,"max_z":100.0},"#;
+        let first =
+            r#"{"epoch":3,"waiting":2,"regions":[{"region":1,"min_x":0.0,"min_z":-0.5,"max_x":40.1,"max_z":100.0},"#;
         assert!(json.starts_with(first), "{json}");
         assert_eq!(serde_json::from_str::<WorldMap>(&json).unwrap(), map);
     }
@@ -448,8 +467,15 @@ mod tests {
         let text = verdict(&report);
         assert!(text.contains("items present more than once: 4711") && text.ends_with("NOT SOUND\n"), "{text}");
         let json = serde_json::to_value(&report).unwrap();
-        for key in ["regions", "replicas", "divergent", "items", "duplicated_items", "missing_items", "characters_in_two_places"]
-        {
+        for key in [
+            "regions",
+            "replicas",
+            "divergent",
+            "items",
+            "duplicated_items",
+            "missing_items",
+            "characters_in_two_places",
+        ] {
             assert!(json[key].is_u64(), "{key}");
         }
     }

@@ -138,7 +138,10 @@ pub(super) enum DashboardCommand {
 
 fn seconds(text: &str) -> Result<u32, &'static str> {
     let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
-    [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)].into_iter().find_map(with).ok_or("a time is written 30s, 10m, 2h or 1d")
+    [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)]
+        .into_iter()
+        .find_map(with)
+        .ok_or("a time is written 30s, 10m, 2h or 1d")
 }
 
 /// 128 bits in hex.
@@ -209,7 +212,9 @@ impl<W: Write> Terminal<'_, W> {
             OperationCommand::List { count, up_to } => {
                 self.print(&operations::list(self.cluster, up_to, count).await?, |all| audit(all))
             }
-            OperationCommand::Show { id } => self.print(&operations::watch(self.cluster, id, Duration::ZERO, |_| ()).await?, one),
+            OperationCommand::Show { id } => {
+                self.print(&operations::watch(self.cluster, id, Duration::ZERO, |_| ()).await?, one)
+            }
             OperationCommand::Watch { id } => self.watch(id).await,
             OperationCommand::Cancel { id, ref order } => self.order(Change::Cancel(id), order).await,
         }
@@ -280,7 +285,10 @@ fn one(operation: &OperationView) -> String {
     let mut lines = match id {
         0 => vec![format!("dry run: {what}: {}", progress(operation))],
         _ => {
-            vec![format!("operation {id}: {what}: {}", progress(operation)), format!("  by      {actor} at {}", when(operation))]
+            vec![
+                format!("operation {id}: {what}: {}", progress(operation)),
+                format!("  by      {actor} at {}", when(operation)),
+            ]
         }
     };
     lines.extend((!reason.is_empty()).then(|| format!("  reason  {reason}")));

@@ -44,8 +44,11 @@ pub(super) fn put<T: Serialize>(
 /// A backup, for people.
 pub(super) fn backed_up(made: &Made) -> String {
     let Made { backup, cut, groups, characters, bytes, new_bytes, sound } = made;
-    let verdict = if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
-    format!("backup {backup} at cut {cut}: {groups} groups, {characters} characters, {bytes} bytes, {new_bytes} new; {verdict}\n")
+    let verdict =
+        if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
+    format!(
+        "backup {backup} at cut {cut}: {groups} groups, {characters} characters, {bytes} bytes, {new_bytes} new; {verdict}\n"
+    )
 }
 
 /// Characters that were made, for people.
@@ -59,7 +62,9 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
     let Upgraded { rules, regions, changed, longest_still_ms, kept, .. } = upgraded;
     let mut text = match (changed, kept.len()) {
         (0, 0) => format!("all {regions} regions have rules {rules} already\n"),
-        _ => format!("{changed} of {regions} regions got rules {rules}; none stood still for more than {longest_still_ms} ms\n"),
+        _ => format!(
+            "{changed} of {regions} regions got rules {rules}; none stood still for more than {longest_still_ms} ms\n"
+        ),
     };
     for region in kept {
         // Writing to a String cannot fail.
@@ -103,8 +108,17 @@ pub(super) fn table(head: &[&str]) -> Table {
 
 /// The verdict for people.
 pub(super) fn verdict(report: &VerifyReport) -> String {
-    let mut rows =
-        table(&["regions", "replicas", "divergent", "items", "duplicated", "missing", "unexplained", "in two places", "nowhere"]);
+    let mut rows = table(&[
+        "regions",
+        "replicas",
+        "divergent",
+        "items",
+        "duplicated",
+        "missing",
+        "unexplained",
+        "in two places",
+        "nowhere",
+    ]);
     rows.add_row([
         report.regions,
         report.replicas,
@@ -164,8 +178,9 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
 /// The cluster for people.
 pub(super) fn overview(view: &ClusterView) -> String {
     let mut nodes = table(&["node", "address", "state", "players", "up", "version"]);
-    let mut groups =
-        table(&["group", "replica", "role", "term", "tick", "rate", "sessions", "entities", "applied", "durable", "remarks"]);
+    let mut groups = table(&[
+        "group", "replica", "role", "term", "tick", "rate", "sessions", "entities", "applied", "durable", "remarks",
+    ]);
     for NodeAnswer { address, status, error } in &view.nodes {
         let Some(status) = status else {
             let error = error.as_deref().unwrap_or("no answer");
@@ -200,7 +215,8 @@ pub(super) fn overview(view: &ClusterView) -> String {
                 (group.dead_letters, "set aside"),
                 (group.skipped_entries, "entries skipped"),
             ];
-            let counts: Vec<String> = counts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+            let counts: Vec<String> =
+                counts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
             remarks.extend(counts.iter().map(String::as_str));
             groups.add_row([
                 &group.group,

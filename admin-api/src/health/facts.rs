@@ -183,7 +183,10 @@ impl From<&StatusReply> for NodeFacts {
             peers: said
                 .peers
                 .iter()
-                .map(|peer| PeerFacts { node: NodeId(peer.node), answered_ago: Duration::from_millis(peer.answered_ms_ago) })
+                .map(|peer| PeerFacts {
+                    node: NodeId(peer.node),
+                    answered_ago: Duration::from_millis(peer.answered_ms_ago),
+                })
                 .collect(),
             certificates: said.certificates.iter().filter_map(certificate).collect(),
             disk: said.disk.as_ref().map(|disk| DiskFacts {
@@ -191,7 +194,10 @@ impl From<&StatusReply> for NodeFacts {
                 reserve_bytes: disk.reserve_bytes,
                 is_short: disk.short,
             }),
-            descriptors: said.descriptors.as_ref().map(|files| DescriptorFacts { open: files.open, limit: files.limit }),
+            descriptors: said
+                .descriptors
+                .as_ref()
+                .map(|files| DescriptorFacts { open: files.open, limit: files.limit }),
             rot_found: said.rot_found,
             wall_ms: is_full.then_some(said.wall_ms),
             says_not_ready: (!said.ready).then(|| said.not_ready_because.clone()),

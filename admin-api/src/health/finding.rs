@@ -289,7 +289,9 @@ impl Finding {
             Self::AwaitsRules { groups, .. } => format!("the node waits for other rules: {groups}"),
             Self::CutOff { .. } => "the edge reaches no owner".into(),
             Self::CertificateEnded { certificate, .. } => format!("a certificate has ended: {}", certificate.key()),
-            Self::CertificateNotYet { certificate, .. } => format!("a certificate does not count yet: {}", certificate.key()),
+            Self::CertificateNotYet { certificate, .. } => {
+                format!("a certificate does not count yet: {}", certificate.key())
+            }
             Self::CertificateEnds { certificate, .. } => format!("a certificate ends soon: {}", certificate.key()),
             Self::RealmAway => "the realm has no majority".into(),
             Self::Silent { .. } => "a node does not answer".into(),
@@ -320,7 +322,9 @@ impl Finding {
             Self::Unregistered | Self::Outside => self.summary(),
             Self::NotBegun { groups } => format!("{groups}: no tick since the node started"),
             Self::StandsStill { groups, for_ms } => format!("{groups}: no tick for {}", time(*for_ms)),
-            Self::NobodyHasRules { groups } => format!("{groups}: no tick, because no node that runs has the rules of the world"),
+            Self::NobodyHasRules { groups } => {
+                format!("{groups}: no tick, because no node that runs has the rules of the world")
+            }
             Self::AwaitsRules { groups, refused } => {
                 let why = refused.as_ref().map_or_else(String::new, |why| format!("; its rules were tried, and {why}"));
                 format!("{groups}: the node's build has other rules than the world{why}")
@@ -338,10 +342,14 @@ impl Finding {
             Self::CertificateEnds { certificate, in_ms } => {
                 format!("the certificate in {} ends in {}", certificate.key(), time(*in_ms))
             }
-            Self::RealmAway => "the realm has no majority: worlds go on, but no lost data folder can be replaced".into(),
+            Self::RealmAway => {
+                "the realm has no majority: worlds go on, but no lost data folder can be replaced".into()
+            }
             Self::Silent { address, reason } => format!("the node at {address} does not answer: {reason}"),
             Self::Unreached { peers, for_ms } => format!("no answer from {} for {}", numbered(peers), time(*for_ms)),
-            Self::Behind { groups, entries: 0 } => format!("{groups}: the replica here applies nothing, while others go on"),
+            Self::Behind { groups, entries: 0 } => {
+                format!("{groups}: the replica here applies nothing, while others go on")
+            }
             Self::Behind { groups, entries } => format!("{groups}: {entries} entries behind the other replicas"),
             Self::ClockOff { ahead_ms } => {
                 let way = if *ahead_ms < 0 { "behind" } else { "ahead of" };
@@ -355,7 +363,9 @@ impl Finding {
                 format!("the disk of the data folder has {free} free, less than storage.reserve_mb ({reserve})")
             }
             Self::DescriptorsLow { open, limit } => format!("{open} of {limit} file descriptors are in use"),
-            Self::Rot { times } => format!("what was stored well had changed on the disk, {times} times since the node started"),
+            Self::Rot { times } => {
+                format!("what was stored well had changed on the disk, {times} times since the node started")
+            }
             Self::NotReady { reason } => reason.clone(),
         }
     }
@@ -421,17 +431,23 @@ impl Finding {
     /// Takes another node's word for the same trouble: tells whether it is the same. Measures become the worst of both.
     pub(super) fn absorb(&mut self, other: &Self) -> bool {
         match (&mut *self, other) {
-            (Self::NoMajority { groups, for_ms }, Self::NoMajority { groups: others, for_ms: other }) if groups == others => {
+            (Self::NoMajority { groups, for_ms }, Self::NoMajority { groups: others, for_ms: other })
+                if groups == others =>
+            {
                 // Absent is longest.
                 *for_ms = for_ms.and_then(|own| other.map(|other| own.max(other)));
             }
-            (Self::StandsStill { groups, for_ms }, Self::StandsStill { groups: others, for_ms: other }) if groups == others => {
+            (Self::StandsStill { groups, for_ms }, Self::StandsStill { groups: others, for_ms: other })
+                if groups == others =>
+            {
                 *for_ms = (*for_ms).max(*other);
             }
             (Self::CutOff { for_ms }, Self::CutOff { for_ms: other }) => {
                 *for_ms = for_ms.and_then(|own| other.map(|other| own.max(other)));
             }
-            (Self::Unreached { peers, for_ms }, Self::Unreached { peers: others, for_ms: other }) if peers == others => {
+            (Self::Unreached { peers, for_ms }, Self::Unreached { peers: others, for_ms: other })
+                if peers == others =>
+            {
                 *for_ms = (*for_ms).max(*other);
             }
             (own, other) => return own == other,
@@ -477,7 +493,10 @@ mod tests {
     fn many_groups_are_counted_and_not_listed() {
         let group = |k| GroupId::region(WorldId(1), RegionId(k));
         assert_eq!(Groups(vec![group(1), group(2)]).to_string(), "region(1,1), region(1,2)");
-        assert_eq!(Groups((1..=1000).map(group).collect()).to_string(), "region(1,1), region(1,2), region(1,3) and 997 more");
+        assert_eq!(
+            Groups((1..=1000).map(group).collect()).to_string(),
+            "region(1,1), region(1,2), region(1,3) and 997 more"
+        );
     }
 
     #[test]

@@ -63,10 +63,9 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
         findings.extend(judge_peers(&node.peers));
     }
     findings.extend(node.disk.and_then(judge_disk));
-    if let Some(files) = node
-        .descriptors
-        .filter(|files| files.limit.saturating_sub(files.open) < (files.limit / 20).clamp(DESCRIPTORS_FEW, DESCRIPTORS_LEFT))
-    {
+    if let Some(files) = node.descriptors.filter(|files| {
+        files.limit.saturating_sub(files.open) < (files.limit / 20).clamp(DESCRIPTORS_FEW, DESCRIPTORS_LEFT)
+    }) {
         findings.push(Finding::DescriptorsLow { open: files.open, limit: files.limit });
     }
     if let Some(ahead_ms) = node.clock_ahead_ms.filter(|ahead_ms| is_off(*ahead_ms)) {
@@ -102,7 +101,8 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
     for replica in groups {
         let group = replica.group;
         // A region may stand still everywhere while this replica is behind, and does if this replica leads it.
-        let goes_on = !is_awake_region(replica) || !is_late(replica.tick) || !(replica.leads || is_late(replica.commit));
+        let goes_on =
+            !is_awake_region(replica) || !is_late(replica.tick) || !(replica.leads || is_late(replica.commit));
         match &replica.state {
             ReplicaState::Failed { reason } => findings.push(Finding::Failed { group, reason: reason.clone() }),
             ReplicaState::Halted { index, reason } => {
@@ -122,7 +122,9 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
                     alone_for = alone_for.and_then(|longest: u64| ms.map(|ms| ms.max(longest)));
                 }
                 // Others go on: this one is no hot standby, but its players are served.
-                (None, lag, tick) if goes_on && (lag > LAG_MAX_ENTRIES || (lag >= GOES_ON_ENTRIES && is_late(tick))) => {
+                (None, lag, tick)
+                    if goes_on && (lag > LAG_MAX_ENTRIES || (lag >= GOES_ON_ENTRIES && is_late(tick))) =>
+                {
                     behind.push(group);
                     entries = entries.max(lag);
                 }
@@ -141,7 +143,9 @@ fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding
             diverged.push(group);
         }
     }
-    let some = |groups: Vec<GroupId>, finding: &dyn Fn(Groups) -> Finding| (!groups.is_empty()).then(|| finding(Groups(groups)));
+    let some = |groups: Vec<GroupId>, finding: &dyn Fn(Groups) -> Finding| {
+        (!groups.is_empty()).then(|| finding(Groups(groups)))
+    };
     findings.extend(some(no_majority, &|groups| Finding::NoMajority { groups, for_ms: alone_for }));
     findings.extend(some(diverged, &|groups| Finding::Diverged { groups }));
     findings.extend(some(rebuilding, &|groups| Finding::Rebuilding { groups }));
@@ -190,7 +194,10 @@ fn judge_edge(edge: &EdgeFacts) -> Option<Finding> {
 fn judge_peers(peers: &[PeerFacts]) -> Option<Finding> {
     let unreached = || peers.iter().filter(|peer| peer.answered_ago > REACHED_WITHIN);
     let longest = unreached().map(|peer| peer.answered_ago).max()?;
-    Some(Finding::Unreached { peers: unreached().map(|peer| peer.node.0).collect(), for_ms: longest.as_millis() as u64 })
+    Some(Finding::Unreached {
+        peers: unreached().map(|peer| peer.node.0).collect(),
+        for_ms: longest.as_millis() as u64,
+    })
 }
 
 fn judge_certificate(certificate: &CertificateFacts, wall_ms: u64) -> Option<Finding> {

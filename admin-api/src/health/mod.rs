@@ -16,7 +16,7 @@ mod world;
 
 pub use finding::{Certificate, Finding, Groups, Level};
 pub use judge::{
-    CERTIFICATE_SOON, CLOCK_OFF, LAG_MAX_ENTRIES, MAJORITY_WITHIN, REACHED_WITHIN, TICK_WITHIN, UNSERVED_WITHIN, is_served,
-    judge_node,
+    CERTIFICATE_SOON, CLOCK_OFF, LAG_MAX_ENTRIES, MAJORITY_WITHIN, REACHED_WITHIN, TICK_WITHIN, UNSERVED_WITHIN,
+    is_served, judge_node,
 };
 pub use world::{NodeWord, Told, WorldHealth, judge_world};

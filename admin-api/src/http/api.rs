@@ -118,7 +118,11 @@ async fn list(
     ask(&*backend, &operator, What::List(OperationPage { up_to, count })).await.map(Json)
 }
 
-async fn show(State(backend): Backend, operator: Operator, id: Result<Path<u64>, PathRejection>) -> Answer<OperationView> {
+async fn show(
+    State(backend): Backend,
+    operator: Operator,
+    id: Result<Path<u64>, PathRejection>,
+) -> Answer<OperationView> {
     let Path(id) = id.map_err(malformed)?;
     let found = ask(&*backend, &operator, What::List(OperationPage { up_to: Some(id), count: 1 })).await?.pop();
     found
@@ -150,11 +154,17 @@ enum Wanted {
     Balancer { mode: Option<Mode>, players_max: Option<u32>, pause_s: Option<u32> },
 }
 
-async fn order(State(backend): Backend, operator: Operator, body: Result<Json<Order>, JsonRejection>) -> Answer<OperationView> {
+async fn order(
+    State(backend): Backend,
+    operator: Operator,
+    body: Result<Json<Order>, JsonRejection>,
+) -> Answer<OperationView> {
     let Json(Order { change, reason, key, dry_run }) = body.map_err(|bad| malformed(bad.body_text()))?;
     let change = match change {
         Wanted::Split { x: Some(_), z: Some(_), .. } => return Err(malformed("a split has one line: x or z")),
-        Wanted::Split { region, x, z } => Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }),
+        Wanted::Split { region, x, z } => {
+            Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) })
+        }
         Wanted::Merge { region, into } => Change::Merge(RegionMerge { region, into }),
         Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0), from: 0 }),
         Wanted::Nodes { drain: Some(_), remove: Some(_), .. } => {

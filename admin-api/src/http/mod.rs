@@ -173,7 +173,8 @@ struct Caller(IpAddr);
 impl Caller {
     /// Whether the request was made on this machine. A proxy here speaks for others, and says so.
     fn is_here(self, headers: &HeaderMap) -> bool {
-        let forwarded = ["forwarded", "x-forwarded-for", "x-real-ip", "via"].iter().any(|name| headers.contains_key(*name));
+        let forwarded =
+            ["forwarded", "x-forwarded-for", "x-real-ip", "via"].iter().any(|name| headers.contains_key(*name));
         self.0.to_canonical().is_loopback() && !forwarded
     }
 }

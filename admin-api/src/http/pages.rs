@@ -66,15 +66,20 @@ mod tests {
         let text = |name| PLAY.iter().find(|page| page.0 == name).map(|page| page.2);
         let page = text("play.html").expect("play.html");
         for (name, _, code) in PLAY.iter().filter(|page| page.1.starts_with("text/javascript")) {
-            for import in
-                code.lines().filter_map(|line| line.split_once("from './")).filter_map(|(_, rest)| rest.split('\'').next())
+            for import in code
+                .lines()
+                .filter_map(|line| line.split_once("from './"))
+                .filter_map(|(_, rest)| rest.split('\'').next())
             {
                 assert!(text(import).is_some(), "{name} imports {import}");
             }
         }
         for attribute in ["src=\"", "href=\""] {
             for name in page.split(attribute).skip(1).filter_map(|rest| rest.split('"').next()) {
-                assert!(name.starts_with("data:") || name.ends_with('/') || text(name).is_some(), "play.html names {name}");
+                assert!(
+                    name.starts_with("data:") || name.ends_with('/') || text(name).is_some(),
+                    "play.html names {name}"
+                );
             }
         }
     }

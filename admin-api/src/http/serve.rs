@@ -118,7 +118,9 @@ impl Place {
         if self.is_taken() {
             return true;
         }
-        let Ok(Ok(permit)) = tokio::time::timeout(PLACE_WITHIN, self.places.clone().acquire_owned()).await else { return false };
+        let Ok(Ok(permit)) = tokio::time::timeout(PLACE_WITHIN, self.places.clone().acquire_owned()).await else {
+            return false;
+        };
         *self.taken() = Some(permit);
         true
     }

@@ -19,7 +19,9 @@ pub fn any_change(world: &WorldView, regions_max: usize, mut below: impl FnMut(u
     let lines = [None, Some(Line::X(min_x + (max_x - min_x) * share)), Some(Line::Z(min_z + (max_z - min_z) * share))];
     match below(5) {
         0 | 1 if !partners.is_empty() => Change::Merge(RegionMerge { region, into: partners[below(partners.len())] }),
-        0..=3 if map.regions.len() < regions_max => Change::Split(RegionSplit { region, line: lines[below(lines.len())] }),
+        0..=3 if map.regions.len() < regions_max => {
+            Change::Split(RegionSplit { region, line: lines[below(lines.len())] })
+        }
         _ => Change::Relocate(RegionMove { region, to: 0, from: 0 }),
     }
 }
@@ -36,13 +38,16 @@ pub fn any_node_change(nodes: &[MemberView], mut below: impl FnMut(usize) -> usi
 #[must_use]
 pub fn covers_exactly(now: &WorldView, first: &WorldView) -> bool {
     let holders = |world: &WorldView, x: f32, z: f32| {
-        let holds =
-            |ground: &RegionGround| (ground.min_x..ground.max_x).contains(&x) && (ground.min_z..ground.max_z).contains(&z);
+        let holds = |ground: &RegionGround| {
+            (ground.min_x..ground.max_x).contains(&x) && (ground.min_z..ground.max_z).contains(&z)
+        };
         world.regions.iter().filter(|region| holds(&region.ground)).count()
     };
     // Rectangles are half-open, so who holds a place changes only at these lines.
     let grounds = || now.regions.iter().chain(&first.regions).map(|region| region.ground);
     grounds().flat_map(|ground| [ground.min_x, ground.max_x]).all(|x| {
-        grounds().flat_map(|ground| [ground.min_z, ground.max_z]).all(|z| holders(now, x, z) == holders(first, x, z).min(1))
+        grounds()
+            .flat_map(|ground| [ground.min_z, ground.max_z])
+            .all(|z| holders(now, x, z) == holders(first, x, z).min(1))
     })
 }

@@ -11,7 +11,9 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::OperationOrder;
 use tokio::time::{Instant, sleep, timeout};
 
-pub use self::view::{BalancerView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView, describe};
+pub use self::view::{
+    BalancerView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView, describe,
+};
 use crate::client::{AdminCluster, CallError};
 
 /// Operations in one answer.
@@ -65,7 +67,11 @@ async fn ask_for(cluster: &AdminCluster, what: What, time: Duration) -> Result<O
 }
 
 /// Begins an operation, or only shows it. The order needs a key, because it may reach the directory twice.
-pub async fn order(cluster: &AdminCluster, order: OperationOrder, dry_run: bool) -> Result<OperationView, OperateError> {
+pub async fn order(
+    cluster: &AdminCluster,
+    order: OperationOrder,
+    dry_run: bool,
+) -> Result<OperationView, OperateError> {
     let mut reply = ask(cluster, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?;
     reply.operations.pop().map(Into::into).ok_or_else(|| OperateError::Unknown("the answer is empty".into()))
 }
@@ -73,7 +79,9 @@ pub async fn order(cluster: &AdminCluster, order: OperationOrder, dry_run: bool)
 /// Puts a direct change into the audit log. Returns its operation's id, or why there is none.
 pub async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64, String> {
     match timeout(2 * RECORD_FOR, ask_for(cluster, What::Order(order), RECORD_FOR)).await {
-        Ok(Ok(reply)) => reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the answer is empty".into()),
+        Ok(Ok(reply)) => {
+            reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the answer is empty".into())
+        }
         Ok(Err(OperateError::Refused(why) | OperateError::Unknown(why))) => Err(why),
         Ok(Err(error)) => Err(error.to_string()),
         Err(_) => Err("the directory does not answer: see `health`".into()),
@@ -94,8 +102,11 @@ pub async fn watch(
 ) -> Result<OperationView, OperateError> {
     let end = Instant::now() + within;
     loop {
-        let operation =
-            list(cluster, Some(id), 1).await?.pop().filter(|found| found.id == id).ok_or(OperateError::NoOperation(id))?;
+        let operation = list(cluster, Some(id), 1)
+            .await?
+            .pop()
+            .filter(|found| found.id == id)
+            .ok_or(OperateError::NoOperation(id))?;
         if operation.has_ended() || Instant::now() >= end {
             return Ok(operation);
         }

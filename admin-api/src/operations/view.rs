@@ -6,8 +6,8 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerMode, DirectChange, EntrySkipped, NodeChange, NodeState, Operation, OperationState, RegionMerge, RegionMove,
-    RegionSplit, RulesChanged,
+    BalancerMode, DirectChange, EntrySkipped, NodeChange, NodeState, Operation, OperationState, RegionMerge,
+    RegionMove, RegionSplit, RulesChanged,
 };
 use serde::{Deserialize, Serialize};
 
@@ -20,8 +20,12 @@ pub fn describe(change: Option<Change>) -> String {
     let Some(change) = change else { return "do nothing".to_owned() };
     match change {
         Change::Split(RegionSplit { region, line: None }) => format!("split region {region} by load"),
-        Change::Split(RegionSplit { region, line: Some(Line::X(at_m)) }) => format!("split region {region} at x = {at_m}"),
-        Change::Split(RegionSplit { region, line: Some(Line::Z(at_m)) }) => format!("split region {region} at z = {at_m}"),
+        Change::Split(RegionSplit { region, line: Some(Line::X(at_m)) }) => {
+            format!("split region {region} at x = {at_m}")
+        }
+        Change::Split(RegionSplit { region, line: Some(Line::Z(at_m)) }) => {
+            format!("split region {region} at z = {at_m}")
+        }
         Change::Merge(RegionMerge { region, into }) => format!("merge region {region} into {into}"),
         Change::Relocate(wanted) => describe_move(wanted),
         Change::Direct(DirectChange { what }) => match what {
@@ -43,7 +47,9 @@ pub fn describe(change: Option<Change>) -> String {
             let parts = [
                 wanted.mode.map(|_| format!("{:?}", wanted.mode()).to_lowercase()),
                 wanted.players_max.map(|most| format!("players_max {most}")),
-                wanted.pause_s.map(|pause_s| if pause_s == 0 { "resume".to_owned() } else { format!("pause for {pause_s} s") }),
+                wanted
+                    .pause_s
+                    .map(|pause_s| if pause_s == 0 { "resume".to_owned() } else { format!("pause for {pause_s} s") }),
             ];
             format!("set the balancer: {}", parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
         }
@@ -201,8 +207,18 @@ pub struct RegionView {
 
 impl From<RegionLook> for RegionView {
     fn from(look: RegionLook) -> Self {
-        let RegionLook { ground, owner, players, entities, step_us, entry_bytes, load_percent, handoffs, asleep, positions } =
-            look;
+        let RegionLook {
+            ground,
+            owner,
+            players,
+            entities,
+            step_us,
+            entry_bytes,
+            load_percent,
+            handoffs,
+            asleep,
+            positions,
+        } = look;
         let (ground, owner) = (RegionGround::from(&ground.unwrap_or_default()), Some(owner).filter(|node| *node != 0));
         let positions = positions.as_chunks().0.to_vec();
         Self { ground, owner, players, entities, step_us, entry_bytes, load_percent, handoffs, asleep, positions }

@@ -118,10 +118,14 @@ async fn attempt(cluster: &AdminCluster, end: Instant) -> Result<VerifyReport, V
     Ok(report)
 }
 
-pub(crate) async fn look_at_all(survey: &Survey<'_>, cut: CutNumber, end: Instant) -> Result<Vec<GroupAnswers>, VerifyError> {
+pub(crate) async fn look_at_all(
+    survey: &Survey<'_>,
+    cut: CutNumber,
+    end: Instant,
+) -> Result<Vec<GroupAnswers>, VerifyError> {
     let end = end.min(Instant::now() + REACH_WITHIN);
-    let looks =
-        futures::stream::iter(&survey.groups).map(|(group, described)| look_at_group(survey, *group, described, cut, end));
+    let looks = futures::stream::iter(&survey.groups)
+        .map(|(group, described)| look_at_group(survey, *group, described, cut, end));
     looks.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
@@ -129,7 +133,9 @@ pub(crate) async fn look_at_all(survey: &Survey<'_>, cut: CutNumber, end: Instan
 pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -> Result<(), VerifyError> {
     let is_new = |group: &GroupId| group.kind() == Some(GroupKind::Region) && !before.groups.contains_key(group);
     match survey(cluster).await?.groups.into_keys().find(is_new) {
-        Some(group) => Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() }),
+        Some(group) => {
+            Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() })
+        }
         None => Ok(()),
     }
 }
@@ -199,14 +205,23 @@ pub(crate) async fn highest_cut(survey: &Survey<'_>) -> Result<CutNumber, Verify
 }
 
 /// Has every group take this cut, and says the highest that each has taken then.
-pub(crate) async fn take_everywhere(survey: &Survey<'_>, number: CutNumber) -> Result<BTreeMap<GroupId, CutNumber>, VerifyError> {
-    let asked = futures::stream::iter(&survey.groups)
-        .map(|(group, described)| async move { Ok((*group, take_cut(survey, *group, described.owner, number).await?)) });
+pub(crate) async fn take_everywhere(
+    survey: &Survey<'_>,
+    number: CutNumber,
+) -> Result<BTreeMap<GroupId, CutNumber>, VerifyError> {
+    let asked = futures::stream::iter(&survey.groups).map(|(group, described)| async move {
+        Ok((*group, take_cut(survey, *group, described.owner, number).await?))
+    });
     asked.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
 /// Asks the owner; when another replica leads by now, that one, once.
-async fn take_cut(survey: &Survey<'_>, group: GroupId, owner: NodeId, number: CutNumber) -> Result<CutNumber, VerifyError> {
+async fn take_cut(
+    survey: &Survey<'_>,
+    group: GroupId,
+    owner: NodeId,
+    number: CutNumber,
+) -> Result<CutNumber, VerifyError> {
     let mut asked = owner;
     for _ in 0..2 {
         let Some(node) = survey.nodes.get(&asked) else { return Err(VerifyError::NoOwner { group }) };
@@ -257,7 +272,9 @@ async fn look_at(
             Ok(InspectCode::NoReplica | InspectCode::NotReached) if *reported => {
                 return Ok(ReplicaAnswer { replica, state: None, reported: true });
             }
-            Ok(InspectCode::NotReached) if fault.is_empty() => return Err(unseen(format!("has not reached cut {cut}"))),
+            Ok(InspectCode::NotReached) if fault.is_empty() => {
+                return Err(unseen(format!("has not reached cut {cut}")));
+            }
             Ok(InspectCode::NotReached) => return Err(unseen(format!("has stopped: {fault}"))),
             Ok(InspectCode::NoReplica | InspectCode::Forgotten) | Err(_) => {
                 return Err(unseen(format!("code {}, {}", reply.code, reply.reason)));

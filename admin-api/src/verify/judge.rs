@@ -156,7 +156,8 @@ pub fn judge(groups: &[GroupAnswers]) -> VerifyReport {
         let applied = state.sessions.iter().map(|session| session.applied_seq);
         report.applied_commands = applied.fold(report.applied_commands, u64::saturating_add);
     }
-    let doubled = |counts: &BTreeMap<u64, u64>| counts.iter().filter(|(_, n)| **n > 1).map(|(id, _)| *id).collect::<Vec<_>>();
+    let doubled =
+        |counts: &BTreeMap<u64, u64>| counts.iter().filter(|(_, n)| **n > 1).map(|(id, _)| *id).collect::<Vec<_>>();
     let (duplicated_items, doubled_characters) = (doubled(&items), doubled(&characters));
     let missing_characters: Vec<u64> = known.into_iter().filter(|id| !characters.contains_key(id)).collect();
     let surplus = items.len() as i128 - minted_and_kept;
@@ -180,7 +181,8 @@ fn broken_channels(accepted: &BTreeMap<GroupId, &InspectReply>) -> impl Iterator
     let ends = accepted.iter().flat_map(|(from, state)| state.sent.iter().map(move |sent| (from, sent)));
     ends.filter_map(|(from, sent)| {
         let to = GroupId(sent.to_group);
-        let taken = accepted.get(&to)?.taken.iter().find(|taken| taken.from_group == from.0).map_or(0, |taken| taken.seq);
+        let taken =
+            accepted.get(&to)?.taken.iter().find(|taken| taken.from_group == from.0).map_or(0, |taken| taken.seq);
         (!(sent.acked_seq..=sent.posted_seq).contains(&taken)).then(|| format!("from {from} to {to}"))
     })
 }
@@ -227,10 +229,12 @@ pub(crate) fn majority(replicas: &[ReplicaAnswer]) -> Option<&InspectReply> {
 
 /// What differs between two answers for the same cut, by name. Empty: nothing.
 fn differences(found: &InspectReply, expected: &InspectReply) -> Vec<String> {
-    let hashes = |reply: &InspectReply| reply.components.iter().map(|c| (c.name.clone(), c.hash)).collect::<BTreeMap<_, _>>();
+    let hashes =
+        |reply: &InspectReply| reply.components.iter().map(|c| (c.name.clone(), c.hash)).collect::<BTreeMap<_, _>>();
     let (ours, theirs) = (hashes(found), hashes(expected));
     let names: BTreeSet<_> = ours.keys().chain(theirs.keys()).collect();
-    let mut differing: Vec<String> = names.into_iter().filter(|name| ours.get(*name) != theirs.get(*name)).cloned().collect();
+    let mut differing: Vec<String> =
+        names.into_iter().filter(|name| ours.get(*name) != theirs.get(*name)).cloned().collect();
     let mut also = |differs: bool, name: &str| {
         if differs {
             differing.push(name.to_owned());
@@ -241,7 +245,10 @@ fn differences(found: &InspectReply, expected: &InspectReply) -> Vec<String> {
     also(found.state_hash != expected.state_hash, "state hash");
     also(sorted(&found.items) != sorted(&expected.items), "list of items");
     also(sorted(&found.characters) != sorted(&expected.characters), "list of characters");
-    also((found.items_minted, found.items_destroyed) != (expected.items_minted, expected.items_destroyed), "ledger of items");
+    also(
+        (found.items_minted, found.items_destroyed) != (expected.items_minted, expected.items_destroyed),
+        "ledger of items",
+    );
     also(sessions(found) != sessions(expected), "sessions as listed");
     also(on_the_way(found) != on_the_way(expected), "messages in flight");
     also(taken(found) != taken(expected), "messages taken");
@@ -281,7 +288,10 @@ mod tests {
             characters: characters.to_vec(),
             items_minted: items.len() as u64 + 2,
             items_destroyed: 2,
-            components: vec![ComponentHash { name: "position".into(), hash: 5 }, ComponentHash { name: "items".into(), hash: 6 }],
+            components: vec![
+                ComponentHash { name: "position".into(), hash: 5 },
+                ComponentHash { name: "items".into(), hash: 6 },
+            ],
             sessions: characters
                 .iter()
                 .map(|c| SessionSummary { character: *c, applied_seq: 10, ..SessionSummary::default() })
@@ -315,7 +325,8 @@ mod tests {
     #[test]
     fn a_channel_whose_ends_do_not_fit_is_found() {
         let [one, two] = [1, 2].map(|serial| GroupId::region(WorldId(1), RegionId(serial)).0);
-        let sender = InspectReply { sent: vec![Sent { to_group: two, acked_seq: 5, posted_seq: 7 }], ..state(&[1], &[9]) };
+        let sender =
+            InspectReply { sent: vec![Sent { to_group: two, acked_seq: 5, posted_seq: 7 }], ..state(&[1], &[9]) };
         for (seq, is_sound) in [(4, false), (5, true), (7, true), (8, false)] {
             let receiver = InspectReply { taken: vec![Taken { from_group: one, seq }], ..state(&[2], &[8]) };
             assert_eq!(judge(&[region(1, three(&sender)), region(2, three(&receiver))]).sound(), is_sound, "{seq}");
@@ -457,12 +468,16 @@ mod tests {
         };
         let [from, mut to] = crossing(6);
         to.items_minted += 1;
-        let world = |known: &[u64]| judge(&[region(1, three(&from)), region(2, three(&to)), directory(known), vault.clone()]);
+        let world =
+            |known: &[u64]| judge(&[region(1, three(&from)), region(2, three(&to)), directory(known), vault.clone()]);
         let report = world(&[4, 5, 6, 8]);
         assert!(report.sound(), "{report:?}");
         assert_eq!((report.regions, report.replicas, report.other_replicas, report.items), (2, 6, 2, 4));
         let report = world(&[4, 5, 6, 7, 8]);
-        assert_eq!((report.characters_missing, report.missing_character_ids.as_slice(), report.sound()), (1, &[7][..], false));
+        assert_eq!(
+            (report.characters_missing, report.missing_character_ids.as_slice(), report.sound()),
+            (1, &[7][..], false)
+        );
     }
 
     #[test]

@@ -72,7 +72,10 @@ fn one_thing_wrong_is_one_finding() {
             |node| (region(node).leader, region(node).majority) = (None, ago(2)),
             Finding::NoMajority { groups: groups(REGION), for_ms: Some(2_000) },
         ),
-        (|node| node.groups[1].majority = ago(9), Finding::NoMajority { groups: groups(DIRECTORY), for_ms: Some(9_000) }),
+        (
+            |node| node.groups[1].majority = ago(9),
+            Finding::NoMajority { groups: groups(DIRECTORY), for_ms: Some(9_000) },
+        ),
         (|node| node.groups[0].majority = ago(9), Finding::RealmAway),
         (
             |node| region(node).state = ReplicaState::Failed { reason: "x".into() },
@@ -115,7 +118,10 @@ fn one_thing_wrong_is_one_finding() {
             |node| node.edge = Some(EdgeFacts { unserved: Some(Duration::from_secs(5)), ..EdgeFacts::default() }),
             Finding::CutOff { for_ms: Some(5_000) },
         ),
-        (|node| node.edge = Some(EdgeFacts { reached: Seen::Never, ..EdgeFacts::default() }), Finding::CutOff { for_ms: None }),
+        (
+            |node| node.edge = Some(EdgeFacts { reached: Seen::Never, ..EdgeFacts::default() }),
+            Finding::CutOff { for_ms: None },
+        ),
         (
             |node| node.certificates[0].ends_ms = NOW_MS - DAY_MS,
             Finding::CertificateEnded { certificate: Certificate::Node, ago_ms: DAY_MS },
@@ -128,7 +134,10 @@ fn one_thing_wrong_is_one_finding() {
             |node| node.certificates[1].ends_ms = NOW_MS + 13 * DAY_MS,
             Finding::CertificateEnds { certificate: Certificate::Authority, in_ms: 13 * DAY_MS },
         ),
-        (|node| node.peers = vec![answered(2, 9), answered(3, 5)], Finding::Unreached { peers: vec![2], for_ms: 9_000 }),
+        (
+            |node| node.peers = vec![answered(2, 9), answered(3, 5)],
+            Finding::Unreached { peers: vec![2], for_ms: 9_000 },
+        ),
         (|node| region(node).lag = Some(500), Finding::Behind { groups: groups(REGION), entries: 500 }),
         (
             |node| (region(node).tick, region(node).applied) = (ago(4), LogIndex(950)),
@@ -235,7 +244,9 @@ fn a_node_that_is_away_is_named_and_the_others_are_judged() {
     let health = judge_world(&[word(Ok(well(1)), 0), away(), word(Ok(well(3)), 0)]);
     assert_eq!((health.well, health.answered, health.serving, health.may_fail), (false, 2, 2, 0));
     assert_eq!(health.line, "at risk: a node does not answer; 2 of 3 nodes serve players");
-    assert!(health.findings[0].cause.contains("10.0.0.1:7101") && health.findings[0].cause.contains("connection refused"));
+    assert!(
+        health.findings[0].cause.contains("10.0.0.1:7101") && health.findings[0].cause.contains("connection refused")
+    );
 
     let mut alone = well(3);
     alone.groups.iter_mut().for_each(|group| group.majority = ago(30));
@@ -314,8 +325,12 @@ fn facts_cross_the_wire_whole_and_an_old_build_is_believed() {
     };
     let old = StatusReply { node: 1, ready: true, groups: vec![group.clone()], ..StatusReply::default() };
     assert_eq!(judge_node(&NodeFacts::from(&old)), [], "it does not tell ticks, disks and certificates");
-    let not_ready = StatusReply { ready: false, not_ready_because: "region(1,1) has not begun yet".into(), ..old.clone() };
-    assert_eq!(judge_node(&NodeFacts::from(&not_ready)), [Finding::NotReady { reason: "region(1,1) has not begun yet".into() }]);
+    let not_ready =
+        StatusReply { ready: false, not_ready_because: "region(1,1) has not begun yet".into(), ..old.clone() };
+    assert_eq!(
+        judge_node(&NodeFacts::from(&not_ready)),
+        [Finding::NotReady { reason: "region(1,1) has not begun yet".into() }]
+    );
 
     let told = StatusReply {
         wall_ms: NOW_MS,
@@ -335,7 +350,11 @@ fn facts_cross_the_wire_whole_and_an_old_build_is_believed() {
     assert_eq!((facts.clock_ahead_ms, facts.groups[0].lag), (Some(-5), Some(3)));
     let silent = StatusReply { groups: vec![group], ..told };
     let findings = judge_node(&NodeFacts::from(&silent));
-    assert_eq!(findings, [Finding::NoMajority { groups: Groups(vec![REGION]), for_ms: None }], "it looked, and saw none");
+    assert_eq!(
+        findings,
+        [Finding::NoMajority { groups: Groups(vec![REGION]), for_ms: None }],
+        "it looked, and saw none"
+    );
 }
 
 #[test]
@@ -344,7 +363,10 @@ fn a_replica_that_is_behind_serves_nobody_when_nothing_is_committed() {
     let region = ReplicaFacts::of_group(GroupId::region(1.into(), 1.into()));
     let behind = ReplicaFacts { majority: ago(0), tick: ago(20), lag: Some(700), ..region };
     let serves = |commit| {
-        is_served(&judge_node(&NodeFacts { groups: vec![ReplicaFacts { commit, ..behind.clone() }], ..NodeFacts::default() }))
+        is_served(&judge_node(&NodeFacts {
+            groups: vec![ReplicaFacts { commit, ..behind.clone() }],
+            ..NodeFacts::default()
+        }))
     };
     assert_eq!([ago(0), ago(20)].map(serves), [true, false]);
 }

@@ -63,7 +63,11 @@ async fn a_map_is_changed_by_the_leader_once_and_waited_for() {
         let world = world.lock().unwrap();
         assert_eq!((world.map_epoch, world.map_orders), (2, 2), "the answer was lost once, and the order given again");
         let group = |region: u32| world.map.iter().find(|n| n.region == region).unwrap().group;
-        assert_eq!((group(1), group(2)), (five_regions()[0].group, five_regions()[1].group), "regions keep their groups");
+        assert_eq!(
+            (group(1), group(2)),
+            (five_regions()[0].group, five_regions()[1].group),
+            "regions keep their groups"
+        );
     }
     // The same file again: it is in force.
     assert_eq!(change_map(&cluster, &new, WITHIN, |_| {}).await.unwrap(), changed);
@@ -113,7 +117,10 @@ async fn maps_that_are_none_of_this_world_are_refused() {
     // What the tool sees by itself is not given to anybody.
     for (error, says) in [
         (refused(|regions| regions[4].region = 9).await, "the world has no region 9"),
-        (refused(|regions| regions.truncate(4)).await, "the new map lacks region 5: only `region merge` takes one away"),
+        (
+            refused(|regions| regions.truncate(4)).await,
+            "the new map lacks region 5: only `region merge` takes one away",
+        ),
         (refused(|regions| regions[4].region = 1).await, "region 1 is on the map twice"),
         (refused(|regions| regions[1].min_x = 200.0).await, "region 2 would have no ground"),
         (refused(|regions| regions[1].min_x = f32::NAN).await, "region 2 would have no ground"),
@@ -225,7 +232,11 @@ fn a_file_is_a_map_as_it_was_printed_or_refused_in_one_line() {
         ("lacking", br#"{"epoch":1,"regions":[{"region":1,"min_x":0}]}"#, "is not a map: missing field"),
         ("trailing", format!(r#"{{"epoch":1,"regions":[{region}]}} and"#).as_bytes(), "is not a map: trailing"),
         ("twice", format!(r#"{{"epoch":1,"regions":[{region},{region}]}}"#).as_bytes(), "region 1 is on the map twice"),
-        ("endless", format!(r#"{{"epoch":1,"regions":[{}]}}"#, region.replace("x\":1", "x\":1e60")).as_bytes(), "no ground"),
+        (
+            "endless",
+            format!(r#"{{"epoch":1,"regions":[{}]}}"#, region.replace("x\":1", "x\":1e60")).as_bytes(),
+            "no ground",
+        ),
         ("too-much", &too_much, "it has more than 2097152 bytes"),
     ] {
         let error = WorldMap::from_file(&file(name, text)).unwrap_err().to_string();
@@ -240,11 +251,13 @@ async fn the_service_asks_for_role_and_token_and_bounds_the_map() {
     let world = world();
     let address = serve_node(Node::new(1, &world)).await;
     let give = |roles: &'static [Role], token: &'static str, request: ChangeMapRequest| {
-        let endpoint = AdminEndpoint { addresses: vec![address.clone()], security: security(roles), token: token.to_owned() };
+        let endpoint =
+            AdminEndpoint { addresses: vec![address.clone()], security: security(roles), token: token.to_owned() };
         async move { endpoint.connect(&TokioTransport).unwrap().nodes[0].change_map(request).await }
     };
     let group = GroupId::directory(WorldId(1)).0;
-    let row = |regions: u32| (1..=regions).map(|k| ground(k, [k as f32, 0.0], [k as f32 + 1.0, 1.0])).collect::<Vec<_>>();
+    let row =
+        |regions: u32| (1..=regions).map(|k| ground(k, [k as f32, 0.0], [k as f32 + 1.0, 1.0])).collect::<Vec<_>>();
     let order = ChangeMapRequest { group, map_epoch: 2, map: five_regions() };
     for (roles, token, says) in
         [(&[Role::Shard, Role::Edge][..], TOKEN, "role admin"), (&[Role::Admin], "open sesamE", "wrong admin token")]

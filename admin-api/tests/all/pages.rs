@@ -60,7 +60,11 @@ async fn every_page_answers() {
         ("/play/codec.js", 200, "text/javascript"),
         ("/play/style.css", 200, "text/css"),
         ("/play/map.json", 200, "side_m"),
-        ("/play/token?name=Ada", 200, "{\"token\":\"t-Ada\",\"world\":\"aurora\",\"ws\":\"ws://127.0.0.1:1\",\"edges\":"),
+        (
+            "/play/token?name=Ada",
+            200,
+            "{\"token\":\"t-Ada\",\"world\":\"aurora\",\"ws\":\"ws://127.0.0.1:1\",\"edges\":",
+        ),
         ("/play/token?name=", 400, "name must have"),
         ("/play/token?name=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 400, "name must have"),
         ("/play/token?name=%ff%00", 400, ""),
@@ -84,13 +88,17 @@ async fn every_page_answers() {
 async fn a_node_that_is_not_ready_says_why_and_still_lives() {
     let mut node = Node::new(1, &world());
     let reason = "a <b>panic</b> at rules.rs:7".to_owned();
-    node.findings = vec![Finding::Halted { group: crate::fake::group(), entry: LogIndex(7), reason }, Finding::Rot { times: 1 }];
+    node.findings =
+        vec![Finding::Halted { group: crate::fake::group(), entry: LogIndex(7), reason }, Finding::Rot { times: 1 }];
     node.mints = false;
     let (address, _stop, _) = start(node).await;
     let (code, answer) = ask(&address, "GET", "/readyz", "X-Forwarded-For: 203.0.113.9\r\n").await;
     assert!(code == 503 && answer.ends_with("\r\n\r\nregion(1,1) halts at entry 7\n"), "to a stranger: {answer}");
     let (code, answer) = get(&address, "/readyz").await;
-    assert!(code == 503 && answer.contains("halts at entry 7") && answer.contains("rules.rs:7"), "on this machine: {answer}");
+    assert!(
+        code == 503 && answer.contains("halts at entry 7") && answer.contains("rules.rs:7"),
+        "on this machine: {answer}"
+    );
     for page in ["/", "/status.json"] {
         let (_, answer) = get(&address, page).await;
         assert!(answer.contains("region(1,1) halts at entry 7") && !answer.contains("rules.rs"), "{answer}");
@@ -117,9 +125,14 @@ impl Listener for Seeming {
 
 #[tokio::test]
 async fn tokens_are_for_callers_on_this_machine_unless_they_are_for_anyone() {
-    for (from, expected) in
-        [("127.0.0.1", 200), ("127.9.9.9", 200), ("::1", 200), ("::ffff:127.0.0.1", 200), ("10.0.0.7", 403), ("2001:db8::1", 403)]
-    {
+    for (from, expected) in [
+        ("127.0.0.1", 200),
+        ("127.9.9.9", 200),
+        ("::1", 200),
+        ("::ffff:127.0.0.1", 200),
+        ("10.0.0.7", 403),
+        ("2001:db8::1", 403),
+    ] {
         for (anyone, expected) in [(false, expected), (true, 200)] {
             let listener = Seeming(TcpListener::bind("127.0.0.1:0").await.unwrap(), from.parse().unwrap());
             let address = listener.local_addr().unwrap().to_string();
@@ -132,7 +145,9 @@ async fn tokens_are_for_callers_on_this_machine_unless_they_are_for_anyone() {
     let (address, _stop, _) = start(Node::new(1, &world())).await;
     let open = Node { mints_for_anyone: true, ..Node::new(1, &world()) };
     let (everywhere, _stop, _) = start(open).await;
-    for field in ["X-Forwarded-For: 203.0.113.9", "Forwarded: for=203.0.113.9", "X-Real-IP: 203.0.113.9", "Via: 1.1 proxy"] {
+    for field in
+        ["X-Forwarded-For: 203.0.113.9", "Forwarded: for=203.0.113.9", "X-Real-IP: 203.0.113.9", "Via: 1.1 proxy"]
+    {
         let field = format!("{field}\r\n");
         let (code, answer) = ask(&address, "GET", "/play/token?name=Ada", &field).await;
         assert!(code == 403 && answer.contains("development.tokens_for"), "{field}{answer}");
@@ -177,7 +192,9 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
 #[tokio::test]
 async fn rubbish_and_oversized_heads_are_refused_and_slow_ones_cut_off() {
     let (address, _stop, _) = start(Node::new(1, &world())).await;
-    for rubbish in [&[0xff; 4096][..], b"\r\n\r\n\r\n", b"GET", b"GET / HTTP/9.9\r\n\r\n", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"] {
+    for rubbish in
+        [&[0xff; 4096][..], b"\r\n\r\n\r\n", b"GET", b"GET / HTTP/9.9\r\n\r\n", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"]
+    {
         let answer = exchange(&address, rubbish).await;
         assert!(!answer.contains("200 OK"), "{answer}");
     }

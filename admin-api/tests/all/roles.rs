@@ -53,14 +53,20 @@ async fn a_viewer_looks_and_gives_no_orders() {
 #[tokio::test]
 async fn an_operation_has_the_name_of_its_certificate_and_a_viewer_orders_none() {
     let address = serve_node(Node::new(1, &world())).await;
-    let connect =
-        |role| AdminEndpoint { security: security(&[role]), ..endpoint(vec![address.clone()]) }.connect(&TokioTransport).unwrap();
+    let connect = |role| {
+        AdminEndpoint { security: security(&[role]), ..endpoint(vec![address.clone()]) }
+            .connect(&TokioTransport)
+            .unwrap()
+    };
     let forged = OperationOrder { actor: "balancer".into(), ..OperationOrder::default() };
     assert!(order(&connect(Role::Admin), forged.clone(), false).await.unwrap().actor.contains("roles=admin"));
     let viewer = connect(Role::Viewer);
     assert!(order(&viewer, forged, false).await.unwrap_err().to_string().contains("is a viewer"));
     assert_eq!(list(&viewer, None, 1).await.unwrap(), []);
     for (bytes, minutes, is_taken) in [(32, 720, true), (31, 1, false), (32, 721, false)] {
-        assert_eq!(viewer.nodes[0].admit_ticket(TicketRequest { ticket: "x".repeat(bytes), minutes }).await.is_ok(), is_taken);
+        assert_eq!(
+            viewer.nodes[0].admit_ticket(TicketRequest { ticket: "x".repeat(bytes), minutes }).await.is_ok(),
+            is_taken
+        );
     }
 }

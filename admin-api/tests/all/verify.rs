@@ -32,7 +32,11 @@ async fn a_sound_cluster_passes_even_when_a_replica_is_late_and_the_owner_has_mo
     let report = verdict(nodes, 5_000).await.unwrap();
     assert!(report.sound(), "{report:?}");
     assert_eq!((report.regions, report.replicas, report.items), (1, 3, 3));
-    assert_eq!(world.lock().unwrap().cut, 2, "what was taken before is asked for, then one fresh cut, at the true owner");
+    assert_eq!(
+        world.lock().unwrap().cut,
+        2,
+        "what was taken before is asked for, then one fresh cut, at the true owner"
+    );
 }
 
 #[tokio::test]
@@ -44,8 +48,13 @@ async fn all_groups_of_a_world_take_one_cut() {
         let mut world = world.lock().unwrap();
         world.cut = 4;
         // Item 8 and character 2 are between regions 2 and 3.
-        let in_flight =
-            vec![InFlight { to_group: region(3).0, seq: 5, items: vec![8], characters: vec![2], ..InFlight::default() }];
+        let in_flight = vec![InFlight {
+            to_group: region(3).0,
+            seq: 5,
+            items: vec![8],
+            characters: vec![2],
+            ..InFlight::default()
+        }];
         let second = InspectReply { items: vec![7], items_minted: 2, in_flight, ..InspectReply::default() };
         world.more.insert(region(2), (9, second));
         let taken = vec![Taken { from_group: region(2).0, seq: 4 }];
@@ -156,7 +165,8 @@ async fn silence_is_an_error() {
 async fn certificate_and_token_are_both_needed() {
     let address = serve_node(Node::new(1, &world())).await;
     let ask = |roles: &'static [Role], token: &'static str| {
-        let endpoint = AdminEndpoint { addresses: vec![address.clone()], security: security(roles), token: token.to_owned() };
+        let endpoint =
+            AdminEndpoint { addresses: vec![address.clone()], security: security(roles), token: token.to_owned() };
         async move { endpoint.connect(&TokioTransport).unwrap().nodes[0].status().await }
     };
     assert_eq!(ask(&[Role::Admin], TOKEN).await.unwrap().node, 1);

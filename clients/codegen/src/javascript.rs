@@ -94,8 +94,9 @@ function codec(create, read, write) {
 }
 
 fn code_object(codes: &[CodeLine]) -> String {
-    let mut out =
-        String::from("// Why something was refused (proto/README.md, \"Codes\").\nexport const Code = Object.freeze({\n");
+    let mut out = String::from(
+        "// Why something was refused (proto/README.md, \"Codes\").\nexport const Code = Object.freeze({\n",
+    );
     for line in codes {
         let _ = writeln!(out, "  // {}\n  {}: {},", line.meaning, line.name, line.number);
     }
@@ -218,8 +219,11 @@ impl Emitter<'_> {
                     "  for (const value of m.{name} ?? []) {{\n    w.tag({tag});\n    w.{write}(value);\n  }}"
                 );
             } else {
-                let given =
-                    if field.supports_presence() { format!("m.{name} !== undefined") } else { given(&field.kind(), name) };
+                let given = if field.supports_presence() {
+                    format!("m.{name} !== undefined")
+                } else {
+                    given(&field.kind(), name)
+                };
                 let _ = writeln!(self.out, "  if ({given}) {{\n    w.tag({tag});\n    w.{write}(m.{name});\n  }}");
             }
         }
@@ -250,7 +254,8 @@ impl Emitter<'_> {
         }
         for oneof in self.message.oneofs().filter(|oneof| !oneof.is_synthetic()) {
             let members: Vec<_> = oneof.fields().map(|field| format!("'{}'", field.name())).collect();
-            let _ = writeln!(self.out, " * @property {{{}|undefined}} {} - which is set", members.join("|"), oneof.name());
+            let _ =
+                writeln!(self.out, " * @property {{{}|undefined}} {} - which is set", members.join("|"), oneof.name());
         }
         self.out.push_str(" */\n");
         Ok(())

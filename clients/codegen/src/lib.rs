@@ -61,12 +61,19 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
 
 /// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.
 pub fn game(schema: &Path, class: &str) -> Result<String> {
-    let is_name = class.starts_with(|first: char| first.is_ascii_uppercase()) && class.chars().all(|c| c.is_ascii_alphanumeric());
+    let is_name =
+        class.starts_with(|first: char| first.is_ascii_uppercase()) && class.chars().all(|c| c.is_ascii_alphanumeric());
     ensure!(is_name, "{class:?} is no name for a script: expected one like MyGame");
     let folder = schema.parent().unwrap_or(Path::new("."));
-    let file = schema.file_name().and_then(|name| name.to_str()).with_context(|| format!("{} is no file", schema.display()))?;
+    let file = schema
+        .file_name()
+        .and_then(|name| name.to_str())
+        .with_context(|| format!("{} is no file", schema.display()))?;
     let namespace = schema::load_file(folder, file)?;
-    godot::messages(&namespace, godot::Script { class, message_endings: false, command: "marchland-codegen --gdscript" })
+    godot::messages(
+        &namespace,
+        godot::Script { class, message_endings: false, command: "marchland-codegen --gdscript" },
+    )
 }
 
 /// Of `outputs`, those that the files below `root` differ from.

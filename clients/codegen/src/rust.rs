@@ -32,7 +32,10 @@ fn modules(root: &Path, folder: &str, schemas: &[&str], builder: Builder) -> Res
     for entry in fs::read_dir(written.path())? {
         let entry = entry?;
         let content = format!("// Written by `{COMMAND}`. Do not edit.\n{}", fs::read_to_string(entry.path())?);
-        outputs.push(Output { path: Path::new(folder).join("generated").join(entry.file_name()), content: content.into() });
+        outputs.push(Output {
+            path: Path::new(folder).join("generated").join(entry.file_name()),
+            content: content.into(),
+        });
     }
     outputs.sort_by(|a, b| a.path.cmp(&b.path));
     Ok(outputs)

@@ -75,7 +75,14 @@ pub fn load_file(root: &Path, path: &str) -> Result<Namespace> {
     let enums = descriptor.enums().chain(inner).collect();
     let calls = descriptor.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect();
     let comments = Comments::read(&descriptor);
-    Ok(Namespace { name: namespace(descriptor.package_name())?, path: path.to_owned(), messages, enums, calls, comments })
+    Ok(Namespace {
+        name: namespace(descriptor.package_name())?,
+        path: path.to_owned(),
+        messages,
+        enums,
+        calls,
+        comments,
+    })
 }
 
 fn add(message: &MessageDescriptor, out: &mut Vec<MessageDescriptor>) {

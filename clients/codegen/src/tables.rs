@@ -39,7 +39,12 @@ pub fn codes(source: &str) -> Result<Vec<CodeLine>> {
             let text = docs.trim();
             let (meaning, remedy) = text.split_once(" Remedy: ").unwrap_or((text, ""));
             ensure!(!meaning.is_empty(), "code {name} is not documented");
-            lines.push(CodeLine { number, name: name.to_owned(), meaning: meaning.to_owned(), remedy: capital(remedy) });
+            lines.push(CodeLine {
+                number,
+                name: name.to_owned(),
+                meaning: meaning.to_owned(),
+                remedy: capital(remedy),
+            });
             docs.clear();
         }
     }
@@ -131,7 +136,12 @@ mod tests {
         assert_eq!(lines[0], CodeLine { number: 0, name: "Ok".into(), meaning: "Fine.".into(), remedy: String::new() });
         assert_eq!(
             lines[1],
-            CodeLine { number: 7, name: "BadName".into(), meaning: "A name is bad.".into(), remedy: "Choose another.".into() }
+            CodeLine {
+                number: 7,
+                name: "BadName".into(),
+                meaning: "A name is bad.".into(),
+                remedy: "Choose another.".into()
+            }
         );
         assert!(codes("pub enum Code {\n    Ok = 0,\n}\n").is_err(), "an undocumented code");
         assert!(codes("pub enum Code {\n    /// Fine.\n    Ok = x,\n}\n").is_err(), "no number");
@@ -142,7 +152,9 @@ mod tests {
         let page = "a\n<!-- generated: codes -->\nold\n<!-- end -->\nb\n<!-- generated: limits -->\n<!-- end -->\nc\n";
         let filled = fill(page, &[]).unwrap();
         assert!(filled.starts_with("a\n<!-- generated: codes -->\n| code"));
-        assert!(!filled.contains("old") && filled.ends_with("<!-- end -->\nc\n") && filled.contains("<!-- end -->\nb\n"));
+        assert!(
+            !filled.contains("old") && filled.ends_with("<!-- end -->\nc\n") && filled.contains("<!-- end -->\nb\n")
+        );
         assert_eq!(fill(&filled, &[]).unwrap(), filled, "filling twice changes nothing");
         assert!(fill("no markers", &[]).is_err());
     }

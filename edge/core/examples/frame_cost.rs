@@ -35,7 +35,10 @@ fn now() -> Instant {
 }
 
 fn main() {
-    println!("{:>6} {:>10} {:>12} {:>10} {:>12} {:>10}", "N", "ingest us", "pick+write", "frame us", "bytes/frame", "baseline");
+    println!(
+        "{:>6} {:>10} {:>12} {:>10} {:>12} {:>10}",
+        "N", "ingest us", "pick+write", "frame us", "bytes/frame", "baseline"
+    );
     for n in [500usize, 1000] {
         measure(n);
     }
@@ -154,12 +157,20 @@ fn batch_of(walkers: &mut [Walker], side: f32, tick: u64, seed: &mut u64, fresh:
                 ..EntityRecord::default()
             });
         }
-        Motion { slot, x: at[0], y: 0, z: at[2], delta: Motion::delta_between(walker.before, at), yaw: slot as u8 }.put(motion);
+        Motion { slot, x: at[0], y: 0, z: at[2], delta: Motion::delta_between(walker.before, at), yaw: slot as u8 }
+            .put(motion);
         walker.before = at;
     }
     let cells = parts
         .into_iter()
         .map(|(cell, (motion, part))| CellPart { cell, full: fresh.contains(&cell), motion: motion.into(), ..part })
         .collect();
-    RegionBatch { region: 1, tick, index: tick, server_ms: 1_790_000_000_000 + tick * 50, cells, ..RegionBatch::default() }
+    RegionBatch {
+        region: 1,
+        tick,
+        index: tick,
+        server_ms: 1_790_000_000_000 + tick * 50,
+        cells,
+        ..RegionBatch::default()
+    }
 }

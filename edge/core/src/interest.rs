@@ -268,7 +268,14 @@ impl Viewer {
         }
     }
 
-    fn pick(&mut self, views: &Views, config: &InterestConfig, own: Standing, scratch: &mut PickScratch, changes: &mut Changes) {
+    fn pick(
+        &mut self,
+        views: &Views,
+        config: &InterestConfig,
+        own: Standing,
+        scratch: &mut PickScratch,
+        changes: &mut Changes,
+    ) {
         let keys = scratch.lay_out(views, &self.parts);
         let mark_seen = scratch.begin(keys);
         let (marks, bases) = (&mut scratch.marks[..], &scratch.bases[..]);

@@ -147,7 +147,8 @@ mod tests {
         let mut map = RegionMap::default();
         let grid: Vec<_> = (0..25).map(|i| square(i + 1, (i % 5) as f32 * 1000.0, (i / 5) as f32 * 1000.0)).collect();
         assert!(map.learn(3, grid.clone(), 55.0));
-        let near = |serial| map.near(GroupId::region(WorldId(1), RegionId(serial))).map(|r| r.region.0).collect::<Vec<_>>();
+        let near =
+            |serial| map.near(GroupId::region(WorldId(1), RegionId(serial))).map(|r| r.region.0).collect::<Vec<_>>();
         assert_eq!(near(1), [2, 6, 7]);
         assert_eq!(near(13), [7, 8, 9, 12, 14, 17, 18, 19]);
         assert_eq!(near(99), [0; 0]);

@@ -29,8 +29,8 @@ use marchland_proto::cluster::SessionMoved;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{AttachOrder, DetachOrder};
 use marchland_types::limits::{
-    ACTIONS_BURST_S, ACTIONS_PER_S, CLIENT_MESSAGE_MAX_BYTES, CLIENT_MESSAGES_BURST, CLIENT_MESSAGES_PER_S, HELLO_DEADLINE_MS,
-    IDLE_TIMEOUT_MS, JOIN_DEADLINE_MS, PINGS_BURST, PINGS_PER_S, RESUME_SECRET_BYTES,
+    ACTIONS_BURST_S, ACTIONS_PER_S, CLIENT_MESSAGE_MAX_BYTES, CLIENT_MESSAGES_BURST, CLIENT_MESSAGES_PER_S,
+    HELLO_DEADLINE_MS, IDLE_TIMEOUT_MS, JOIN_DEADLINE_MS, PINGS_BURST, PINGS_PER_S, RESUME_SECRET_BYTES,
 };
 use marchland_types::{GroupId, GroupKind};
 use prost::Message;
@@ -328,7 +328,10 @@ impl Session {
             return false;
         }
         if !self.messages.take(now) {
-            self.refuse(Refusal::new(Code::TooMany, format!("more than {CLIENT_MESSAGES_PER_S} messages a second")), out);
+            self.refuse(
+                Refusal::new(Code::TooMany, format!("more than {CLIENT_MESSAGES_PER_S} messages a second")),
+                out,
+            );
             return false;
         }
         true

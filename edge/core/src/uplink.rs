@@ -126,8 +126,13 @@ impl Uplink {
     /// them again.
     pub fn restart(&mut self, cells: Vec<u32>) {
         let detaches = std::mem::take(&mut self.pending.detaches);
-        self.pending =
-            EdgeToRegion { group: self.pending.group, reset: true, subscribe: cells, detaches, ..EdgeToRegion::default() };
+        self.pending = EdgeToRegion {
+            group: self.pending.group,
+            reset: true,
+            subscribe: cells,
+            detaches,
+            ..EdgeToRegion::default()
+        };
         (self.inputs_bytes, self.overflowed) = (0, false);
     }
 

@@ -555,7 +555,8 @@ impl RegionView {
         let facts = &mut self.facts[slot as usize];
         // Copied: a slice would keep the whole batch in memory for as long as the entity looks like this.
         // A longer one, which no region of this build has, is shown as none.
-        let look = if record.look.len() <= LOOK_MAX_BYTES { Bytes::copy_from_slice(&record.look) } else { Bytes::new() };
+        let look =
+            if record.look.len() <= LOOK_MAX_BYTES { Bytes::copy_from_slice(&record.look) } else { Bytes::new() };
         if hot.present() {
             if hot.at != at || hot.yaw != record.yaw as u8 {
                 if hot.at[1] != at[1] {

@@ -168,7 +168,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
         let mut request = format!("{scheme}://{address}/").into_client_request().map_err(|e| lost(&e))?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES).write_buffer_size(0);
-        let (ws, _) = tokio_tungstenite::client_async_with_config(request, stream, Some(config)).await.map_err(|e| lost(&e))?;
+        let (ws, _) =
+            tokio_tungstenite::client_async_with_config(request, stream, Some(config)).await.map_err(|e| lost(&e))?;
         let mut client = Self {
             ws,
             view: PlayerView::default(),
@@ -191,7 +192,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
                 last_reply_seq: key.last_reply_seq,
             }),
         };
-        let hello = Hello { protocol_version: 1, how: Some(how), client_name: options.client_name.clone(), can_wait: true };
+        let hello =
+            Hello { protocol_version: 1, how: Some(how), client_name: options.client_name.clone(), can_wait: true };
         client.send(Body::Hello(hello)).await?;
         client.welcome = client.wait_for_welcome().await?;
         client.next_seq = client.welcome.next_seq;
@@ -326,7 +328,9 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
             match poll_fn(|cx| Pin::new(&mut self.ws).poll_next(cx)).await {
                 Some(Ok(Message::Binary(bytes))) => return Ok(bytes),
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
-                Some(Ok(Message::Text(_) | Message::Frame(_))) => return Err(ClientError::Protocol("not binary".into())),
+                Some(Ok(Message::Text(_) | Message::Frame(_))) => {
+                    return Err(ClientError::Protocol("not binary".into()));
+                }
                 Some(Ok(Message::Close(frame))) => return Err(ClientError::Lost(format!("closed: {frame:?}"))),
                 Some(Err(error)) => return Err(ClientError::Lost(error.to_string())),
                 None => return Err(ClientError::Lost(io::Error::from(io::ErrorKind::UnexpectedEof).to_string())),

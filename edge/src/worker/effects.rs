@@ -53,7 +53,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     let wanted = || !conn.borrow().session.is_closed();
                     let tell = |outlook: Outlook| {
                         let Outlook { ahead, wait } = outlook;
-                        worker.drive(&conn, |session, now, config, out| session.handle_waiting(now, config, ahead, wait, out));
+                        worker.drive(&conn, |session, now, config, out| {
+                            session.handle_waiting(now, config, ahead, wait, out)
+                        });
                     };
                     let answer = worker.sign_in(request, wanted, tell).await;
                     point!("edge.signed_in");

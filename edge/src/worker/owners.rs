@@ -158,7 +158,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             if let Some(link) = state.links.get_mut(&node) {
                 link.up = Some(up);
             }
-            groups.extend(state.regions.iter().filter(|(_, region)| region.route.target() == Some(node)).map(|(g, _)| *g));
+            groups.extend(
+                state.regions.iter().filter(|(_, region)| region.route.target() == Some(node)).map(|(g, _)| *g),
+            );
         }
         for group in groups {
             self.subscribe(group);

@@ -55,11 +55,15 @@ impl Walker {
             self.regions.push(view.newest().region);
         }
         let own = [view.own().x, view.own().y, view.own().z];
-        let now: BTreeMap<_, _> = view.others().map(|(alias, other)| (other.entity, (alias, other.position()))).collect();
+        let now: BTreeMap<_, _> =
+            view.others().map(|(alias, other)| (other.entity, (alias, other.position()))).collect();
         for (entity, (alias, at)) in &self.aliases {
             let distance = (at[0] - own[0]).hypot(at[2] - own[2]);
             let found = now.get(entity).map(|(alias, _)| alias);
-            assert!(found == Some(alias) || (found.is_none() && distance > 48.0), "{entity} {alias} {found:?} at {distance} m");
+            assert!(
+                found == Some(alias) || (found.is_none() && distance > 48.0),
+                "{entity} {alias} {found:?} at {distance} m"
+            );
         }
         assert!(!now.contains_key(&self.client.welcome().self_entity), "oneself is not among the others");
         self.aliases = now;
@@ -78,7 +82,10 @@ impl Walker {
         }
         all.sort_unstable();
         assert_eq!(all, self.sent);
-        until(&mut self.client, "everything is answered", |client| client.view.last_reply_seq() == self.sent.len() as u64).await;
+        until(&mut self.client, "everything is answered", |client| {
+            client.view.last_reply_seq() == self.sent.len() as u64
+        })
+        .await;
     }
 }
 
@@ -197,7 +204,8 @@ async fn a_border_comes_from_far_away_and_passes_the_player() {
         }
         assert!(world.followed(2) > 0, "it is near now");
         let view = &walker.client.view;
-        let seen: Vec<u64> = view.others().map(|(_, other)| other.entity).chain([walker.client.welcome().self_entity]).collect();
+        let seen: Vec<u64> =
+            view.others().map(|(_, other)| other.entity).chain([walker.client.welcome().self_entity]).collect();
         let near = |at: [f32; 2]| (at[0] - view.own().x).hypot(at[1] - view.own().z) < 45.0;
         let there = [1, 2].into_iter().flat_map(|number| world.region(number).places());
         let missing: Vec<_> = there.filter(|(entity, at)| near(*at) && !seen.contains(entity)).collect();

@@ -27,7 +27,8 @@ async fn from(last: u8, to: SocketAddr) -> TcpStream {
 async fn silent_sockets_and_rubbish_from_one_address_keep_nobody_else_out() {
     const FLOOD: u8 = 66;
     let world = World::start(3).await;
-    let limits = EdgeLimits { connections_max: 60, connections_per_address_max: 60, handshakes_max: 8, ..EdgeLimits::default() };
+    let limits =
+        EdgeLimits { connections_max: 60, connections_per_address_max: 60, handshakes_max: 8, ..EdgeLimits::default() };
     let edge = world.edge(EdgeOptions { limits, ..world.options() }).await;
     let at = edge.local_addr();
     let mut there = join(at, "there before").await.unwrap();
@@ -144,7 +145,6 @@ async fn a_close_is_answered_whatever_came_before() {
         None
     };
     assert_eq!(timeout(Duration::from_secs(3), ended).await.expect("in time"), Some(4000 + Code::Malformed as u16));
-    let refused =
-        |body: &server_message::Body| matches!(body, server_message::Body::Refused(why) if why.code == Code::Malformed as u32);
+    let refused = |body: &server_message::Body| matches!(body, server_message::Body::Refused(why) if why.code == Code::Malformed as u32);
     assert!(heard.iter().any(refused), "{heard:?}");
 }

@@ -7,7 +7,8 @@ use crate::support::*;
 use futures::{SinkExt, StreamExt};
 use marchland_edge::{EdgeLimits, EdgeOptions, SessionConfig};
 use marchland_proto::client::{
-    ClientMessage, Commands, Goodbye, Hello, Input, Ping, ServerMessage, SignIn, client_message::Body, hello::How, server_message,
+    ClientMessage, Commands, Goodbye, Hello, Input, Ping, ServerMessage, SignIn, client_message::Body, hello::How,
+    server_message,
 };
 use marchland_proto::codes::Code;
 use prost::Message as _;
@@ -80,8 +81,9 @@ async fn every_broken_rule_has_its_code() {
     let edge = world.edge(world.options()).await;
     let at = edge.local_addr();
     let input = |seq| Input { seq, ..Input::default() };
-    let commands =
-        |seqs: Vec<u64>| message(Body::Commands(Commands { inputs: seqs.into_iter().map(input).collect(), acked_reply_seq: 0 }));
+    let commands = |seqs: Vec<u64>| {
+        message(Body::Commands(Commands { inputs: seqs.into_iter().map(input).collect(), acked_reply_seq: 0 }))
+    };
     let ping = || message(Body::Ping(Ping { client_ms: 1 }));
     let fresh: Vec<(Message, Code)> = vec![
         (ping(), Code::WrongState),
@@ -160,7 +162,8 @@ async fn what_is_not_our_protocol_is_refused_at_the_door() {
             let _ = stream.write_all(&noise).await;
         }
         let mut rest = Vec::new();
-        let _ = tokio::time::timeout(Duration::from_secs(6), stream.read_to_end(&mut rest)).await.expect("closed in time");
+        let _ =
+            tokio::time::timeout(Duration::from_secs(6), stream.read_to_end(&mut rest)).await.expect("closed in time");
     }
     let mut client = join(edge.local_addr(), "ada").await.unwrap();
     until(&mut client, "others in view", |client| client.view.newest().visible == 3).await;

@@ -64,7 +64,8 @@ async fn commands_apply_once_in_order_and_are_answered() {
     until(&mut client, "everything is applied", |client| client.unacked() == 0).await;
     until(&mut client, "everything is answered", |client| client.view.last_reply_seq() == 40).await;
     replies.extend(client.view.take_replies());
-    let answered: Vec<_> = replies.iter().map(|r| (r.command_seq, u32::from_le_bytes(r.body[..].try_into().unwrap()))).collect();
+    let answered: Vec<_> =
+        replies.iter().map(|r| (r.command_seq, u32::from_le_bytes(r.body[..].try_into().unwrap()))).collect();
     assert_eq!(answered, (0..40).map(|i| (u64::from(i) * 2 + 2, i)).collect::<Vec<_>>());
     assert!((client.view.own().x - (1.0 + 40.0 * 0.25)).abs() < 1e-3, "{:?}", client.view.own());
     let character = client.welcome().character_id;
@@ -72,7 +73,9 @@ async fn commands_apply_once_in_order_and_are_answered() {
     assert_eq!(world.lock().applied_actions, applied);
     client.ping(77).await.unwrap();
     loop {
-        if let marchland_edge::client::Heard::Pong { client_ms, server_ms, stands_still_ms } = client.next().await.unwrap() {
+        if let marchland_edge::client::Heard::Pong { client_ms, server_ms, stands_still_ms } =
+            client.next().await.unwrap()
+        {
             assert!(client_ms == 77 && server_ms > 1_600_000_000_000 && stands_still_ms == 0);
             break;
         }
@@ -205,7 +208,10 @@ async fn a_client_comes_back_over_another_edge_and_nothing_is_lost() {
 async fn an_edge_that_stops_says_where_to_go() {
     let world = World::start(5).await;
     let edge = world
-        .edge(EdgeOptions { other_edges: vec![OtherEdge { node: NodeId(9), ws: "ws://other".into() }], ..world.options() })
+        .edge(EdgeOptions {
+            other_edges: vec![OtherEdge { node: NodeId(9), ws: "ws://other".into() }],
+            ..world.options()
+        })
         .await;
     let mut client = join(edge.local_addr(), "ada").await.unwrap();
     until(&mut client, "a frame", |client| client.view.tick() > 0).await;

@@ -65,7 +65,10 @@ async fn stall(buffer: Option<u32>) {
         frames += 1;
     }
     let took = returned.elapsed();
-    println!("receive buffer {buffer:?}: caught up after {took:?} and {frames} frames; skipped {}", edge.stats().frames_skipped);
+    println!(
+        "receive buffer {buffer:?}: caught up after {took:?} and {frames} frames; skipped {}",
+        edge.stats().frames_skipped
+    );
     assert!(took < Duration::from_millis(300), "{took:?} until it is less than 300 ms behind");
     for _ in 0..20 {
         client.next().await.unwrap();

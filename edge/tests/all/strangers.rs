@@ -18,7 +18,8 @@ async fn a_stranger_who_counts_to_the_numbers_neither_gets_in_nor_ends_the_sessi
         let attach = client.welcome().attach_number;
         for guess in [attach, attach + 1, attach + 7, u32::MAX, 0] {
             for address in [here.local_addr(), there.local_addr()] {
-                let stolen = ResumeKey { attach_number: guess, resume_secret: vec![round; 32].into(), ..client.resume_key() };
+                let stolen =
+                    ResumeKey { attach_number: guess, resume_secret: vec![round; 32].into(), ..client.resume_key() };
                 let login = Login::Resume(stolen);
                 let (refused, ()) = tokio::join!(connect(address, &login), async {
                     sent += 1;
@@ -26,7 +27,9 @@ async fn a_stranger_who_counts_to_the_numbers_neither_gets_in_nor_ends_the_sessi
                     client.flush().await.unwrap();
                     until(&mut client, "the player is answered", |client| client.view.last_reply_seq() == sent).await;
                 });
-                let Err(ClientError::Refused(refused)) = refused else { panic!("a stranger is let in with attach {guess}") };
+                let Err(ClientError::Refused(refused)) = refused else {
+                    panic!("a stranger is let in with attach {guess}")
+                };
                 assert_eq!(refused.code, Code::BadResume as u32, "attach {guess}: {}", refused.reason);
             }
         }

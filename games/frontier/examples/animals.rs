@@ -60,7 +60,11 @@ fn main() {
     let ticks = arguments.next().unwrap_or(2000).max(1) as usize;
     for count in [0, animals] {
         let Taken { mean_us, p50_us, p99_us, moved } = measure(count, ticks);
-        let each = if count > 0 { format!(", {:.1} ns an animal", mean_us * 1000.0 / f64::from(count)) } else { String::new() };
+        let each = if count > 0 {
+            format!(", {:.1} ns an animal", mean_us * 1000.0 / f64::from(count))
+        } else {
+            String::new()
+        };
         println!(
             "{count:>5} animals: mean {mean_us:6.1} µs a tick, p50 {p50_us:.1}, p99 {p99_us:.1}; {moved} move in a tick{each}"
         );

@@ -163,7 +163,10 @@ pub(crate) fn check(world: &World, ground: &FrontierGround) -> Result<(), String
             return Err(format!("animal {entity} is in a wall or on a neighbour's ground at {x} {z}"));
         }
         if (x - animal.home[0]).abs() > LEASH_M || (z - animal.home[1]).abs() > LEASH_M {
-            return Err(format!("animal {entity} at {x} {z} is farther than {LEASH_M} m from its home {:?}", animal.home));
+            return Err(format!(
+                "animal {entity} at {x} {z} is farther than {LEASH_M} m from its home {:?}",
+                animal.home
+            ));
         }
     }
     Ok(())

@@ -94,7 +94,8 @@ fn stamp<const PAGES: usize>(ctx: &mut Context<'_, Frontier>, who: EntityId, edi
 
 fn check<const PAGES: usize>(world: &World, edition: Edition) -> Result<(), String> {
     for view in world.entities() {
-        let expected = view.identity.character.map(|character| Passport::<PAGES> { holder: character.0, stamp: edition.0 });
+        let expected =
+            view.identity.character.map(|character| Passport::<PAGES> { holder: character.0, stamp: edition.0 });
         let found = world.get(view.identity.entity);
         if found != expected.as_ref() {
             return Err(format!("{} has the passport {found:?}, not {expected:?}", view.identity.name));

@@ -64,7 +64,9 @@ impl FrontierGround {
         }
         match parameters.ground {
             Some(Chosen::Map(map)) if map.name == "aurora" => match aurora.ground().repeated(columns, rows) {
-                Some(tiles) => Ok(Self { land: Land::Map { map: aurora.clone(), tiles: Arc::new(tiles) }, animals, plain_talk }),
+                Some(tiles) => {
+                    Ok(Self { land: Land::Map { map: aurora.clone(), tiles: Arc::new(tiles) }, animals, plain_talk })
+                }
                 None => {
                     let side_m = aurora.ground().bounds()[1];
                     bad(format!(
@@ -74,11 +76,13 @@ impl FrontierGround {
                 }
             },
             Some(Chosen::Map(map)) => bad(format!("there is no map {:?}", map.name)),
-            Some(Chosen::Open(open)) if (2.0..=100_000.0).contains(&open.side_m) && open.ore_nodes <= ORE_NODES_MAX => Ok(Self {
-                land: Land::Open { ground: OpenGround::new(open.side_m), ore_nodes: open.ore_nodes },
-                animals,
-                plain_talk,
-            }),
+            Some(Chosen::Open(open)) if (2.0..=100_000.0).contains(&open.side_m) && open.ore_nodes <= ORE_NODES_MAX => {
+                Ok(Self {
+                    land: Land::Open { ground: OpenGround::new(open.side_m), ore_nodes: open.ore_nodes },
+                    animals,
+                    plain_talk,
+                })
+            }
             Some(Chosen::Open(open)) => bad(format!(
                 "open ground of {} m with {} veins; 2 to 100,000 m and at most {ORE_NODES_MAX}",
                 open.side_m, open.ore_nodes
@@ -168,7 +172,9 @@ mod tests {
         let aurora = FrontierMap::aurora().unwrap();
         assert!(FrontierGround::new(&map_parameters(), &aurora).is_ok());
         assert!(FrontierGround::new(&open_parameters(100.0, 3), &aurora).is_ok());
-        for bad in [vec![], vec![255], open_parameters(f32::NAN, 0), open_parameters(1.0, 0), open_parameters(10.0, 1 << 20)] {
+        for bad in
+            [vec![], vec![255], open_parameters(f32::NAN, 0), open_parameters(1.0, 0), open_parameters(10.0, 1 << 20)]
+        {
             assert!(FrontierGround::new(&bad, &aurora).is_err(), "{bad:?}");
         }
         let grid = |columns, rows| FrontierGround::new(&Parameters::map().grid(columns, rows).encode_to_vec(), &aurora);

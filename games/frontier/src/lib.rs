@@ -29,8 +29,8 @@ mod words;
 
 use bytes::Bytes;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, Ground, GroupId, Guide, Refusal,
-    Registry, RulesId, Spawn, Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, Ground, GroupId, Guide,
+    Refusal, Registry, RulesId, Spawn, Timer, World,
 };
 use prost::Message;
 

@@ -97,7 +97,8 @@ fn content_hash(ground: &TileGround, ore: &[[f32; 2]], spawns: &[[f32; 2]]) -> u
     let [width, depth] = ground.size();
     let tiles = (0..depth as i32).flat_map(|z| (0..width as i32).map(move |x| (x, z)));
     let solid: Vec<u8> = tiles.map(|(x, z)| u8::from(ground.is_solid(x, z))).collect();
-    let places = |places: &[[f32; 2]]| places.iter().flatten().flat_map(|metres| metres.to_le_bytes()).collect::<Vec<_>>();
+    let places =
+        |places: &[[f32; 2]]| places.iter().flatten().flat_map(|metres| metres.to_le_bytes()).collect::<Vec<_>>();
     let sizes = mix(u64::from(width), u64::from(ground.tile_m().to_bits()));
     [hash(3, &solid), hash(4, &places(ore)), hash(5, &places(spawns))].into_iter().fold(sizes, mix)
 }

@@ -9,13 +9,25 @@ impl Parameters {
     /// The map `aurora`, in one region.
     #[must_use]
     pub fn map() -> Self {
-        Self { ground: Some(Ground::Map(Map { name: "aurora".into() })), columns: 1, rows: 1, animals: 0, plain_talk: true }
+        Self {
+            ground: Some(Ground::Map(Map { name: "aurora".into() })),
+            columns: 1,
+            rows: 1,
+            animals: 0,
+            plain_talk: true,
+        }
     }
 
     /// Open ground in one region: a square of `side_m` metres with `ore_nodes` veins.
     #[must_use]
     pub fn open(side_m: f32, ore_nodes: u32) -> Self {
-        Self { ground: Some(Ground::Open(Open { side_m, ore_nodes })), columns: 1, rows: 1, animals: 0, plain_talk: true }
+        Self {
+            ground: Some(Ground::Open(Open { side_m, ore_nodes })),
+            columns: 1,
+            rows: 1,
+            animals: 0,
+            plain_talk: true,
+        }
     }
 
     /// In so many regions: a map is repeated for each, open ground is cut.

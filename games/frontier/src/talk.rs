@@ -43,7 +43,18 @@ mod tests {
 
     #[test]
     fn what_changes_its_surroundings_is_found() {
-        for c in ['\n', '\u{7}', '\u{85}', '\u{200B}', '\u{200E}', '\u{202E}', '\u{2066}', '\u{2069}', '\u{FEFF}', '\u{E0041}'] {
+        for c in [
+            '\n',
+            '\u{7}',
+            '\u{85}',
+            '\u{200B}',
+            '\u{200E}',
+            '\u{202E}',
+            '\u{2066}',
+            '\u{2069}',
+            '\u{FEFF}',
+            '\u{E0041}',
+        ] {
             let text = format!("buy{c} now");
             assert_eq!((harmful(&text), plain(&text).as_str()), (Some(c), "buy now"), "{text:?}");
         }

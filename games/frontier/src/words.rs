@@ -32,7 +32,10 @@ mod tests {
     #[test]
     fn what_can_be_read_is_said_and_the_rest_is_left_to_its_code() {
         let say = Say { text: "good \"day\"".into() }.encode_to_vec();
-        assert_eq!(super::action(Action { code: action::SAY, body: &say }).as_deref(), Some("say \"good \\\"day\\\"\""));
+        assert_eq!(
+            super::action(Action { code: action::SAY, body: &say }).as_deref(),
+            Some("say \"good \\\"day\\\"\"")
+        );
         assert_eq!(super::action(Action { code: action::SAY, body: b"\xff" }), None);
         assert_eq!(super::action(Action { code: action::GATHER, body: b"" }), None);
         let got = Gathered { item: 7, kind: 2 }.encode_to_vec();

@@ -10,8 +10,8 @@ mod well;
 
 use bytes::Bytes;
 use marchland_region_core::{
-    Action, ActionGuide, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, EventGuide, Field, Form, Game,
-    Guide, KindGuide, OwnGuide, Refusal, Registry, Spawn, TileGround, Timer,
+    Action, ActionGuide, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, EventGuide, Field, Form,
+    Game, Guide, KindGuide, OwnGuide, Refusal, Registry, Spawn, TileGround, Timer,
 };
 
 pub use crate::map::Map;

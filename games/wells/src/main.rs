@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, CodecError, Component, Context, EntityId, Game, OpenGround, Reader, Refusal,
-    Registry, Spawn, Timer, Writer,
+    Action, ActionName, BadParameters, CharacterId, CodecError, Component, Context, EntityId, Game, OpenGround, Reader,
+    Refusal, Registry, Spawn, Timer, Writer,
 };
 use marchland_server::served::Served;
 
@@ -46,7 +46,8 @@ struct Wells;
 impl Wells {
     fn draw(ctx: &mut Context<'_, Self>, who: EntityId) -> Result<Bytes, Refusal> {
         let place = ctx.position(who).ok_or(Refusal::because("you are not here"))?;
-        let well = ctx.nearest(place, REACH_M, |near| ctx.get::<Gold>(near).is_some_and(|gold| gold.0 > 0) && near != who);
+        let well =
+            ctx.nearest(place, REACH_M, |near| ctx.get::<Gold>(near).is_some_and(|gold| gold.0 > 0) && near != who);
         let well = well.ok_or(Refusal::because("there is no gold within reach"))?;
         ctx.change(well, |gold: &mut Gold| gold.0 -= 1);
         ctx.after(REFILL_MS, Timer { entity: Some(well), code: REFILL, argument: 0 });
@@ -59,7 +60,8 @@ impl Wells {
 
     fn hunt(ctx: &mut Context<'_, Self>, wolf: EntityId) {
         let Some([x, y, z]) = ctx.position(wolf) else { return };
-        let prey = ctx.nearest([x, y, z], 20.0, |near| near != wolf && ctx.get::<Gold>(near).is_some_and(|gold| gold.0 > 1));
+        let prey =
+            ctx.nearest([x, y, z], 20.0, |near| near != wolf && ctx.get::<Gold>(near).is_some_and(|gold| gold.0 > 1));
         let Some([to_x, _, to_z]) = prey.and_then(|prey| ctx.position(prey)) else { return };
         let (east, south) = (to_x - x, to_z - z);
         let distance = (east * east + south * south).sqrt();

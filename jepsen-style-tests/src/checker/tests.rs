@@ -102,7 +102,10 @@ fn the_unknown_is_no_violation() {
     });
     assert_eq!(
         found,
-        ["drop never succeeded: this run shows nothing about it", "inventory never succeeded: this run shows nothing about it"]
+        [
+            "drop never succeeded: this run shows nothing about it",
+            "inventory never succeeded: this run shows nothing about it"
+        ]
     );
     // Whether or not it happened, item 101 must exist and may be anywhere.
     let found = violations(|events, end| {

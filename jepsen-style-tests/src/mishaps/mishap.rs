@@ -195,7 +195,9 @@ impl Mishap {
                 }
                 Partition::FromNodes(node) => (vec![*node], &[("unreached", "")]),
                 // Packets that are lost one way end connections both ways.
-                Partition::Link(one, other) | Partition::OneWay(one, other) => (vec![*one, *other], &[("unreached", "")]),
+                Partition::Link(one, other) | Partition::OneWay(one, other) => {
+                    (vec![*one, *other], &[("unreached", "")])
+                }
                 Partition::Ring | Partition::Apart => ((1..=NODES).collect(), &[("unreached", "")]),
             },
         };
@@ -292,7 +294,8 @@ impl Deck {
     /// The next one, and how long it lasts.
     pub fn next_one(&mut self) -> (Mishap, Duration) {
         if self.kinds.is_empty() {
-            self.kinds = KINDS.into_iter().filter(|kind| self.only.as_ref().is_none_or(|o| kind.contains(o.as_str()))).collect();
+            self.kinds =
+                KINDS.into_iter().filter(|kind| self.only.as_ref().is_none_or(|o| kind.contains(o.as_str()))).collect();
             self.chance.shuffle(&mut self.kinds);
         }
         let kind = self.kinds.pop().unwrap_or(KINDS[0]);

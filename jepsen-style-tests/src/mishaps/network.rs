@@ -80,8 +80,10 @@ impl Network {
 
     /// From now on exactly this is lost, from machine to machine.
     pub fn lose(&self, lost: &BTreeSet<(u32, u32)>) -> anyhow::Result<()> {
-        let mut change: String =
-            ["links", "to_players", "from_players"].iter().map(|set| format!("flush set bridge lost {set}\n")).collect();
+        let mut change: String = ["links", "to_players", "from_players"]
+            .iter()
+            .map(|set| format!("flush set bridge lost {set}\n"))
+            .collect();
         for (from, to) in lost {
             let (set, element) = match (*from, *to) {
                 (PLAYERS, to) => ("from_players", format!("{:?}", interface(to))),

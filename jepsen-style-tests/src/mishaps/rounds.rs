@@ -64,9 +64,9 @@ pub(super) async fn run(wanted: &Wanted, folder: &Path, mut end: watch::Receiver
     let beside = std::env::current_exe()?.with_file_name("marchland-under-test");
     let binary = Binary::find(&beside.to_string_lossy())?;
     #[allow(clippy::disallowed_methods, reason = "any number will do")]
-    let seed = wanted
-        .seed
-        .unwrap_or_else(|| std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(1, |since| since.as_secs()));
+    let seed = wanted.seed.unwrap_or_else(|| {
+        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(1, |since| since.as_secs())
+    });
     let last = Duration::from_secs(wanted.minutes * 60);
     let mut deck = Deck::new(seed, (last / 12).min(Duration::from_secs(300)), wanted.only.clone())?;
     println!("{} players, {} minutes, seed {seed}, {}", wanted.players, wanted.minutes, binary.path().display());
@@ -116,7 +116,8 @@ async fn round(
     folder: &Path,
     items: &mut BTreeSet<u64>,
 ) -> anyhow::Result<Shown> {
-    let mut shown = Shown { kind: mishap.kind(), named: None, well: None, served: None, acknowledged: 0, wrong: Vec::new() };
+    let mut shown =
+        Shown { kind: mishap.kind(), named: None, well: None, served: None, acknowledged: 0, wrong: Vec::new() };
     let mut load = Load::at(&world.doors(), players, &folder.join(HISTORY))?;
     if let Err(served) = all_served(&load, players, 0, COME_WITHIN).await {
         shown.wrong.push(format!("before it, {served} of {players} players came in"));
@@ -174,7 +175,13 @@ async fn round(
 }
 
 /// Asks for the world's health as long as it lasts.
-async fn observe(world: &mut World, mishap: &Mishap, begun: Instant, lasts: Duration, shown: &mut Shown) -> anyhow::Result<()> {
+async fn observe(
+    world: &mut World,
+    mishap: &Mishap,
+    begun: Instant,
+    lasts: Duration,
+    shown: &mut Shown,
+) -> anyhow::Result<()> {
     let mut missing = mishap.signs();
     let mut health = Health::default();
     while let Some(left) = lasts.checked_sub(begun.elapsed()) {
@@ -194,7 +201,12 @@ async fn observe(world: &mut World, mishap: &Mishap, begun: Instant, lasts: Dura
     }
     for sign in missing {
         let kinds: Vec<_> = sign.any_of.iter().map(|(kind, _)| *kind).collect();
-        shown.wrong.push(format!("health did not say {} of node {}, but: {}", kinds.join(" or "), sign.node, health.causes()));
+        shown.wrong.push(format!(
+            "health did not say {} of node {}, but: {}",
+            kinds.join(" or "),
+            sign.node,
+            health.causes()
+        ));
     }
     Ok(())
 }
@@ -221,7 +233,11 @@ fn seconds(time: Option<Duration>) -> String {
 impl std::fmt::Display for Shown {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (named, well, served) = (seconds(self.named), seconds(self.well), seconds(self.served));
-        write!(f, "named after {named}, well again after {well}, players after {served}, {} commands kept", self.acknowledged)?;
+        write!(
+            f,
+            "named after {named}, well again after {well}, players after {served}, {} commands kept",
+            self.acknowledged
+        )?;
         self.wrong.iter().take(10).try_for_each(|wrong| write!(f, "\n        FAILED: {wrong}"))?;
         match self.wrong.len().saturating_sub(10) {
             0 => Ok(()),

@@ -112,7 +112,8 @@ pub fn wanted_end() -> watch::Receiver<bool> {
 
 /// Runs a command to its end.
 pub fn run(command: &str, arguments: &[&str]) -> anyhow::Result<()> {
-    let output = Once::new(command).args(arguments).stdin(Stdio::null()).output().with_context(|| command.to_owned())?;
+    let output =
+        Once::new(command).args(arguments).stdin(Stdio::null()).output().with_context(|| command.to_owned())?;
     let said = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "{command} {}: {}", arguments.join(" "), said.trim());
     Ok(())

@@ -7,7 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use marchland_admin::client::{AdminCluster, AdminEndpoint, Worlds};
 use marchland_proto::net::{
-    Authority, Lifetime, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate, make_node_certificate_for,
+    Authority, Lifetime, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate,
+    make_node_certificate_for,
 };
 use marchland_types::{NodeId, WorldId};
 use serde::Deserialize;
@@ -59,14 +60,16 @@ impl Health {
     #[must_use]
     pub fn shows(&self, sign: &Sign) -> bool {
         let concerns = |told: &Told| told.nodes.contains(&sign.node) || told.address == cluster_address(sign.node);
-        let names = |told: &Told| sign.any_of.iter().any(|(kind, word)| told.kind == *kind && told.cause.contains(word));
+        let names =
+            |told: &Told| sign.any_of.iter().any(|(kind, word)| told.kind == *kind && told.cause.contains(word));
         self.findings.iter().any(|told| concerns(told) && names(told))
     }
 
     /// Everything that is wrong, in words.
     #[must_use]
     pub fn causes(&self) -> String {
-        let causes: Vec<_> = self.findings.iter().map(|told| format!("{:?} {}: {}", told.nodes, told.kind, told.cause)).collect();
+        let causes: Vec<_> =
+            self.findings.iter().map(|told| format!("{:?} {}: {}", told.nodes, told.kind, told.cause)).collect();
         if causes.is_empty() { self.line.clone() } else { causes.join("; ") }
     }
 }
@@ -90,7 +93,8 @@ impl World {
         let network = Network::make(NODES)?;
         let authority = make_authority(CLUSTER)?;
         std::fs::write(folder.join("authority.pem"), &authority.certificate_pem)?;
-        let identity = PeerIdentity { cluster: CLUSTER.into(), node: NodeId(0), roles: [Role::Admin].into(), worlds: None };
+        let identity =
+            PeerIdentity { cluster: CLUSTER.into(), node: NodeId(0), roles: [Role::Admin].into(), worlds: None };
         let (certificate, key) = make_node_certificate(&authority, &identity)?;
         std::fs::write(folder.join("admin.pem"), certificate)?;
         std::fs::write(folder.join("admin.key"), key)?;
@@ -108,7 +112,8 @@ impl World {
         });
         let ready_file = folder.join("ready.json");
         std::fs::write(&ready_file, ready.to_string())?;
-        let machines = (1..=NODES).map(|node| Machine::make(node, &folder.join(format!("machine-{node}")), binary.path()));
+        let machines =
+            (1..=NODES).map(|node| Machine::make(node, &folder.join(format!("machine-{node}")), binary.path()));
         let world = Self {
             ready_file,
             binary: binary.clone(),
@@ -221,7 +226,9 @@ impl World {
                 self.machine(*node).replace_disk()
             }
             Mishap::Partition(partition) => self.network.lose(&partition.lost()),
-            Mishap::CertificateEnds { node, days } => self.renew(*node, Some(Duration::from_secs(86_400) * *days)).await,
+            Mishap::CertificateEnds { node, days } => {
+                self.renew(*node, Some(Duration::from_secs(86_400) * *days)).await
+            }
             Mishap::CertificateEnded { node } => self.renew(*node, Some(LAST_MOMENTS)).await,
             Mishap::Frozen { nodes } => nodes.iter().try_for_each(|node| self.machine(*node).freeze(true)),
             Mishap::NoPower { nodes } => {
@@ -310,7 +317,8 @@ impl World {
 
     async fn operate(&self, command: &str, more: &[&str], within: Duration) -> anyhow::Result<(bool, String)> {
         let ready_file = self.ready_file.to_string_lossy();
-        let arguments: Vec<&str> = [command, "--ready-file", &ready_file].into_iter().chain(more.iter().copied()).collect();
+        let arguments: Vec<&str> =
+            [command, "--ready-file", &ready_file].into_iter().chain(more.iter().copied()).collect();
         let (status, said) = self.binary.run(&arguments, within).await?;
         Ok((status.success(), said))
     }

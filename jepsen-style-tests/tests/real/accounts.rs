@@ -40,7 +40,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(enter(&cluster, 1, &of_world, "Ada").await?.is_none(), "the world's own tokens do not count");
     ensure!(enter(&cluster, 1, &of_site, "Anna").await?.is_some(), "the site is not known yet");
 
-    let section = format!("\n[accounts]\nissuer = \"{SITE}\"\naudiences = [\"aurora\"]\nkeys_file = \"../site.jwks\"\n");
+    let section =
+        format!("\n[accounts]\nissuer = \"{SITE}\"\naudiences = [\"aurora\"]\nkeys_file = \"../site.jwks\"\n");
     change(&mut cluster, &mut load, |text| Ok(text + &section)).await?;
     for node in NODES {
         for (token, name) in [(&of_world, "Ada"), (&of_site, "Anna")] {
@@ -64,7 +65,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 }
 
 /// Changes the configuration of one node after the other, and starts it anew.
-async fn change(cluster: &mut Cluster, load: &mut Load, with: impl Fn(String) -> anyhow::Result<String>) -> anyhow::Result<()> {
+async fn change(
+    cluster: &mut Cluster,
+    load: &mut Load,
+    with: impl Fn(String) -> anyhow::Result<String>,
+) -> anyhow::Result<()> {
     for node in NODES {
         let file = cluster.node_config(node);
         std::fs::write(&file, with(std::fs::read_to_string(&file)?)?)?;
@@ -95,7 +100,10 @@ async fn enter(cluster: &Cluster, node: u32, token: &str, name: &str) -> anyhow:
     let address = cluster.ready()?.nodes[node as usize - 1].players();
     let login = Login::SignIn { token: token.to_owned(), character_name: name.to_owned() };
     let options = ClientOptions::default();
-    match timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, &login)).await.context("no answer")? {
+    match timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, &login))
+        .await
+        .context("no answer")?
+    {
         Ok(mut client) => {
             client.goodbye().await?;
             Ok(None)

@@ -42,11 +42,17 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     drop(work);
     let after = terms(&cluster).await?;
     let report = end_bots(&mut bots).await?;
-    ensure!(after == before, "elections without a cause: the terms of region and directory were {before:?}, and are {after:?}");
+    ensure!(
+        after == before,
+        "elections without a cause: the terms of region and directory were {before:?}, and are {after:?}"
+    );
     for name in ["commands_lost", "commands_duplicated", "rollbacks", "disconnects"] {
         ensure!(report[name] == 0, "{name} {}: {}", report[name], report["complaints"]);
     }
-    ensure!(report["commands_acked"].as_u64() > Some(players as u64 * seconds), "too little was acknowledged: {report}");
+    ensure!(
+        report["commands_acked"].as_u64() > Some(players as u64 * seconds),
+        "too little was acknowledged: {report}"
+    );
     ensure!(unanswered * 10 <= looks, "{unanswered} of {looks} times nobody said how fast time passes");
     let verified = cluster.verify().await?;
     ensure!(verified.sound(), "verify: {}", serde_json::to_string_pretty(&verified)?);

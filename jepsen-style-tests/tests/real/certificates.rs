@@ -127,7 +127,12 @@ fn security(
 /// A group's term, as the first node has it.
 async fn term(cluster: &Cluster, id: GroupId) -> anyhow::Result<u64> {
     let status = cluster.admin()?.nodes[0].status().await?;
-    Ok(status.groups.iter().find(|group| group.group == id.0).with_context(|| format!("no {id} on the first node"))?.term)
+    Ok(status
+        .groups
+        .iter()
+        .find(|group| group.group == id.0)
+        .with_context(|| format!("no {id} on the first node"))?
+        .term)
 }
 
 /// Asks for a vote with a term that would depose every leader. Returns how it was refused.

@@ -44,7 +44,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.node_ready(1).await?;
         own_by_first(scene, &cluster).await?;
         let mut watcher = sign_in(&cluster, "watcher").await?;
-        let off_ms = runs_like_time(&mut watcher, 0).await.with_context(|| format!("the owner's clock is {offset_s} s off"))?;
+        let off_ms =
+            runs_like_time(&mut watcher, 0).await.with_context(|| format!("the owner's clock is {offset_s} s off"))?;
         watcher.goodbye().await?;
         shown.push(format!("{off_ms} ms off with an owner whose clock is {offset_s} s off"));
         let word = if offset_s > 0 { "ahead of" } else { "behind" };
@@ -100,7 +101,9 @@ async fn sign_in(cluster: &Cluster, name: &str) -> anyhow::Result<Client> {
 async fn connect(cluster: &Cluster, login: &Login) -> anyhow::Result<Client> {
     let address = cluster.ready()?.nodes[1].players();
     let options = ClientOptions::default();
-    Ok(timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, login)).await.context("no answer")??)
+    Ok(timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, login))
+        .await
+        .context("no answer")??)
 }
 
 #[allow(clippy::disallowed_methods, reason = "the true time, by which the nodes are judged")]

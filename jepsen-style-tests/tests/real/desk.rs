@@ -25,8 +25,10 @@ impl<'a> Desk<'a> {
         // Each command is a process, and waiting for a result must leave the processors to the nodes.
         tokio::time::sleep(Duration::from_millis(150)).await;
         let folder = self.scene.folder.display().to_string();
-        let words: Vec<_> = line.split(' ').map(|word| word.replace('~', &folder).replace("READY", &self.ready_file)).collect();
-        let (status, text) = self.scene.binary.run(&words.iter().map(String::as_str).collect::<Vec<_>>(), WITHIN).await?;
+        let words: Vec<_> =
+            line.split(' ').map(|word| word.replace('~', &folder).replace("READY", &self.ready_file)).collect();
+        let (status, text) =
+            self.scene.binary.run(&words.iter().map(String::as_str).collect::<Vec<_>>(), WITHIN).await?;
         ensure!(status.success(), "{line}: {text}");
         Ok(text)
     }
@@ -56,7 +58,10 @@ impl<'a> Desk<'a> {
             let admin = cluster.admin()?.current().await;
             for node in &admin.nodes {
                 let groups = node.status().await?.groups;
-                ensure!(groups.iter().all(|group| group.voters.len() == nodes && group.learners.is_empty()), "{groups:?}");
+                ensure!(
+                    groups.iter().all(|group| group.voters.len() == nodes && group.learners.is_empty()),
+                    "{groups:?}"
+                );
             }
             Ok(self.admin("health").await?["serving"] == nodes)
         };

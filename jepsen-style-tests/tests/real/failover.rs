@@ -215,7 +215,8 @@ pub fn start_bots(scene: &Scene, cluster: &Cluster, behaviour: &str, players: us
         &players.to_string(),
         "--ready-file",
     ]);
-    let child = command.arg(cluster.ready_file()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0).spawn()?;
+    let child =
+        command.arg(cluster.ready_file()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0).spawn()?;
     Ok(child)
 }
 
@@ -246,7 +247,9 @@ async fn clients(cluster: &Cluster, node: u32) -> anyhow::Result<u64> {
 
 /// Waits until every player is connected somewhere.
 pub async fn all_here(cluster: &Cluster, players: usize) -> anyhow::Result<()> {
-    cluster.until(&format!("{players} players are connected"), async || Ok(here(cluster).await? == players as u64)).await
+    cluster
+        .until(&format!("{players} players are connected"), async || Ok(here(cluster).await? == players as u64))
+        .await
 }
 
 async fn nobody_here(cluster: &Cluster) -> anyhow::Result<()> {

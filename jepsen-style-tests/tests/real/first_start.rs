@@ -26,7 +26,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         }
         let log = scene.folder.join(format!("{name}.log"));
         let mut command = scene.binary.command();
-        command.args(["node", "--config"]).arg(&config).stdout(std::process::Stdio::null()).stderr(std::fs::File::create(&log)?);
+        command
+            .args(["node", "--config"])
+            .arg(&config)
+            .stdout(std::process::Stdio::null())
+            .stderr(std::fs::File::create(&log)?);
         let mut node = command.spawn()?;
         let begun = Instant::now();
         while !std::fs::read_to_string(&log)?.contains("waiting to learn its incarnation") {

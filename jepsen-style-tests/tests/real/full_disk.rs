@@ -50,7 +50,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let elsewhere = async |group| Ok(cluster.leader(group).await? != first);
     cluster.until("another node owns the region", async || elsewhere(REGION).await).await?;
     cluster.until("another node leads the directory", async || elsewhere(DIRECTORY).await).await?;
-    ensure!(cluster.said(first)?.contains("new work is refused here until there is room"), "node {first} does not say why");
+    ensure!(
+        cluster.said(first)?.contains("new work is refused here until there is room"),
+        "node {first} does not say why"
+    );
     load.until_acknowledged(8 * PLAYERS).await?;
 
     load.fault("it is full to the last byte");

@@ -41,7 +41,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(web::get(&edge, "/readyz").await?.0 == 200, "the edge gave up with the first node");
 
     cluster.kill_node(2).await?;
-    let unserved = [(&node, "no leader that a majority of the replicas follows"), (&edge, "the edge has heard no owner for")];
+    let unserved =
+        [(&node, "no leader that a majority of the replicas follows"), (&edge, "the edge has heard no owner for")];
     for (http, reason) in unserved {
         cluster
             .until("who serves nobody says so", async || {
@@ -78,7 +79,8 @@ fn start_edge(scene: &Scene, cluster: &Cluster) -> anyhow::Result<(String, Child
     std::fs::create_dir(&folder)?;
     let mut config = NodeConfig::load(&cluster.node_config(1))?;
     let worlds = Some([WorldId(config.world.id)].into());
-    let identity = PeerIdentity { cluster: config.cluster.clone(), node: NodeId(EDGE), roles: [Role::Edge].into(), worlds };
+    let identity =
+        PeerIdentity { cluster: config.cluster.clone(), node: NodeId(EDGE), roles: [Role::Edge].into(), worlds };
     let (certificate, key) = make_node_certificate(&authority(&cluster.data())?, &identity)?;
     let file = |name: &str, text: String| {
         let path = folder.join(name);

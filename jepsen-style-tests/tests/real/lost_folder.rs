@@ -61,7 +61,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.stop().await?;
 
     // The old name is gone for good: a folder that claims it is refused.
-    Ok(Outcome::Shown(format!("node {first} replaced {took:.1?} after its start; node {second} while {killed} died; {verdict}")))
+    Ok(Outcome::Shown(format!(
+        "node {first} replaced {took:.1?} after its start; node {second} while {killed} died; {verdict}"
+    )))
 }
 
 /// Kills a node and removes its folder.

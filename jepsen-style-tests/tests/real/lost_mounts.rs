@@ -53,8 +53,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         for word in ["is empty, but this node was part of world", "not mounted", "--found-anew"] {
             ensure!(said.contains(word), "node {node} does not say {word:?}:\n{}", cluster.last_words());
         }
-        let left = std::fs::read_dir(cluster.node_data(node)).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        ensure!(left.into_iter().all(|name| name == "lost+found"), "node {node} has made something where its disk belongs");
+        let left =
+            std::fs::read_dir(cluster.node_data(node)).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        ensure!(
+            left.into_iter().all(|name| name == "lost+found"),
+            "node {node} has made something where its disk belongs"
+        );
     }
 
     // Somebody insists. The new world is made, and then the old disk of one node returns, and of another.
@@ -75,7 +79,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     move_folder(&away(&cluster, 1, "old"), &cluster.node_data(1))?;
     cluster.start_node(1)?;
     let status = cluster.node_ended(1, END_WITHIN).await?;
-    ensure!(!status.success() && cluster.said(1)?.contains("another data folder"), "{status}:\n{}", cluster.last_words());
+    ensure!(
+        !status.success() && cluster.said(1)?.contains("another data folder"),
+        "{status}:\n{}",
+        cluster.last_words()
+    );
     for group in [DIRECTORY, REGION] {
         let replica = cluster.replica(2, group).await?;
         ensure!(replica.fault.is_empty(), "{group} suffered from it: {}", replica.fault);

@@ -33,7 +33,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         Ok(())
     })
     .await?;
-    ensure!(data.join("keyed.unusable-1").is_dir(), "the unreadable store was not put aside:\n{}", cluster.last_words());
+    ensure!(
+        data.join("keyed.unusable-1").is_dir(),
+        "the unreadable store was not put aside:\n{}",
+        cluster.last_words()
+    );
 
     let checkpoints = data.join("checkpoints");
     // There are two from here on.
@@ -92,7 +96,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.unharmed()?;
     let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!("store gone, store unreadable, a checkpoint, all checkpoints, log gone, log rotten; {verdict}")))
+    Ok(Outcome::Shown(format!(
+        "store gone, store unreadable, a checkpoint, all checkpoints, log gone, log rotten; {verdict}"
+    )))
 }
 
 /// Kills node 1, does something to its folder, and starts it again under load.

@@ -102,9 +102,13 @@ const TESTS: &[Test] = &[
         Box::pin(power_cut::run(scene))
     }),
     shared("refusals: bad starts are refused with a clear error", |scene| Box::pin(refusals::run(scene))),
-    shared("first_start: a node that waits for the others ends when it is told to", |scene| Box::pin(first_start::run(scene))),
+    shared("first_start: a node that waits for the others ends when it is told to", |scene| {
+        Box::pin(first_start::run(scene))
+    }),
     shared("stored: a cluster that an earlier version left is opened whole", |scene| Box::pin(stored::run(scene))),
-    shared("kill_all: nothing acknowledged is lost when every node is killed at once", |scene| Box::pin(kill_all::run(scene))),
+    shared("kill_all: nothing acknowledged is lost when every node is killed at once", |scene| {
+        Box::pin(kill_all::run(scene))
+    }),
     alone("failover_kill: players go on within a second when the owner is killed", |scene| {
         Box::pin(failover::run(scene, Fate::Killed))
     }),
@@ -117,11 +121,17 @@ const TESTS: &[Test] = &[
     alone("failover_stop: a node that is asked to go hands over, and nobody waits", |scene| {
         Box::pin(failover::run(scene, Fate::AskedToGo))
     }),
-    alone("failover_move: an operator moves a region, and nobody notices", |scene| Box::pin(failover::run(scene, Fate::Moved))),
+    alone("failover_move: an operator moves a region, and nobody notices", |scene| {
+        Box::pin(failover::run(scene, Fate::Moved))
+    }),
     alone("moving_borders: borders move, and nobody notices", |scene| Box::pin(moving_borders::run(scene))),
-    shared("operations: regions are split, merged and balanced, and outlive restarts", |scene| Box::pin(operations::run(scene))),
+    shared("operations: regions are split, merged and balanced, and outlive restarts", |scene| {
+        Box::pin(operations::run(scene))
+    }),
     shared("nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene))),
-    shared("stored_backup: a backup that an earlier version wrote is restored", |scene| Box::pin(stored::backup(scene))),
+    shared("stored_backup: a backup that an earlier version wrote is restored", |scene| {
+        Box::pin(stored::backup(scene))
+    }),
     shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
     shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
     shared("health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
@@ -136,28 +146,42 @@ const TESTS: &[Test] = &[
     shared("planted_divergence: verify finds replicas that differ", |scene| Box::pin(plants::divergence(scene))),
     shared("planted_duplicate: verify finds an item that is there twice", |scene| Box::pin(plants::duplicate(scene))),
     shared("planted_rollback: players find a world that went back", |scene| Box::pin(plants::rollback(scene))),
-    shared("rules_panic: a rule that panics costs a command, a message, or a halt", |scene| Box::pin(rules::panics(scene))),
+    shared("rules_panic: a rule that panics costs a command, a message, or a halt", |scene| {
+        Box::pin(rules::panics(scene))
+    }),
     shared("rules_endless: a rule that does not return halts one region", |scene| Box::pin(rules::endless(scene))),
     shared("other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
     shared("upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
     shared("upgrade_stopped: a world that was stopped gets other rules", |scene| Box::pin(upgrade::stopped(scene))),
-    shared("upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| Box::pin(upgrade::slow_stop(scene))),
+    shared("upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| {
+        Box::pin(upgrade::slow_stop(scene))
+    }),
     shared("upgrade_killed: a world that was killed keeps its rules", |scene| Box::pin(upgrade::killed(scene))),
     shared("upgrade_stored: a world of an earlier version gets other rules and another map", |scene| {
         Box::pin(upgrade::stored(scene))
     }),
-    shared("upgrade_refused: rules that cannot take a world over change nothing", |scene| Box::pin(upgrade::refused(scene))),
+    shared("upgrade_refused: rules that cannot take a world over change nothing", |scene| {
+        Box::pin(upgrade::refused(scene))
+    }),
     alone("dilation: time passes more slowly when replicas do not keep up", |scene| Box::pin(dilation::run(scene))),
-    alone("clocks: wrong clocks and a day without the world change nothing for players", |scene| Box::pin(clocks::run(scene))),
+    alone("clocks: wrong clocks and a day without the world change nothing for players", |scene| {
+        Box::pin(clocks::run(scene))
+    }),
     alone("busy: beside other work time dilates, and nobody is replaced", |scene| Box::pin(busy::run(scene))),
     shared("take_over: of several clients with one character one stays", |scene| Box::pin(take_over::run(scene))),
-    alone("stall: a reader that stalls for five seconds is up to date when it returns", |scene| Box::pin(stall::run(scene))),
+    alone("stall: a reader that stalls for five seconds is up to date when it returns", |scene| {
+        Box::pin(stall::run(scene))
+    }),
     shared("certificates: wrong peers get nothing", |scene| Box::pin(certificates::run(scene))),
-    shared("accounts: a studio's own site comes to sign players in, and nobody notices", |scene| Box::pin(accounts::run(scene))),
+    shared("accounts: a studio's own site comes to sign players in, and nobody notices", |scene| {
+        Box::pin(accounts::run(scene))
+    }),
     shared("renewal: authority, certificates and operators are replaced, and nobody notices", |scene| {
         Box::pin(renewal::run(scene))
     }),
-    alone("flood: an address that holds 2,000 silent connections keeps nobody else out", |scene| Box::pin(flood::run(scene))),
+    alone("flood: an address that holds 2,000 silent connections keeps nobody else out", |scene| {
+        Box::pin(flood::run(scene))
+    }),
     shared("rubbish: random bytes at every port crash nothing", |scene| Box::pin(rubbish::run(scene))),
 ];
 
@@ -215,7 +239,11 @@ fn run(tests: &[&Test]) -> anyhow::Result<bool> {
     });
     alone.into_iter().for_each(|test| one(test, &run, &tally));
     let (failed, skipped) = (tally.failed.into_inner(), tally.skipped.into_inner());
-    println!("\n{} ok, {failed} failed, {skipped} skipped, {} s\n", tests.len() - failed - skipped, begun.elapsed().as_secs());
+    println!(
+        "\n{} ok, {failed} failed, {skipped} skipped, {} s\n",
+        tests.len() - failed - skipped,
+        begun.elapsed().as_secs()
+    );
     run.finish(failed > 0 || std::env::var_os("MARCHLAND_KEEP").is_some());
     Ok(failed == 0)
 }
@@ -223,7 +251,8 @@ fn run(tests: &[&Test]) -> anyhow::Result<bool> {
 /// Runs a test to its end, and says how it went. A panic is a failure like others.
 fn one(test: &Test, run: &marchland_jepsen::run::Run, tally: &Tally) {
     let begun = Instant::now();
-    let outcome = std::panic::catch_unwind(|| outcome(test, run)).unwrap_or_else(|_| Err(anyhow::anyhow!("it panicked")));
+    let outcome =
+        std::panic::catch_unwind(|| outcome(test, run)).unwrap_or_else(|_| Err(anyhow::anyhow!("it panicked")));
     let (name, seconds) = (test.name, begun.elapsed().as_secs_f32());
     match outcome {
         Ok(Outcome::Shown(what)) => println!("test {name}\n  ok ({seconds:.1} s): {what}"),

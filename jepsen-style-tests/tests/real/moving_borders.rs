@@ -104,8 +104,10 @@ struct Operator<'a> {
 
 impl Operator<'_> {
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<(bool, String)> {
-        let all: Vec<&str> =
-            ["admin", "--ready-file", &self.ready_file, "--json", "map"].into_iter().chain(arguments.iter().copied()).collect();
+        let all: Vec<&str> = ["admin", "--ready-file", &self.ready_file, "--json", "map"]
+            .into_iter()
+            .chain(arguments.iter().copied())
+            .collect();
         let (status, text) = self.scene.binary.run(&all, CHANGED_WITHIN).await?;
         Ok((status.success(), text))
     }

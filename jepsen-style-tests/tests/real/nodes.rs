@@ -59,7 +59,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     [1, 4, 5].into_iter().try_for_each(|node| cluster.start_node(node))?;
     desk.until_well(&cluster, 3).await?;
     let verified = cluster.verify().await?;
-    ensure!(verified.sound() && (verified.replicas, verified.characters) == (9, PLAYERS as u64), "verify: {verified:?}");
+    ensure!(
+        verified.sound() && (verified.replicas, verified.characters) == (9, PLAYERS as u64),
+        "verify: {verified:?}"
+    );
     cluster.stop_all().await?;
     Ok(Outcome::Shown(format!("nodes 1, 2, 3 became 1, 4, 5; {acked} commands acknowledged, 0 lost, 0 doubled")))
 }
@@ -79,7 +82,8 @@ fn configure(cluster: &Cluster, node: u32, place: u16) -> anyhow::Result<NodeCon
     let [grpc, http, ws] = [0, 100, 200].map(|offset| format!("127.0.0.1:{}", base + offset));
     let own = MemberConfig { node, grpc: grpc.clone(), ws: format!("ws://{ws}"), http: None };
     let members = vec![first.members[0].clone(), own];
-    let config = NodeConfig { node, join: true, members, realm: None, listen: ListenConfig { grpc, http, ws }, ..first };
+    let config =
+        NodeConfig { node, join: true, members, realm: None, listen: ListenConfig { grpc, http, ws }, ..first };
     std::fs::create_dir_all(cluster.node_config(node).parent().context("no folder")?)?;
     std::fs::write(cluster.node_config(node), toml::to_string(&config)?)?;
     Ok(config)

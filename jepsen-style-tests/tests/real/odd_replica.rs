@@ -73,7 +73,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!("a replica was rebuilt, and leader {odd} ({tries} more attempts to make it one); {verdict}")))
+    Ok(Outcome::Shown(format!(
+        "a replica was rebuilt, and leader {odd} ({tries} more attempts to make it one); {verdict}"
+    )))
 }
 
 /// Waits until a node has said so often that it was odd and is not any more, and shows its old state aside.

@@ -97,16 +97,25 @@ async fn by_http(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
     let order = json!({ "change": { "kind": "merge", "region": 3, "into": 2 }, "key": "by http" }).to_string();
     let nodes = &cluster.ready()?.nodes;
     for http in nodes.iter().map(|node| &node.http) {
-        ensure!(web::call(http, "/api/v1/operations", "wrong", Some(&order)).await?.0 == 401, "a stranger gives orders");
+        ensure!(
+            web::call(http, "/api/v1/operations", "wrong", Some(&order)).await?.0 == 401,
+            "a stranger gives orders"
+        );
         let (code, world) = web::get(http, "/api/v1/world").await?;
         ensure!(code == 200 && !world.contains("positions"), "a stranger is told {world}");
         let (code, begun) = web::call(http, "/api/v1/operations", ticket, Some(&order)).await?;
         ensure!(code == 200 && serde_json::from_str::<Value>(&begun)?["id"] == 5, "{code} {begun}");
     }
     desk.admin("operation watch 5").await?;
-    ensure!(web::call(&nodes[0].http, "/api/v1/world", ticket, None).await?.1.contains("positions"), "no players are shown");
+    ensure!(
+        web::call(&nodes[0].http, "/api/v1/world", ticket, None).await?.1.contains("positions"),
+        "no players are shown"
+    );
     desk.admin("dashboard sign-out").await?;
-    ensure!(web::call(&nodes[0].http, "/api/v1/operations", ticket, None).await?.0 == 401, "the ticket outlives the sign-out");
+    ensure!(
+        web::call(&nodes[0].http, "/api/v1/operations", ticket, None).await?.0 == 401,
+        "the ticket outlives the sign-out"
+    );
     Ok(())
 }
 

@@ -26,7 +26,8 @@ fn with_rules(cluster: &Cluster, rules: Option<&str>) -> anyhow::Result<()> {
 }
 
 fn checkpoints(data: &Path) -> anyhow::Result<Vec<String>> {
-    let names = std::fs::read_dir(data.join("checkpoints"))?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
+    let names =
+        std::fs::read_dir(data.join("checkpoints"))?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
     let mut names = names.collect::<anyhow::Result<Vec<_>>>()?;
     names.sort();
     Ok(names)

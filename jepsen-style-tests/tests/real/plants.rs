@@ -70,7 +70,10 @@ pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.until("the nodes say so", async || Ok(cluster.said(node)?.contains(says))).await?;
     }
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!("three names for one character: {} replicas are reported, none is rebuilt", report.divergent)))
+    Ok(Outcome::Shown(format!(
+        "three names for one character: {} replicas are reported, none is rebuilt",
+        report.divergent
+    )))
 }
 
 /// An item is there twice. In a stored state that contradicts itself: refused by name. Sent by a peer, in good form: found.

@@ -37,7 +37,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 /// Starts a node that must refuse, and say all of `says`.
 async fn refused(scene: &Scene, config: &Path, what: &str, says: &[&str]) -> anyhow::Result<String> {
     let config = config.to_str().context("a path that is not UTF-8")?;
-    let (status, text) = scene.binary.run(&["node", "--config", config], END_WITHIN).await.with_context(|| what.to_owned())?;
+    let (status, text) =
+        scene.binary.run(&["node", "--config", config], END_WITHIN).await.with_context(|| what.to_owned())?;
     ensure!(status.code() == Some(1), "{what}: ended with {status}:\n{text}");
     ensure!(!text.contains("panicked at"), "{what}: panicked:\n{text}");
     for word in says {
@@ -58,7 +59,11 @@ async fn configurations(scene: &Scene, cluster: &Cluster) -> anyhow::Result<Vec<
         ("configuration cut short", good[..good.len() / 2].to_owned(), &[named]),
         ("configuration that is no text", "\u{0}\u{1}\u{2}".to_owned(), &[named]),
         ("configuration of a node that is no member", swapped("node = 1\n", "node = 7\n"), &[named, "members"]),
-        ("configuration without certificates", swapped("certificate = \"node.pem\"", "certificate = \"no.pem\""), &["no.pem"]),
+        (
+            "configuration without certificates",
+            swapped("certificate = \"node.pem\"", "certificate = \"no.pem\""),
+            &["no.pem"],
+        ),
     ];
     for (what, text, says) in cases {
         ensure!(text != good, "{what}: nothing was changed");
@@ -156,6 +161,10 @@ async fn folders(scene: &Scene, cluster: &Cluster) -> anyhow::Result<Vec<String>
 
 fn start(scene: &Scene, config: &Path) -> anyhow::Result<Child> {
     let mut command = scene.binary.command();
-    command.args(["node", "--config"]).arg(config).stdout(std::process::Stdio::null()).stderr(std::process::Stdio::null());
+    command
+        .args(["node", "--config"])
+        .arg(config)
+        .stdout(std::process::Stdio::null())
+        .stderr(std::process::Stdio::null());
     Ok(command.spawn()?)
 }

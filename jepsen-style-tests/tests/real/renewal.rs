@@ -40,17 +40,23 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     taken(&cluster, &NODES, 1).await?;
     for node in NODES {
         let out = data.join(format!("node-{node}/node"));
-        desk.sign(&["node", "--node", &node.to_string(), "--roles", "shard,edge", "--worlds", "1", "--replace"], &out).await?;
+        desk.sign(&["node", "--node", &node.to_string(), "--roles", "shard,edge", "--worlds", "1", "--replace"], &out)
+            .await?;
         taken(&cluster, &[node], 2).await?;
         load.until_acknowledged(GOES_ON).await?;
     }
-    desk.sign(&["node", "--node", "0", "--roles", "admin", "--worlds", "all", "--replace"], &data.join("admin")).await?;
+    desk.sign(&["node", "--node", "0", "--roles", "admin", "--worlds", "all", "--replace"], &data.join("admin"))
+        .await?;
     exchange(&old, &std::fs::read_to_string(&new)?)?;
     taken(&cluster, &NODES, 3).await?;
     load.until_acknowledged(GOES_ON).await?;
     ensure!(cluster.verify().await?.sound(), "the world is damaged");
     let said = desk.admin(&cluster, &stolen.join("node"), &["cluster", "status"]).await?;
-    ensure!(said.1.contains("gave no answer") || said.1.contains("UnknownIssuer"), "the old authority still counts: {}", said.1);
+    ensure!(
+        said.1.contains("gave no answer") || said.1.contains("UnknownIssuer"),
+        "the old authority still counts: {}",
+        said.1
+    );
 
     // People with names. An order is in the log of whoever obeyed it.
     let [ada, eve] = ["ada", "eve"].map(|name| scene.folder.join(name));
@@ -136,7 +142,9 @@ impl<'a> Desk<'a> {
         ];
         let mut arguments = vec!["admin"];
         arguments.extend(nodes.iter().flat_map(|node| ["--endpoint", &node.grpc]));
-        arguments.extend(["--authority", "--certificate", "--key", "--token-file"].iter().zip(&files).flat_map(|(k, v)| [*k, v]));
+        arguments.extend(
+            ["--authority", "--certificate", "--key", "--token-file"].iter().zip(&files).flat_map(|(k, v)| [*k, v]),
+        );
         arguments.extend(what);
         let (status, text) = self.scene.binary.run(&arguments, CALL_WITHIN).await?;
         Ok((status.success(), text))
@@ -152,7 +160,8 @@ fn exchange(path: &Path, text: &str) -> anyhow::Result<()> {
 
 /// Waits until each of these nodes has taken other certificates so many times.
 async fn taken(cluster: &Cluster, nodes: &[u32], times: usize) -> anyhow::Result<()> {
-    let have =
-        || nodes.iter().try_fold(true, |all, node| anyhow::Ok(all && cluster.said(*node)?.matches(TAKEN).count() >= times));
+    let have = || {
+        nodes.iter().try_fold(true, |all, node| anyhow::Ok(all && cluster.said(*node)?.matches(TAKEN).count() >= times))
+    };
     cluster.until("the nodes take the new files", async || have()).await
 }

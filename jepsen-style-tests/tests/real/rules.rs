@@ -105,7 +105,10 @@ pub async fn endless(scene: &Scene) -> anyhow::Result<Outcome> {
     for node in 1..=3 {
         cluster.stop_node(node).await?;
     }
-    Ok(Outcome::Shown(format!("found after {:.1} s on all nodes, skipped, and went on; {verdict}", found.as_secs_f32())))
+    Ok(Outcome::Shown(format!(
+        "found after {:.1} s on all nodes, skipped, and went on; {verdict}",
+        found.as_secs_f32()
+    )))
 }
 
 /// Whether something is so of every node's replica of the region.
@@ -140,7 +143,11 @@ async fn only_the_region(cluster: &Cluster, at: u64) -> anyhow::Result<()> {
     let before = cluster.replica(1, REGION).await?;
     for (number, node) in cluster.ready()?.nodes.iter().enumerate() {
         let (code, text) = web::get(&node.http, "/readyz").await?;
-        ensure!(code == 503 && text.contains(&format!("halts at entry {at}")), "/readyz of node {}: {code} {text}", node.id);
+        ensure!(
+            code == 503 && text.contains(&format!("halts at entry {at}")),
+            "/readyz of node {}: {code} {text}",
+            node.id
+        );
         ensure!(web::get(&node.http, "/healthz").await?.0 == 200, "node {} is not well", node.id);
         sign_in(cluster, &format!("newcomer-{at}-{number}")).await?;
     }
@@ -190,21 +197,33 @@ async fn goes_on(binary: &Binary, cluster: &Cluster, at: u64) -> anyhow::Result<
     let ready_file = cluster.ready_file().display().to_string();
     let order = async |index: u64| {
         let index = index.to_string();
-        let arguments =
-            ["admin", "--ready-file", &ready_file, "--json", "region", "skip-entry", "--region", "1", "--index", &index];
+        let arguments = [
+            "admin",
+            "--ready-file",
+            &ready_file,
+            "--json",
+            "region",
+            "skip-entry",
+            "--region",
+            "1",
+            "--index",
+            &index,
+        ];
         binary.run(&[&arguments[..], &["--reason", "planted"]].concat(), SKIP_WITHIN).await
     };
     let (status, text) = order(at + 1).await?;
     ensure!(status.code() == Some(1) && text.contains(&format!("which is entry {at}")), "{status}: {text}");
     let (status, text) = order(at).await?;
     ensure!(status.success(), "{status}: {text}");
-    let skipped: serde_json::Value = serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))?;
+    let skipped: serde_json::Value =
+        serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))?;
     ensure!(skipped["index"] == at && skipped["order_index"].as_u64() > Some(at), "{skipped}");
     cluster
         .until(
             "every node goes on, and remembers",
             all(cluster, |replica| {
-                (replica.halted_index, replica.last_skipped_index) == (0, at) && replica.last_skipped_reason == "planted"
+                (replica.halted_index, replica.last_skipped_index) == (0, at)
+                    && replica.last_skipped_reason == "planted"
             }),
         )
         .await?;

@@ -18,7 +18,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let (near, far) = (region(1).await?.tick, region(6).await?.tick);
     desk.admin("map --border 1,2 --by 20").await?;
     desk.admin("region split --region 1 --x 100").await?;
-    ensure!(region(1).await?.tick > near && region(6).await?.tick == far, "the far region has woken, or the near one not");
+    ensure!(
+        region(1).await?.tick > near && region(6).await?.tick == far,
+        "the far region has woken, or the near one not"
+    );
     let mut bots = start_bots(scene, &cluster, "wander", REGIONS)?;
     all_here(&cluster, REGIONS).await?;
     cluster.until("a player is in the far region", async || Ok(region(6).await?.sessions > 0)).await?;

@@ -24,7 +24,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let took = cluster.start().await?;
     let opened = cluster.verify().await?;
     ensure!(opened.sound(), "verify: {}", serde_json::to_string_pretty(&opened)?);
-    ensure!((opened.characters, opened.items) == (CHARACTERS, ITEMS), "{} characters, {} items", opened.characters, opened.items);
+    ensure!(
+        (opened.characters, opened.items) == (CHARACTERS, ITEMS),
+        "{} characters, {} items",
+        opened.characters,
+        opened.items
+    );
     for node in 1..=V1.nodes {
         for folder in [cluster.node_data(node), cluster.node_data(node).join("checkpoints")] {
             for entry in std::fs::read_dir(&folder)? {
@@ -39,7 +44,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.start().await?;
     let again = cluster.verify().await?;
     ensure!(again.sound(), "verify: {}", serde_json::to_string_pretty(&again)?);
-    ensure!((again.characters, again.items) == (CHARACTERS, ITEMS), "{} characters, {} items", again.characters, again.items);
+    ensure!(
+        (again.characters, again.items) == (CHARACTERS, ITEMS),
+        "{} characters, {} items",
+        again.characters,
+        again.items
+    );
     cluster.unharmed()?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("{CHARACTERS} characters and {ITEMS} items, ready after {took:.1?}")))
@@ -98,11 +108,36 @@ impl Stored {
         certs(&["authority", "--out", authority]).await?;
         // An operator's certificate is that of no node.
         let admin = format!("{authority}/admin");
-        certs(&["node", "--node", "0", "--roles", "admin", "--worlds", "all", "--authority", authority, "--out", &admin]).await?;
+        certs(&[
+            "node",
+            "--node",
+            "0",
+            "--roles",
+            "admin",
+            "--worlds",
+            "all",
+            "--authority",
+            authority,
+            "--out",
+            &admin,
+        ])
+        .await?;
         for node in 1..=self.nodes {
             let (node, out) = (node.to_string(), format!("{authority}/node-{node}/node"));
-            certs(&["node", "--node", &node, "--roles", "shard,edge", "--worlds", "1", "--authority", authority, "--out", &out])
-                .await?;
+            certs(&[
+                "node",
+                "--node",
+                &node,
+                "--roles",
+                "shard,edge",
+                "--worlds",
+                "1",
+                "--authority",
+                authority,
+                "--out",
+                &out,
+            ])
+            .await?;
         }
         Ok(())
     }

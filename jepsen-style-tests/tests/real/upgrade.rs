@@ -53,7 +53,10 @@ async fn upgraded(binary: &Binary, cluster: &Cluster) -> anyhow::Result<u64> {
     let (code, text) = upgrade(binary, cluster).await?;
     ensure!(code == Some(0), "exit code {code:?}: {text}\n{}", cluster.last_words());
     let said: Value = serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))?;
-    ensure!(said["rules"]["version"] == NEW && said["changed"] == 1 && said["kept"] == Value::Array(Vec::new()), "{said}");
+    ensure!(
+        said["rules"]["version"] == NEW && said["changed"] == 1 && said["kept"] == Value::Array(Vec::new()),
+        "{said}"
+    );
     ensure!(said["operation"].is_u64(), "it is not in the audit log: {said}");
     said["longest_still_ms"].as_u64().context("no time")
 }
@@ -190,7 +193,9 @@ pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
     signal(slow, libc::SIGSTOP)?;
     // So many that its connections have ended: what it misses does not wait in its sockets.
     let missed = cluster.replica(owner, REGION).await?.applied_index + 80;
-    cluster.until("the others go on", async || Ok(cluster.replica(owner, REGION).await?.applied_index >= missed)).await?;
+    cluster
+        .until("the others go on", async || Ok(cluster.replica(owner, REGION).await?.applied_index >= missed))
+        .await?;
     let wake = async {
         tokio::time::sleep(SLOW_BY).await;
         signal(slow, libc::SIGCONT)
@@ -202,7 +207,8 @@ pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(!said.contains("have not come to the same entry"), "up has not seen them agree:\n{said}");
     let mut ends = Vec::new();
     for node in 1..=3 {
-        let checkpoints = Checkpoints::open(RealDisk, &cluster.node_data(node).join("checkpoints"), Default::default())?;
+        let checkpoints =
+            Checkpoints::open(RealDisk, &cluster.node_data(node).join("checkpoints"), Default::default())?;
         ends.push(checkpoints.latest(REGION)?.context("no checkpoint")?.header().position.index.0);
     }
     ensure!(ends.iter().all(|end| *end == ends[0] && *end >= missed), "the checkpoints end at {ends:?}");
@@ -265,7 +271,10 @@ pub async fn stored(scene: &Scene) -> anyhow::Result<Outcome> {
         "{before:?} became {after:?}"
     );
     redrawn.stop().await?;
-    Ok(Outcome::Shown(format!("other rules, and another map: {} characters and {} items", after.characters, after.items)))
+    Ok(Outcome::Shown(format!(
+        "other rules, and another map: {} characters and {} items",
+        after.characters, after.items
+    )))
 }
 
 /// Tells each node which version its rules have.

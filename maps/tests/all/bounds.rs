@@ -73,7 +73,9 @@ fn bomb(attributes: &str, bytes: u64) -> String {
         encoder.write_all(&[1; 1 << 20]).unwrap();
     }
     let packed = base64::engine::general_purpose::STANDARD.encode(encoder.finish().unwrap());
-    format!("<layer name=\"bomb\" {attributes}><data encoding=\"base64\" compression=\"zlib\">{packed}</data></layer></map>")
+    format!(
+        "<layer name=\"bomb\" {attributes}><data encoding=\"base64\" compression=\"zlib\">{packed}</data></layer></map>"
+    )
 }
 
 #[test]
@@ -112,12 +114,19 @@ fn huge_maps_are_refused_for_what_they_declare_or_hold() {
         (with(&format!("{}</map>", "<object/>".repeat(2_000_001))), "more than 2000000 XML elements"),
         (with(&format!("{}</map>", "<tileset firstgid=\"1\" source=\"map.tmx\"/>".repeat(100_000))), "64 MiB together"),
         (with(&format!("{}</map>", " ".repeat(64 << 20))), "64 MiB together"),
-        (with(&"<objectgroup name=\"ore\"><object x=\"y\"/></objectgroup>".repeat(10_000)) + "</map>", "and more of the kind"),
+        (
+            with(&"<objectgroup name=\"ore\"><object x=\"y\"/></objectgroup>".repeat(10_000)) + "</map>",
+            "and more of the kind",
+        ),
     ];
     for (text, word) in cases {
         let read = bounded(word, || load_text(&text));
         let told = read.err().map_or_else(String::new, |error| error.to_string());
-        assert!(told.contains(word) && (told.is_empty() == word.is_empty()), "{word}: {}", &told[..told.len().min(2000)]);
+        assert!(
+            told.contains(word) && (told.is_empty() == word.is_empty()),
+            "{word}: {}",
+            &told[..told.len().min(2000)]
+        );
     }
 }
 

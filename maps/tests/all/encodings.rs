@@ -9,13 +9,8 @@ const FLAGS: [u32; 4] = [0, 0x8000_0000, 0x4000_0000, 0xe000_0000];
 fn ways() -> impl Strategy<Value = Way> {
     let infinite = prop::option::of((4u32..20, [-70i32..70, -70i32..70]));
     let choice = (prop::sample::select(&Format::ALL[..]), prop::sample::select(&Saved::ALL[..]));
-    (choice, infinite, prop::option::of(-40i32..40), any::<bool>()).prop_map(|((format, saved), infinite, group, external)| Way {
-        format,
-        saved,
-        infinite,
-        group,
-        external,
-    })
+    (choice, infinite, prop::option::of(-40i32..40), any::<bool>())
+        .prop_map(|((format, saved), infinite, group, external)| Way { format, saved, infinite, group, external })
 }
 
 /// Grass everywhere, and on it a layer with anything, flipped and turned.
@@ -24,7 +19,8 @@ fn drawings() -> impl Strategy<Value = Drawn> {
     (1u32..24, 1usize..24).prop_flat_map(move |(width, depth)| {
         let count = width as usize * depth;
         prop::collection::vec(tile.clone(), count).prop_map(move |tiles| {
-            let mut above: Vec<u32> = tiles.into_iter().map(|(tile, flags)| if tile == 0 { 0 } else { tile | flags }).collect();
+            let mut above: Vec<u32> =
+                tiles.into_iter().map(|(tile, flags)| if tile == 0 { 0 } else { tile | flags }).collect();
             above[count - 1] = GRASS;
             let spawn = [width as i32 - 1, depth as i32 - 1];
             Drawn { width, layers: vec![vec![GRASS; count], above], spawn }
@@ -59,7 +55,9 @@ fn what_zstd_itself_compresses_is_read() {
     let csv = tiles.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
     let map = |data: &str| {
         let text = draw(&[&["."]]).text().replace("width=\"1\" height=\"1\"", "width=\"64\" height=\"64\"");
-        load_text(&text.replace("tilecount=\"4\"", "tilecount=\"11\"").replace(" encoding=\"csv\">1<", &format!(" {data}<")))
+        load_text(
+            &text.replace("tilecount=\"4\"", "tilecount=\"11\"").replace(" encoding=\"csv\">1<", &format!(" {data}<")),
+        )
     };
     let packed = map(&format!("encoding=\"base64\" compression=\"zstd\">{BY_ZSTD}"));
     assert_eq!(packed.as_ref().unwrap().ground.size(), [64, 64]);

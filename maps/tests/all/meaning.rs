@@ -6,11 +6,16 @@ use crate::writer::{Way, draw, load, load_text, rows};
 
 #[test]
 fn the_highest_tile_that_says_so_is_solid_or_not() {
-    let map = draw(&[&[".~~~", "....", "~~~ "], &["  = ", "~*~*", "   *"], &["   *", "  * ", "*   "]]).load(Way::PLAIN).unwrap();
+    let map = draw(&[&[".~~~", "....", "~~~ "], &["  = ", "~*~*", "   *"], &["   *", "  * ", "*   "]])
+        .load(Way::PLAIN)
+        .unwrap();
     // A bridge over water, flowers on water, and nothing but a flower: one can stand on that.
     assert_eq!(rows(&map), [".#.#", "#.#.", "###."]);
     let class = |x: usize, z: usize| map.class_names[map.classes[4 * z + x] as usize].as_str();
-    assert_eq!([class(0, 0), class(2, 0), class(3, 0), class(2, 1), class(3, 2)], ["grass", "bridge", "water", "water", ""]);
+    assert_eq!(
+        [class(0, 0), class(2, 0), class(3, 0), class(2, 1), class(3, 2)],
+        ["grass", "bridge", "water", "water", ""]
+    );
 }
 
 #[test]
@@ -38,7 +43,8 @@ fn where_nothing_is_drawn_nobody_stands_and_a_finite_map_keeps_its_size() {
 #[test]
 fn numbers_and_answers_may_be_of_any_type() {
     let text = draw(&[&[".~"]]).text();
-    let tile_m = |written: &str| load_text(&text.replace("type=\"int\" value=\"2\"", written)).map(|map| map.ground.tile_m());
+    let tile_m =
+        |written: &str| load_text(&text.replace("type=\"int\" value=\"2\"", written)).map(|map| map.ground.tile_m());
     assert_eq!(tile_m("type=\"float\" value=\"1.5\""), Ok(1.5));
     assert_eq!(tile_m("value=\"3\""), Ok(3.0));
     assert_eq!(rows(&load_text(&text.replace(" type=\"bool\"", "")).unwrap()), [".#"]);

@@ -110,7 +110,8 @@ pub struct Way {
 }
 
 impl Way {
-    pub const PLAIN: Self = Self { format: Format::Csv, saved: Saved::Utf8, infinite: None, group: None, external: false };
+    pub const PLAIN: Self =
+        Self { format: Format::Csv, saved: Saved::Utf8, infinite: None, group: None, external: false };
 }
 
 /// A map with tiles of 16 pixels and 2 m.
@@ -142,14 +143,17 @@ impl Drawn {
         // Chunks lie on a grid of their own, and so do not begin where the drawing does.
         let (left, top) = (i64::from(east + back), i64::from(south + back));
         let step = i64::from(side);
-        let along =
-            |low: i64, size: u32| (low.div_euclid(step)..=(low + i64::from(size) - 1).div_euclid(step)).map(move |n| n * step);
+        let along = |low: i64, size: u32| {
+            (low.div_euclid(step)..=(low + i64::from(size) - 1).div_euclid(step)).map(move |n| n * step)
+        };
         for y in along(top, height) {
             for x in along(left, width) {
-                let tiles: Vec<u32> =
-                    (y..y + step).flat_map(|row| (x..x + step).map(move |column| at(column - left, row - top))).collect();
+                let tiles: Vec<u32> = (y..y + step)
+                    .flat_map(|row| (x..x + step).map(move |column| at(column - left, row - top)))
+                    .collect();
                 let tiles = way.format.tiles(&tiles);
-                writeln!(chunks, "<chunk x=\"{x}\" y=\"{y}\" width=\"{side}\" height=\"{side}\">{tiles}</chunk>").unwrap();
+                writeln!(chunks, "<chunk x=\"{x}\" y=\"{y}\" width=\"{side}\" height=\"{side}\">{tiles}</chunk>")
+                    .unwrap();
             }
         }
         format!("<layer name=\"a\" width=\"{width}\" height=\"{height}\"><data{format}>{chunks}</data></layer>\n")
@@ -166,8 +170,9 @@ impl Drawn {
                 16 * tiles
             );
         }
-        let tileset =
-            format!("name=\"tiles\" tilewidth=\"16\" tileheight=\"16\" tilecount=\"4\" columns=\"4\">{TILES}</tileset>");
+        let tileset = format!(
+            "name=\"tiles\" tilewidth=\"16\" tileheight=\"16\" tilecount=\"4\" columns=\"4\">{TILES}</tileset>"
+        );
         let mut files = BTreeMap::new();
         let tileset = if way.external {
             let text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<tileset {tileset}");

@@ -80,7 +80,9 @@ mod tests {
     #[test]
     fn keys_come_from_one_place_that_nobody_else_can_change() {
         let at = |url: &str| AccountsConfig { keys_url: Some(url.into()), ..accounts() }.validate();
-        for good in ["https://accounts.example.com/jwks", "http://127.0.0.1:8080/jwks", "http://[::1]/", "http://localhost:1/a"] {
+        for good in
+            ["https://accounts.example.com/jwks", "http://127.0.0.1:8080/jwks", "http://[::1]/", "http://localhost:1/a"]
+        {
             assert_eq!(at(good), Ok(()), "{good}");
         }
         for (bad, says) in [
@@ -98,7 +100,11 @@ mod tests {
         }
         let both = AccountsConfig { keys_file: Some("keys".into()), ..accounts() };
         let none = AccountsConfig { keys_url: None, ..accounts() };
-        assert!([both, none].iter().all(|accounts| accounts.validate().is_err_and(|error| error.contains("one of keys_file"))));
+        assert!(
+            [both, none]
+                .iter()
+                .all(|accounts| accounts.validate().is_err_and(|error| error.contains("one of keys_file")))
+        );
     }
 
     #[test]

@@ -24,14 +24,18 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     if let Some(tls) = &config.edge.tls {
         let of_players = flaws_for_players(&tls.certificate, &tls.key, now);
         // `up` serves players by the node's own certificate, which was looked at.
-        found.extend(of_players.iter().map(|flaw| format!("{flaw} (edge.tls)")).filter(|_| tls.certificate != files.certificate));
+        found.extend(
+            of_players.iter().map(|flaw| format!("{flaw} (edge.tls)")).filter(|_| tls.certificate != files.certificate),
+        );
     }
     if let Some(admin) = &config.admin {
         let path = admin.token_file.display();
         match text::read(&admin.token_file) {
             Err(error) => found.push(format!("{path}: cannot be read: {error} (admin.token_file)")),
             Ok(token) if AdminToken::new(token.trim()).is_none() => {
-                found.push(format!("{path}: the admin token is empty: write one there, for example by `openssl rand -hex 32`"));
+                found.push(format!(
+                    "{path}: the admin token is empty: write one there, for example by `openssl rand -hex 32`"
+                ));
             }
             Ok(_) => {}
         }
@@ -49,7 +53,9 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
 pub(crate) fn other_node(config: &NodeConfig, security: &ClusterSecurity) -> Option<String> {
     let (identity, path) = (security.identity(), config.tls.certificate.display());
     let is_own = identity.cluster == config.cluster && identity.node == config.node_id();
-    (!is_own).then(|| format!("certificate {path} is for {identity}, not for node {} of cluster {}", config.node, config.cluster))
+    (!is_own).then(|| {
+        format!("certificate {path} is for {identity}, not for node {} of cluster {}", config.node, config.cluster)
+    })
 }
 
 fn lacks_role(config: &NodeConfig, security: &ClusterSecurity) -> Option<String> {

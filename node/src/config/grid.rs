@@ -40,7 +40,10 @@ impl GridConfig {
             return Err("must have at least one column and one row".to_owned());
         }
         if self.regions() > REGIONS_MAX {
-            return Err(format!("has {} regions; {REGIONS_MAX} are the most", u64::from(self.columns) * u64::from(self.rows)));
+            return Err(format!(
+                "has {} regions; {REGIONS_MAX} are the most",
+                u64::from(self.columns) * u64::from(self.rows)
+            ));
         }
         Ok(())
     }
@@ -72,7 +75,10 @@ mod tests {
     #[test]
     fn grids_are_read_and_checked() {
         let grid: GridConfig = "4x3".parse().unwrap();
-        assert_eq!((grid, grid.regions(), grid.to_string()), (GridConfig { columns: 4, rows: 3 }, 12, "4x3".to_owned()));
+        assert_eq!(
+            (grid, grid.regions(), grid.to_string()),
+            (GridConfig { columns: 4, rows: 3 }, 12, "4x3".to_owned())
+        );
         assert!("64x64".parse::<GridConfig>().is_ok());
         for (bad, word) in [
             ("4", "4x4"),

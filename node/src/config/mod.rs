@@ -204,7 +204,11 @@ pub struct RaftConfig {
 impl Default for RaftConfig {
     fn default() -> Self {
         let timings = marchland_raft::Timings::default();
-        Self { heartbeat_ms: timings.heartbeat_ms, election_ms: timings.election_ms, election_step_ms: timings.election_step_ms }
+        Self {
+            heartbeat_ms: timings.heartbeat_ms,
+            election_ms: timings.election_ms,
+            election_step_ms: timings.election_step_ms,
+        }
     }
 }
 
@@ -378,9 +382,14 @@ pub const REALM_HOSTS: usize = 3;
 fn check_origin(origin: &str) -> Result<(), String> {
     let host = origin.strip_prefix("https://").or_else(|| origin.strip_prefix("http://"));
     let is_origin = host.is_some_and(|host| {
-        !host.is_empty() && host.chars().all(|c| c.is_ascii_graphic() && !c.is_ascii_uppercase() && !"/?#@*,".contains(c))
+        !host.is_empty()
+            && host.chars().all(|c| c.is_ascii_graphic() && !c.is_ascii_uppercase() && !"/?#@*,".contains(c))
     });
-    if is_origin { Ok(()) } else { Err(format!("development.origins: {origin:?} is not of the form https://host:port")) }
+    if is_origin {
+        Ok(())
+    } else {
+        Err(format!("development.origins: {origin:?} is not of the form https://host:port"))
+    }
 }
 
 fn both_roles() -> Vec<String> {
@@ -395,11 +404,12 @@ impl NodeConfig {
     /// Reads and checks a file. Relative paths in it are taken from its folder.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = text::read(path).map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
-        let mut config: Self =
-            toml::from_str(&text).map_err(|error| ConfigError::Malformed { path: path.to_owned(), error: Box::new(error) })?;
+        let mut config: Self = toml::from_str(&text)
+            .map_err(|error| ConfigError::Malformed { path: path.to_owned(), error: Box::new(error) })?;
         let base = path.parent().unwrap_or(Path::new("."));
         let own = [&mut config.data, &mut config.tls.authority, &mut config.tls.certificate, &mut config.tls.key];
-        let optional = [config.development.as_mut().map(|d| &mut d.token_key), config.admin.as_mut().map(|a| &mut a.token_file)];
+        let optional =
+            [config.development.as_mut().map(|d| &mut d.token_key), config.admin.as_mut().map(|a| &mut a.token_file)];
         for file in own.into_iter().chain(optional.into_iter().flatten()) {
             *file = base.join(&*file);
         }
@@ -430,7 +440,10 @@ impl NodeConfig {
         if let GroundConfig::Open { side_m } = self.world.ground {
             check((10.0..=100_000.0).contains(&side_m), "world.ground.open.side_m must be between 10 and 100000")?;
             let longest = self.world.grid.columns.max(self.world.grid.rows);
-            check(side_m / longest as f32 >= 10.0, "world.grid must leave each region 10 m of world.ground.open.side_m a side")?;
+            check(
+                side_m / longest as f32 >= 10.0,
+                "world.grid must leave each region 10 m of world.ground.open.side_m a side",
+            )?;
         }
         check(
             self.world.map.is_none() || self.world.ground == GroundConfig::Map,
@@ -444,8 +457,14 @@ impl NodeConfig {
             nodes.len() % 2 == 1 || self.join || self.world.exists || !self.is_shard(),
             "members must be an odd number to found a world. A node for a world that exists says `join = true`",
         )?;
-        check(!self.join || nodes.iter().any(|node| *node != self.node), "join needs a node of the world among members")?;
-        check(self.zone.len() <= 64 && !self.zone.contains(char::is_control), "zone must be printable text of at most 64 bytes")?;
+        check(
+            !self.join || nodes.iter().any(|node| *node != self.node),
+            "join needs a node of the world among members",
+        )?;
+        check(
+            self.zone.len() <= 64 && !self.zone.contains(char::is_control),
+            "zone must be printable text of at most 64 bytes",
+        )?;
         check(!self.is_shard() || nodes.contains(&self.node), "node has the role shard but is not among members")?;
         if let Some(realm) = &self.realm {
             realm.validate(&nodes)?;
@@ -459,7 +478,10 @@ impl NodeConfig {
         check(raft.election_step_ms >= 1, "raft.election_step_ms must be at least 1")?;
         let storage = &self.storage;
         check((1..=1024).contains(&storage.segment_mb), "storage.segment_mb must be between 1 and 1024")?;
-        check(storage.reserve_mb >= 2 * storage.segment_mb, "storage.reserve_mb must be at least twice storage.segment_mb")?;
+        check(
+            storage.reserve_mb >= 2 * storage.segment_mb,
+            "storage.reserve_mb must be at least twice storage.segment_mb",
+        )?;
         check(storage.checkpoint_log_mb >= 1, "storage.checkpoint_log_mb must be at least 1")?;
         check((8..=4096).contains(&storage.keyed_cache_mb), "storage.keyed_cache_mb must be between 8 and 4096")?;
         check(self.rules.step_budget_ms >= 1, "rules.step_budget_ms must be at least 1")?;
@@ -594,11 +616,16 @@ mod tests {
     fn the_realm_lives_where_it_is_told_or_on_the_first_members() {
         let mut config = sample();
         let members = |numbers: &[u32]| {
-            let member =
-                |&node: &u32| MemberConfig { node, grpc: format!("n{node}:1"), ws: format!("ws://n{node}:2"), http: None };
+            let member = |&node: &u32| MemberConfig {
+                node,
+                grpc: format!("n{node}:1"),
+                ws: format!("ws://n{node}:2"),
+                http: None,
+            };
             numbers.iter().map(member).collect::<Vec<_>>()
         };
-        let hosts = |config: &NodeConfig| config.realm_hosts().into_iter().map(|(node, at)| (node.0, at)).collect::<Vec<_>>();
+        let hosts =
+            |config: &NodeConfig| config.realm_hosts().into_iter().map(|(node, at)| (node.0, at)).collect::<Vec<_>>();
         let at = |node: u32| (node, format!("n{node}:1"));
         config.members = members(&[5, 1, 4, 2, 3]);
         assert_eq!(hosts(&config), [at(1), at(2), at(3)]);

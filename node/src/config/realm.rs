@@ -38,13 +38,18 @@ impl RealmConfig {
         let hosts: BTreeSet<_> = self.nodes.iter().copied().collect();
         check(hosts.len() == self.nodes.len() && !hosts.contains(&0), "realm.nodes must name each node once, from 1")?;
         check((1..=HOSTS_MAX).contains(&hosts.len()), "realm.nodes must name 1 to 7 nodes")?;
-        check(hosts.len() % 2 == 1, "realm.nodes must be an odd number: an even one survives no more failures and costs more")?;
+        check(
+            hosts.len() % 2 == 1,
+            "realm.nodes must be an odd number: an even one survives no more failures and costs more",
+        )?;
         let elsewhere: BTreeSet<_> = self.addresses.iter().map(|address| address.node).collect();
         check(elsewhere.len() == self.addresses.len(), "realm.addresses names a node twice")?;
         let expected: BTreeSet<_> = hosts.difference(members).copied().collect();
         match (expected.difference(&elsewhere).next(), elsewhere.difference(&expected).next()) {
             (Some(node), _) => Err(format!("realm.addresses must have node {node}, which is not among members")),
-            (None, Some(node)) => Err(format!("realm.addresses must not have node {node}: it is a member, or hosts no realm")),
+            (None, Some(node)) => {
+                Err(format!("realm.addresses must not have node {node}: it is a member, or hosts no realm"))
+            }
             (None, None) => Ok(()),
         }
     }

@@ -28,7 +28,14 @@ impl Peer {
 impl Members {
     /// This node, and those that spoke to it just now.
     pub(crate) fn heard(&self) -> BTreeSet<NodeId> {
-        self.learnt.borrow().peers.iter().filter(|(_, peer)| peer.is_heard()).map(|(node, _)| *node).chain([self.own()]).collect()
+        self.learnt
+            .borrow()
+            .peers
+            .iter()
+            .filter(|(_, peer)| peer.is_heard())
+            .map(|(node, _)| *node)
+            .chain([self.own()])
+            .collect()
     }
 
     fn folder_of(&self, node: NodeId) -> u64 {
@@ -46,7 +53,15 @@ impl Members {
             told.filter(|peer| peer.is_heard() == is_heard).map(|peer| peer.card.clone()).collect()
         });
         let folder = learnt.own.map_or(0, |(_, folder)| folder.0);
-        Some(Greeting { world_name: self.settings.world_name.clone(), own, heard, silent, roster, folder, expected_folder })
+        Some(Greeting {
+            world_name: self.settings.world_name.clone(),
+            own,
+            heard,
+            silent,
+            roster,
+            folder,
+            expected_folder,
+        })
     }
 
     /// Takes a caller's greeting, and returns this node's.
@@ -79,7 +94,11 @@ impl Members {
     pub(crate) fn other_address(&self, node: NodeId) -> Option<String> {
         let (learnt, configured) = (self.learnt.borrow(), &self.settings.members.get(&node)?.grpc);
         let peer = learnt.peers.get(&node).filter(|peer| peer.card.grpc != *configured)?;
-        if peer.has_moved { Some(configured.clone()) } else { Some(peer.card.grpc.clone()).filter(|told| *told != peer.settled) }
+        if peer.has_moved {
+            Some(configured.clone())
+        } else {
+            Some(peer.card.grpc.clone()).filter(|told| *told != peer.settled)
+        }
     }
 
     fn hear(&self, from: NodeId, greeting: Greeting) {
@@ -98,7 +117,9 @@ impl Members {
                 self.registry.adopt(&roster);
             }
         }
-        own.into_iter().filter(|card| card.node == from.0).for_each(|card| self.note(card, Some(Instant::now()), |_| true));
+        own.into_iter()
+            .filter(|card| card.node == from.0)
+            .for_each(|card| self.note(card, Some(Instant::now()), |_| true));
         heard.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |known| !known.is_heard()));
         silent.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |_| false));
     }
@@ -138,7 +159,8 @@ mod tests {
     const OTHER: NodeId = NodeId(7);
 
     fn members() -> Members {
-        let mut settings = NodeSettings::from_config(&NodeConfig { admin: None, development: None, ..sample() }).unwrap();
+        let mut settings =
+            NodeSettings::from_config(&NodeConfig { admin: None, development: None, ..sample() }).unwrap();
         settings.members.insert(OTHER, Member { grpc: "proxy:1".into(), ..Member::default() });
         let members = Members::new(&settings);
         members.begin_as(ReplicaId::new(settings.node, Incarnation::FIRST), FolderTag(5));
@@ -166,7 +188,8 @@ mod tests {
     fn only_a_roster_of_this_world_is_taken() {
         let members = members();
         let with = |floor| Greeting { roster: Some(Roster { epoch: 1, floor, ..Roster::default() }), ..from("old:1") };
-        for foreign in [with(100), Greeting { expected_folder: 9, ..with(0) }, Greeting { world_name: "copy".into(), ..with(0) }]
+        for foreign in
+            [with(100), Greeting { expected_folder: 9, ..with(0) }, Greeting { world_name: "copy".into(), ..with(0) }]
         {
             members.hear(OTHER, foreign);
             assert!(!members.have_changed());

@@ -100,8 +100,11 @@ impl Members {
             return self.registry.roster().nodes.clone();
         }
         let NodeSettings { members, realm, joins, node: own, .. } = &*self.settings;
-        let founder =
-            |node: &NodeId| RosterNode { node: node.0, state: NodeState::Active.into(), realm: realm.contains_key(node) };
+        let founder = |node: &NodeId| RosterNode {
+            node: node.0,
+            state: NodeState::Active.into(),
+            realm: realm.contains_key(node),
+        };
         members.keys().filter(|node| !joins || *node != own).map(founder).collect()
     }
 
@@ -181,7 +184,8 @@ impl Members {
     }
 
     pub(crate) fn for_edge(&self) -> EdgePeers {
-        let edges: Vec<_> = self.cards(self.active()).map(|card| OtherEdge { node: NodeId(card.node), ws: card.ws }).collect();
+        let edges: Vec<_> =
+            self.cards(self.active()).map(|card| OtherEdge { node: NodeId(card.node), ws: card.ws }).collect();
         EdgePeers {
             nodes: self.addresses(self.inside()).into_iter().collect(),
             edges: edges.iter().map(|edge| edge.ws.clone()).collect(),
@@ -202,7 +206,9 @@ impl AddressBook for Members {
             // It never hears of the entries that put it out, and would wake every group with its pre-votes.
             _ if self.has_left(replica.node()) => Standing::Superseded,
             // A founder speaks before there is a directory that could know of it.
-            Standing::Unknown if replica.incarnation() == Incarnation::FIRST && self.address(replica.node()).is_some() => {
+            Standing::Unknown
+                if replica.incarnation() == Incarnation::FIRST && self.address(replica.node()).is_some() =>
+            {
                 Standing::Issued
             }
             standing => standing,
@@ -214,8 +220,10 @@ impl AddressBook for Members {
     }
 
     fn hosts_realm(&self, node: NodeId) -> bool {
-        let is_configured =
-            || self.settings.realm.contains_key(&node) || (node == self.own() && self.settings.joins && self.own_the_realm());
+        let is_configured = || {
+            self.settings.realm.contains_key(&node)
+                || (node == self.own() && self.settings.joins && self.own_the_realm())
+        };
         roster::entry(&self.registry.roster(), node).map_or_else(is_configured, |entry| entry.realm)
     }
 }

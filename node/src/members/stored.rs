@@ -27,7 +27,8 @@ pub(crate) fn write(disk: &impl Disk, data: &Path, stored: &StoredMembers) -> io
 }
 
 fn decode(bytes: &[u8]) -> Option<StoredMembers> {
-    let (_, body) = bytes.split_first_chunk().filter(|(crc, body)| u32::from_le_bytes(**crc) == crc32fast::hash(body))?;
+    let (_, body) =
+        bytes.split_first_chunk().filter(|(crc, body)| u32::from_le_bytes(**crc) == crc32fast::hash(body))?;
     StoredMembers::decode(body).ok().filter(|stored| stored.format == FORMAT)
 }
 
@@ -55,7 +56,8 @@ impl Members {
     pub(crate) fn stored(&self, folder: FolderId) -> StoredMembers {
         let roster = self.have_changed().then(|| self.registry.roster().clone());
         let learnt = self.learnt.borrow();
-        let is_news = |(node, peer): &(&NodeId, &Peer)| self.settings.members.get(node).is_none_or(|m| m.grpc != peer.card.grpc);
+        let is_news =
+            |(node, peer): &(&NodeId, &Peer)| self.settings.members.get(node).is_none_or(|m| m.grpc != peer.card.grpc);
         let known = |(_, peer): (_, &Peer)| KnownNode { card: Some(peer.card.clone()), settled: peer.settled.clone() };
         StoredMembers {
             format: FORMAT,

@@ -102,7 +102,12 @@ impl<S: Seams> Operations<S> {
         }
     }
 
-    async fn advance(&self, operation: &Operation, all: &DirectoryOperations, waited: Duration) -> Result<(), Unanswered> {
+    async fn advance(
+        &self,
+        operation: &Operation,
+        all: &DirectoryOperations,
+        waited: Duration,
+    ) -> Result<(), Unanswered> {
         let prepares = operation.state() == OperationState::Preparing;
         let (patience, may_fail) = match change_of(operation) {
             Some(Change::Nodes(wanted)) if prepares && wanted.add != 0 && waited < EDGES_KNOW_AFTER => return Ok(()),

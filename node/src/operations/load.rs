@@ -10,7 +10,9 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{BalancerMode, DirectoryOperations, OperationOrder};
 use marchland_region::{RegionFacts, Usage};
 use marchland_region_core::Census;
-use marchland_router_core::balancer::{self, Advice, Division, RegionLoad, SPLIT_ABOVE_PERCENT, load_percent, players_max};
+use marchland_router_core::balancer::{
+    self, Advice, Division, RegionLoad, SPLIT_ABOVE_PERCENT, load_percent, players_max,
+};
 use marchland_router_core::{MapRegion, RegionMap};
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, NodeId, RegionId, ReplicaId};
@@ -91,7 +93,9 @@ impl<S: Seams> Operations<S> {
         }
         match &mut order.change {
             // While another operation runs, the directory refuses it for that.
-            Some(Change::Nodes(wanted)) if all.running.is_empty() => order.known = self.check_nodes(*wanted, &all).await?,
+            Some(Change::Nodes(wanted)) if all.running.is_empty() => {
+                order.known = self.check_nodes(*wanted, &all).await?
+            }
             Some(Change::Split(split)) => {
                 if let (None, Some(ground)) = (split.line, map.region(RegionId(split.region))) {
                     split.line = self.division(ground, &all).await.map(|division| division.line);
@@ -104,10 +108,14 @@ impl<S: Seams> Operations<S> {
                 let mut loads = balancer::node_loads(&self.loads(&map, &all).await, &self.nodes());
                 loads.retain(|node, _| Some(*node) != self.owner(wanted.region));
                 let least = loads.into_iter().min_by_key(|(_, load)| *load).map(|(node, _)| node.0);
-                wanted.to = least.ok_or_else(|| Unanswered::Unavailable("no other node answers: see `health`".into()))?;
+                wanted.to =
+                    least.ok_or_else(|| Unanswered::Unavailable("no other node answers: see `health`".into()))?;
             }
             Some(Change::Relocate(wanted)) if !self.members.active().contains(&NodeId(wanted.to)) => {
-                return Err(Unanswered::Refused(format!("node {} has no replicas of this world: see `node list`", wanted.to)));
+                return Err(Unanswered::Refused(format!(
+                    "node {} has no replicas of this world: see `node list`",
+                    wanted.to
+                )));
             }
             Some(
                 Change::Relocate(_)

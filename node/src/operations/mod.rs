@@ -97,7 +97,10 @@ pub(super) struct Operations<S: Seams> {
 impl<S: Seams> Operate for Operations<S> {
     fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
         if self.members.is_outside() {
-            let why = Unanswered::Unavailable(format!("node {} is no member of the world: ask one that is", self.members.own()));
+            let why = Unanswered::Unavailable(format!(
+                "node {} is no member of the world: ask one that is",
+                self.members.own()
+            ));
             return Box::pin(std::future::ready(why.into()));
         }
         if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
@@ -131,7 +134,8 @@ impl<S: Seams> Operations<S> {
 
     async fn ask(&self, node: NodeId, request: OperateRequest) -> Result<OperateReply, Unanswered> {
         let silent = || Unanswered::Unavailable(format!("node {node} does not answer"));
-        let mut client = OperationsClient::over(self.peers.channel(node, &self.members.card(node).ok_or_else(silent)?.grpc));
+        let mut client =
+            OperationsClient::over(self.peers.channel(node, &self.members.card(node).ok_or_else(silent)?.grpc));
         match tokio::time::timeout(ANSWER_WITHIN, client.operate(request)).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
@@ -145,7 +149,10 @@ impl<S: Seams> Operations<S> {
         let mut reply = OperateReply::default();
         let Some(what) = request.what else {
             if self.regions.regions().iter().any(|region| region.rules().borrow().waits) {
-                return Err(Unanswered::Refused(format!("node {} has other rules than the world", self.raft.replica().node())));
+                return Err(Unanswered::Refused(format!(
+                    "node {} has other rules than the world",
+                    self.raft.replica().node()
+                )));
             }
             return Ok(reply);
         };
@@ -175,7 +182,9 @@ impl<S: Seams> Operations<S> {
             order = self.complete(order).await?;
         }
         // A change of nodes has its own check, which lets a dead node be replaced.
-        if self.directory.view().operations().await?.version < ORDERS_VERSION && !matches!(order.change, Some(Change::Nodes(_))) {
+        if self.directory.view().operations().await?.version < ORDERS_VERSION
+            && !matches!(order.change, Some(Change::Nodes(_)))
+        {
             self.check_versions().await?;
             order.version = ORDERS_VERSION;
         }

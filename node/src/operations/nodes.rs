@@ -29,9 +29,12 @@ impl<S: Seams> Operations<S> {
         let roster_epoch = registry.roster().epoch;
         let is_settled = |group: &&Group| {
             let (status, seats) = (group.status(), registry.seats(group.id()));
-            let is_concerned = |node: &NodeId| node.0 != 0 && (group.id() != GroupId::realm() || self.members.hosts_realm(*node));
+            let is_concerned =
+                |node: &NodeId| node.0 != 0 && (group.id() != GroupId::realm() || self.members.hosts_realm(*node));
             let mut nodes = [change.add, change.remove].map(NodeId).into_iter().filter(is_concerned);
-            nodes.all(|node| group.has_settled_members() && seats.get(&node).is_some_and(|seat| has_seat(&status, node, *seat)))
+            nodes.all(|node| {
+                group.has_settled_members() && seats.get(&node).is_some_and(|seat| has_seat(&status, node, *seat))
+            })
         };
         let all = groups.len() as u32 + recorded.saturating_sub(regions.len() as u32);
         Ok(NodeLook {
@@ -63,7 +66,11 @@ impl<S: Seams> Operations<S> {
     pub(super) async fn list_nodes(&self) -> Vec<NodeLook> {
         let mut nodes = self.members.heard();
         nodes.extend(
-            self.members.entries().iter().filter(|entry| entry.state() != NodeState::Removed).map(|entry| NodeId(entry.node)),
+            self.members
+                .entries()
+                .iter()
+                .filter(|entry| entry.state() != NodeState::Removed)
+                .map(|entry| NodeId(entry.node)),
         );
         let mut looks = self.looks(nodes.iter().map(|node| node.0).collect(), NodeChange::default()).await;
         let look = |node: NodeId| NodeLook {
@@ -75,7 +82,11 @@ impl<S: Seams> Operations<S> {
     }
 
     /// Checks what the directory cannot know. Returns what it must be told of the nodes.
-    pub(super) async fn check_nodes(&self, change: NodeChange, all: &DirectoryOperations) -> Result<Vec<RosterNode>, Unanswered> {
+    pub(super) async fn check_nodes(
+        &self,
+        change: NodeChange,
+        all: &DirectoryOperations,
+    ) -> Result<Vec<RosterNode>, Unanswered> {
         let refuse = |why: String| Err(Unanswered::Refused(why));
         all.roster.iter().for_each(|roster| self.members.registry.adopt(roster));
         let (NodeChange { add, remove, .. }, mut known) = (change, self.members.entries());
@@ -83,14 +94,18 @@ impl<S: Seams> Operations<S> {
         let looks = self.looks(known.iter().map(|entry| entry.node).chain([add]).collect(), change).await;
         if add != 0 && known.iter().all(|entry| entry.node != add) {
             let Some(look) = looks.get(&add) else {
-                return refuse(format!("node {add} does not answer: start it with `join = true`, until `node list` shows it"));
+                return refuse(format!(
+                    "node {add} does not answer: start it with `join = true`, until `node list` shows it"
+                ));
             };
             let realm = look.card.as_ref().is_some_and(|card| card.realm);
             if look.disk_full {
                 return refuse(format!("the disk of node {add} is full: make room first"));
             }
             if realm && !self.members.own_the_realm() {
-                return refuse(format!("node {add} would host the realm: give it the section [realm] of the other nodes"));
+                return refuse(format!(
+                    "node {add} would host the realm: give it the section [realm] of the other nodes"
+                ));
             }
             known.push(RosterNode { node: add, state: NodeState::Removed.into(), realm });
         }
@@ -101,12 +116,15 @@ impl<S: Seams> Operations<S> {
             ));
         }
         let cards = looks.values().filter_map(|look| look.card.clone()).filter(|card| !card.zone.is_empty());
-        roster::check_zones(&next, change, &cards.map(|card| (card.node, card.zone)).collect()).map_err(Objection::from)?;
+        roster::check_zones(&next, change, &cards.map(|card| (card.node, card.zone)).collect())
+            .map_err(Objection::from)?;
         // Taking out a node that is gone can only help. Any other change needs the votes that are left.
         let is_repair = remove != 0 && !looks.contains_key(&remove);
         let is_missed = |node: &u32| !looks.contains_key(node) && (!is_repair || !self.is_gone(*node));
         if let Some(node) = known.iter().map(|entry| entry.node).filter(|node| *node != remove).find(is_missed) {
-            return refuse(format!("node {node} does not answer, or runs an older version: start, update or replace it first"));
+            return refuse(format!(
+                "node {node} does not answer, or runs an older version: start, update or replace it first"
+            ));
         }
         Ok(known)
     }
@@ -124,7 +142,8 @@ impl<S: Seams> Operations<S> {
     ) -> Result<Step, String> {
         let NodeChange { add, remove, .. } = change;
         let now = all.roster.clone().unwrap_or_default();
-        let [before, after] = roster::voters(&now, change).map(|nodes| nodes.iter().map(|entry| entry.node).collect::<Vec<_>>());
+        let [before, after] =
+            roster::voters(&now, change).map(|nodes| nodes.iter().map(|entry| entry.node).collect::<Vec<_>>());
         let looks = self
             .looks([&after[..], &[remove]].concat(), if prepares { NodeChange { remove: 0, ..change } } else { change })
             .await;
@@ -133,7 +152,9 @@ impl<S: Seams> Operations<S> {
             Some(look) if look.disk_full => Err(format!("the disk of node {node} is full")),
             Some(look) if look.roster_epoch < now.epoch => Err(format!("node {node} has not heard of it")),
             Some(NodeLook { unsettled: 0, .. }) => Ok(()),
-            Some(look) => Err(format!("{} of {} groups are ready on node {node}", look.groups - look.unsettled, look.groups)),
+            Some(look) => {
+                Err(format!("{} of {} groups are ready on node {node}", look.groups - look.unsettled, look.groups))
+            }
         };
         if prepares {
             return Some(add).filter(|add| *add != 0).map_or(Ok(()), settled).map(|()| Step::Redraw(true));

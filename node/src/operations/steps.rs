@@ -30,7 +30,9 @@ impl<S: Seams> Operations<S> {
             Some(Change::Relocate(wanted)) if self.owner(wanted.region) == Some(NodeId(wanted.to)) => {
                 Ok(Step::Done(String::new()))
             }
-            Some(Change::Relocate(wanted)) => Err(format!("node {} has not taken region {} over", wanted.to, wanted.region)),
+            Some(Change::Relocate(wanted)) => {
+                Err(format!("node {} has not taken region {} over", wanted.to, wanted.region))
+            }
             Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
             Some(Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_)) | None => {
                 Ok(Step::Failed("this version cannot carry it out".into()))
@@ -42,7 +44,8 @@ impl<S: Seams> Operations<S> {
     /// A region that can hand off and take over, or what it lacks.
     async fn running(&self, region: u32) -> Result<Census, String> {
         let status = self.raft.group(self.group_id(region)).map(|group| group.status());
-        let status = status.filter(|status| status.leader.is_some()).ok_or_else(|| format!("region {region} has no owner"))?;
+        let status =
+            status.filter(|status| status.leader.is_some()).ok_or_else(|| format!("region {region} has no owner"))?;
         if status.halted.is_some() {
             return Err(format!("region {region} is halted"));
         }
@@ -60,7 +63,8 @@ impl<S: Seams> Operations<S> {
                 return Ok(Step::Reuse(spare.region));
             }
         }
-        let newest = |node: &NodeId| ReplicaId::new(*node, self.members.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
+        let newest =
+            |node: &NodeId| ReplicaId::new(*node, self.members.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
         Ok(Step::Create(NewRegion { replicas: self.members.active().iter().map(newest).collect(), model: Some(model) }))
     }
 

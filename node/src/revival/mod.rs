@@ -52,7 +52,8 @@ impl Stopped {
     async fn open(settings: NodeSettings) -> anyhow::Result<Self> {
         ensure!(settings.shard, "node {} has not the role shard", settings.node);
         let seams = Production::start()?;
-        let folder = DataFolder::open(RealDisk, &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
+        let folder =
+            DataFolder::open(RealDisk, &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
         ensure!(!folder.has_lost_log()?, "{} has lost its log: restore a backup", settings.data.display());
         let members = Members::new(&settings);
         members.load(&RealDisk, folder.id())?;
@@ -67,8 +68,14 @@ impl Stopped {
     /// Above every incarnation that the world may have had.
     async fn floor(&self) -> anyhow::Result<u32> {
         let issued = self.directory().nodes().await?.iter().map(|node| node.incarnation).max().unwrap_or(0);
-        let floor =
-            self.directory().operations().await?.roster.unwrap_or_default().floor.max(self.members.registry.roster().floor);
+        let floor = self
+            .directory()
+            .operations()
+            .await?
+            .roster
+            .unwrap_or_default()
+            .floor
+            .max(self.members.registry.roster().floor);
         (issued.max(floor).checked_add(FLOOR_STEP / 2).and_then(|least| least.checked_next_multiple_of(FLOOR_STEP)))
             .context("the world has used up its incarnations")
     }
@@ -83,7 +90,9 @@ impl Stopped {
     async fn revive(&self, own: ReplicaId, others: NodeState) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
         let seat = |entry: RosterNode| match NodeId(entry.node) == own.node() {
-            true => RosterNode { state: NodeState::Active.into(), realm: entry.realm || members.own_the_realm(), ..entry },
+            true => {
+                RosterNode { state: NodeState::Active.into(), realm: entry.realm || members.own_the_realm(), ..entry }
+            }
             false => RosterNode { state: others.into(), ..entry },
         };
         let nodes = members.entries().into_iter().map(seat).collect();
@@ -98,7 +107,8 @@ impl Stopped {
             token_key: Bytes::copy_from_slice(&settings.token_key),
         };
         let entry = encode_entry(0, Body::Revival(revival));
-        let mut groups: BTreeSet<_> = storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
+        let mut groups: BTreeSet<_> =
+            storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
         groups.extend(members.own_the_realm().then(GroupId::realm));
         let alone = async |group: &GroupId| {
             let command = (*group == GroupId::directory(settings.world)).then_some(&entry[..]);

@@ -45,7 +45,10 @@ pub async fn restore(
     }
     let (regions, world) = founded(&stopped.directory()).await?.context("the backup has no directory")?;
     let configured: Vec<_> = first_map(&stopped.settings, served)?.regions().iter().map(MapRegion::record).collect();
-    ensure!(!is_of_another_map(regions, &world, &configured), "the backup has another map than this node is configured for");
+    ensure!(
+        !is_of_another_map(regions, &world, &configured),
+        "the backup has another map than this node is configured for"
+    );
     for group in stopped.directory().plans().await?.iter().map(|plan| GroupId(plan.group)) {
         ensure!(backup.groups.iter().any(|state| state.id() == group), "the backup lacks {group}");
     }
@@ -59,7 +62,12 @@ pub async fn restore(
 }
 
 /// Whether a backup is whole, and fits a configuration and this build. Writes nothing.
-pub fn check(world: &WorldConfig, served: &AnyServed<Production>, shelf: &Shelf, backup: &Manifest) -> anyhow::Result<()> {
+pub fn check(
+    world: &WorldConfig,
+    served: &AnyServed<Production>,
+    shelf: &Shelf,
+    backup: &Manifest,
+) -> anyhow::Result<()> {
     let was: WorldConfig = toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
     ensure!(
         (was.id, was.grid, was.ground) == (world.id, world.grid, world.ground),

@@ -87,13 +87,20 @@ pub trait Seams: Clone + Send + Sync + 'static {
     fn executor(&self) -> Self::Executor;
 
     /// Opens the keyed store of a node. Called once in a node's life.
-    fn open_keyed(&self, dir: &Path, options: KeyedOptions) -> impl Future<Output = Result<Self::KeyedNode, KeyedError>> + Send;
+    fn open_keyed(
+        &self,
+        dir: &Path,
+        options: KeyedOptions,
+    ) -> impl Future<Output = Result<Self::KeyedNode, KeyedError>> + Send;
 
     /// Runs the log's writer until the log is closed. The returned future resolves when it has ended.
     fn run_log_writer(&self, writer: LogWriter<Self::Disk>) -> std::io::Result<WriterEnd>;
 
     /// Runs an edge's loops. The returned future resolves when all have ended.
-    fn run_edge(&self, workers: Vec<EdgeWorker<Self::Transport, Self::Clock, Self::Entropy>>) -> std::io::Result<WriterEnd>;
+    fn run_edge(
+        &self,
+        workers: Vec<EdgeWorker<Self::Transport, Self::Clock, Self::Entropy>>,
+    ) -> std::io::Result<WriterEnd>;
 }
 
 /// Resolves when something that a seam runs has ended.
@@ -163,7 +170,10 @@ impl Seams for Production {
         }))
     }
 
-    fn run_edge(&self, workers: Vec<EdgeWorker<TokioTransport, SystemClock, SystemEntropy>>) -> std::io::Result<WriterEnd> {
+    fn run_edge(
+        &self,
+        workers: Vec<EdgeWorker<TokioTransport, SystemClock, SystemEntropy>>,
+    ) -> std::io::Result<WriterEnd> {
         let mut ends = Vec::new();
         for (number, worker) in workers.into_iter().enumerate() {
             let (ended, end) = tokio::sync::oneshot::channel::<()>();

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, SanType,
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    SanType,
 };
 use time::OffsetDateTime;
 
@@ -48,7 +49,10 @@ pub struct Lifetime {
 }
 
 /// Signs a certificate for `identity` that does not end; returns certificate and key in PEM. The cluster is the identity's.
-pub fn make_node_certificate(authority: &Authority, identity: &PeerIdentity) -> Result<(String, String), SecurityError> {
+pub fn make_node_certificate(
+    authority: &Authority,
+    identity: &PeerIdentity,
+) -> Result<(String, String), SecurityError> {
     make_node_certificate_for(authority, identity, None)
 }
 
@@ -98,7 +102,11 @@ fn make_certificate(
 
 /// Signs a certificate for a server that players reach under `names`, which may be addresses; returns certificate and key in
 /// PEM. It proves nothing within the cluster.
-pub fn make_server_certificate(authority: &Authority, cluster: &str, names: &[&str]) -> Result<(String, String), SecurityError> {
+pub fn make_server_certificate(
+    authority: &Authority,
+    cluster: &str,
+    names: &[&str],
+) -> Result<(String, String), SecurityError> {
     let issuer = Issuer::new(authority_params(cluster)?, KeyPair::from_pem(&authority.key_pem).map_err(made)?);
     let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
     let mut params = CertificateParams::new(names).map_err(made)?;
@@ -112,5 +120,7 @@ pub fn make_server_certificate(authority: &Authority, cluster: &str, names: &[&s
 fn moment(since_1970: Duration) -> Result<OffsetDateTime, SecurityError> {
     let seconds = i64::try_from(since_1970.as_secs()).ok();
     let moment = seconds.and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
-    moment.ok_or_else(|| SecurityError::Certificate(format!("{} s after 1970 are beyond the calendar", since_1970.as_secs())))
+    moment.ok_or_else(|| {
+        SecurityError::Certificate(format!("{} s after 1970 are beyond the calendar", since_1970.as_secs()))
+    })
 }

@@ -102,14 +102,15 @@ impl PeerCertificate {
     /// The first certificate of a file in PEM.
     pub fn from_pem(pem: &[u8]) -> Result<Self, SecurityError> {
         use rustls::pki_types::pem::PemObject;
-        let der = CertificateDer::from_pem_slice(pem).map_err(|e| SecurityError::Certificate(format!("unreadable: {e}")))?;
+        let der =
+            CertificateDer::from_pem_slice(pem).map_err(|e| SecurityError::Certificate(format!("unreadable: {e}")))?;
         Self::read(&der)
     }
 }
 
 pub(super) fn identity_of(certificate: &CertificateDer<'_>) -> Result<PeerIdentity, SecurityError> {
-    let parsed =
-        webpki::EndEntityCert::try_from(certificate).map_err(|e| SecurityError::Certificate(format!("unreadable: {e}")))?;
+    let parsed = webpki::EndEntityCert::try_from(certificate)
+        .map_err(|e| SecurityError::Certificate(format!("unreadable: {e}")))?;
     let uri = parsed
         .valid_uri_names()
         .find(|uri| uri.starts_with("marchland://"))

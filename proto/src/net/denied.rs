@@ -42,7 +42,8 @@ impl fmt::Display for Denial {
         match self {
             Self::Serial(serial) => write!(f, "serial {serial}"),
             Self::Node { node, before } => {
-                let moment = i64::try_from(before.as_secs()).ok().and_then(|s| OffsetDateTime::from_unix_timestamp(s).ok());
+                let moment =
+                    i64::try_from(before.as_secs()).ok().and_then(|s| OffsetDateTime::from_unix_timestamp(s).ok());
                 let moment = moment.and_then(|moment| moment.format(&Rfc3339).ok()).ok_or(fmt::Error)?;
                 write!(f, "node {node} before {moment}")
             }
@@ -73,7 +74,8 @@ impl FromStr for Denial {
             ["serial", serial] => Ok(Self::Serial(serial.parse()?)),
             ["node", node, "before", moment] => {
                 let node = NodeId(node.parse().map_err(|_| BadDenial::Form)?);
-                let seconds = OffsetDateTime::parse(moment, &Rfc3339).ok().and_then(|m| u64::try_from(m.unix_timestamp()).ok());
+                let seconds =
+                    OffsetDateTime::parse(moment, &Rfc3339).ok().and_then(|m| u64::try_from(m.unix_timestamp()).ok());
                 let before = Duration::from_secs(seconds.ok_or_else(|| BadDenial::Moment(moment.to_owned()))?);
                 Ok(Self::Node { node, before })
             }
@@ -150,8 +152,10 @@ mod tests {
 
     #[test]
     fn lines_are_written_as_they_are_read() {
-        let lines =
-            [Denial::Serial("0f".parse().unwrap()), Denial::Node { node: NodeId(3), before: Duration::from_secs(1_800_000_000) }];
+        let lines = [
+            Denial::Serial("0f".parse().unwrap()),
+            Denial::Node { node: NodeId(3), before: Duration::from_secs(1_800_000_000) },
+        ];
         for line in lines {
             assert_eq!(line.to_string().parse(), Ok(line));
         }

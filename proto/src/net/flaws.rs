@@ -52,7 +52,9 @@ pub enum Fault {
     )]
     Anonymous(String),
     /// Another authority signed it.
-    #[error("the authority in {authority} did not sign the certificate: take the authority that did, or have this one sign it")]
+    #[error(
+        "the authority in {authority} did not sign the certificate: take the authority that did, or have this one sign it"
+    )]
     OtherAuthority {
         /// The authority's file.
         authority: PathBuf,
@@ -196,13 +198,23 @@ fn name_faults(certificate: &CertificateDer<'_>) -> Vec<Fault> {
 }
 
 /// As a server's and as a client's: a node is both.
-fn trust_fault(chain: &[CertificateDer<'_>], anchors: &[TrustAnchor<'_>], authority: &Path, at: Duration) -> Option<Fault> {
+fn trust_fault(
+    chain: &[CertificateDer<'_>],
+    anchors: &[TrustAnchor<'_>],
+    authority: &Path,
+    at: Duration,
+) -> Option<Fault> {
     let usages = [(KeyUsage::server_auth(), "server"), (KeyUsage::client_auth(), "client")];
     let found = usages.into_iter().find_map(|(usage, name)| Some((judge(chain, anchors, usage, at).err()?, name)));
     found.map(|(error, name)| fault_of(error, name, authority))
 }
 
-fn judge(chain: &[CertificateDer<'_>], anchors: &[TrustAnchor<'_>], usage: KeyUsage, at: Duration) -> Result<(), webpki::Error> {
+fn judge(
+    chain: &[CertificateDer<'_>],
+    anchors: &[TrustAnchor<'_>],
+    usage: KeyUsage,
+    at: Duration,
+) -> Result<(), webpki::Error> {
     let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms.all;
     let certificate = EndEntityCert::try_from(&chain[0])?;
     let time = UnixTime::since_unix_epoch(at);
@@ -241,7 +253,12 @@ mod tests {
     const NOW: Duration = Duration::from_secs(20_000 * 86_400);
 
     fn identity() -> PeerIdentity {
-        PeerIdentity { cluster: "dev".into(), node: NodeId(1), roles: [Role::Shard].into(), worlds: Some([WorldId(1)].into()) }
+        PeerIdentity {
+            cluster: "dev".into(),
+            node: NodeId(1),
+            roles: [Role::Shard].into(),
+            worlds: Some([WorldId(1)].into()),
+        }
     }
 
     struct Files {
@@ -284,7 +301,8 @@ mod tests {
 
         /// A certificate as somebody else's authority would make it.
         fn foreign(&self, names: Vec<String>, usages: Vec<ExtendedKeyUsagePurpose>) {
-            let issuer = Issuer::new(authority_params("dev").unwrap(), KeyPair::from_pem(&self.authority.key_pem).unwrap());
+            let issuer =
+                Issuer::new(authority_params("dev").unwrap(), KeyPair::from_pem(&self.authority.key_pem).unwrap());
             let mut params = CertificateParams::new(names).unwrap();
             params.subject_alt_names.push(SanType::URI(identity().to_string().try_into().unwrap()));
             params.extended_key_usages = usages;
@@ -347,7 +365,10 @@ mod tests {
         files.put("node.key", other.1.as_bytes());
         assert_eq!(files.flaws(), [("node.key".into(), Fault::OtherKey { certificate: files.path("node.pem") })]);
         files.sign(&other);
-        assert_eq!(files.flaws(), [("node.pem".into(), Fault::OtherAuthority { authority: files.path("authority.pem") })]);
+        assert_eq!(
+            files.flaws(),
+            [("node.pem".into(), Fault::OtherAuthority { authority: files.path("authority.pem") })]
+        );
         files.put("node.pem", b"no certificate");
         assert_eq!(files.flaws(), [("node.pem".into(), Fault::Nothing("certificate"))]);
         std::fs::remove_file(files.path("authority.pem")).unwrap();

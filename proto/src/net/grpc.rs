@@ -93,7 +93,9 @@ impl WrongPeer {
         let wrong = match error {
             None => None,
             Some(
-                error @ (SecurityError::OtherCluster { .. } | SecurityError::OtherPeer { .. } | SecurityError::Denied { .. }),
+                error @ (SecurityError::OtherCluster { .. }
+                | SecurityError::OtherPeer { .. }
+                | SecurityError::Denied { .. }),
             ) => Some(error.to_string()),
             // The peer may be starting, stopping or away: whoever calls says so where it matters.
             Some(_) => return,
@@ -143,7 +145,10 @@ pub fn peer_of<M>(request: &Request<M>) -> Result<&PeerIdentity, Status> {
 /// The certificate by which it did.
 #[allow(clippy::result_large_err)]
 pub fn certificate_of<M>(request: &Request<M>) -> Result<&PeerCertificate, Status> {
-    request.extensions().get::<PeerCertificate>().ok_or_else(|| Status::unauthenticated("connection carries no identity"))
+    request
+        .extensions()
+        .get::<PeerCertificate>()
+        .ok_or_else(|| Status::unauthenticated("connection carries no identity"))
 }
 
 /// Serves cluster services until `shutdown` resolves: calls under way end first. Connections that cannot prove an

@@ -120,7 +120,8 @@ impl LeaderFinder {
         let mut none = NoAnswer { last: "no member was asked".into(), ..NoAnswer::default() };
         let first = self.next().filter(|node| nodes.contains(node)).or(nodes.first().copied());
         let Some(first) = first else { return Err(none) };
-        let mut node = if members.may_answer(first) { first } else { after(first, &nodes, |node| members.may_answer(*node)) };
+        let mut node =
+            if members.may_answer(first) { first } else { after(first, &nodes, |node| members.may_answer(*node)) };
         *self.next() = Some(node);
         let (mut pause, mut hints) = (self.backoff.pause, 0);
         let (trusts_until, mut silent) = (Instant::now() + HINTS_TRUSTED_FOR, BTreeSet::new());

@@ -97,9 +97,9 @@ impl Transport for TokioTransport {
     type Listener = tokio::net::TcpListener;
 
     async fn connect(&self, address: &str) -> io::Result<Self::Stream> {
-        tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address))
-            .await
-            .unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, format!("no connection to {address} within 2 s"))))
+        tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await.unwrap_or_else(|_| {
+            Err(io::Error::new(io::ErrorKind::TimedOut, format!("no connection to {address} within 2 s")))
+        })
     }
 
     async fn listen(&self, address: &str) -> io::Result<Self::Listener> {

@@ -69,6 +69,7 @@ fn certified(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Securi
         return Err(SecurityError::Certificate("no certificate in the file".into()));
     }
     // Fails as well when the key is another certificate's.
-    let certified = CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider()).map_err(|e| bad(&e))?;
+    let certified =
+        CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider()).map_err(|e| bad(&e))?;
     Ok(Arc::new(certified))
 }

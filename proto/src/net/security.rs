@@ -57,7 +57,9 @@ pub enum SecurityError {
         expected: String,
     },
     /// Somebody else answers at the address, or one without the role.
-    #[error("{expected} was called, and {found} answered: look at the addresses in the configuration, and at its certificate")]
+    #[error(
+        "{expected} was called, and {found} answered: look at the addresses in the configuration, and at its certificate"
+    )]
     OtherPeer {
         /// Who answered.
         found: String,
@@ -201,10 +203,12 @@ impl ClusterSecurity {
             match &self.mode {
                 Mode::Mutual(current) => {
                     let (credentials, later) = in_use(current);
-                    let name = ServerName::try_from(SERVER_NAME).map_err(|e| SecurityError::Certificate(e.to_string()))?;
+                    let name =
+                        ServerName::try_from(SERVER_NAME).map_err(|e| SecurityError::Certificate(e.to_string()))?;
                     let connecting = credentials.connector.connect(name, stream);
                     let stream = connecting.await.map_err(|e| SecurityError::Handshake(e.to_string()))?;
-                    let peer = credentials.trust.admit(stream.get_ref().1.peer_certificates(), KeyUsage::server_auth())?;
+                    let peer =
+                        credentials.trust.admit(stream.get_ref().1.peer_certificates(), KeyUsage::server_auth())?;
                     self.same_cluster(&peer.certificate.identity)?;
                     called(&peer.certificate.identity)?;
                     Ok(ClusterStream::tls(stream.into(), peer.certificate.clone(), until_distrusted(peer, later)))
@@ -232,7 +236,8 @@ impl ClusterSecurity {
                 Mode::Mutual(current) => {
                     let (credentials, later) = in_use(current);
                     let stream = credentials.acceptor.accept(stream).await.map_err(|error| unheard(&error))?;
-                    let peer = credentials.trust.admit(stream.get_ref().1.peer_certificates(), KeyUsage::client_auth())?;
+                    let peer =
+                        credentials.trust.admit(stream.get_ref().1.peer_certificates(), KeyUsage::client_auth())?;
                     self.same_cluster(&peer.certificate.identity)?;
                     Ok(ClusterStream::tls(stream.into(), peer.certificate.clone(), until_distrusted(peer, later)))
                 }
@@ -258,8 +263,9 @@ impl ClusterSecurity {
 }
 
 fn load(files: &TlsFiles) -> Result<(PeerIdentity, Credentials), SecurityError> {
-    let read =
-        |path: &PathBuf| text::read_unmarked(path).map_err(|e| SecurityError::File { path: path.clone(), error: e.to_string() });
+    let read = |path: &PathBuf| {
+        text::read_unmarked(path).map_err(|e| SecurityError::File { path: path.clone(), error: e.to_string() })
+    };
     let denied = files.denied.as_deref().map(Denied::load).transpose()?.unwrap_or_default();
     credentials(&read(&files.authority)?, &read(&files.certificate)?, &read(&files.key)?, denied)
 }

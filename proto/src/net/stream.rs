@@ -105,7 +105,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for ClusterStream<S> {
         }
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bufs: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         self.check_trusted()?;
         match &mut self.inner {
             Inner::Plain(s) => Pin::new(s).poll_write_vectored(cx, bufs),

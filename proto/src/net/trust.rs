@@ -66,14 +66,18 @@ impl Trust {
     pub(super) fn readmit(&self, known: &Known) -> Result<(), SecurityError> {
         let certificate = self.not_denied(known.certificate.clone())?;
         let begins = |certificate: &CertificateDer<'_>| {
-            parse_x509_certificate(certificate).ok().and_then(|(_, c)| u64::try_from(c.validity().not_before.timestamp()).ok())
+            parse_x509_certificate(certificate)
+                .ok()
+                .and_then(|(_, c)| u64::try_from(c.validity().not_before.timestamp()).ok())
         };
         // A moment at which the whole chain was valid.
         let then = known.chain.iter().filter_map(begins).max().unwrap_or(0);
         let then = UnixTime::since_unix_epoch(std::time::Duration::from_secs(then));
         let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms.all;
         let judged = EndEntityCert::try_from(&known.chain[0]).and_then(|first| {
-            first.verify_for_usage(algorithms, &self.roots.roots, &known.chain[1..], then, known.usage, None, None).map(drop)
+            first
+                .verify_for_usage(algorithms, &self.roots.roots, &known.chain[1..], then, known.usage, None, None)
+                .map(drop)
         });
         judged.map_err(|_| SecurityError::Distrusted(certificate.identity.to_string()))
     }

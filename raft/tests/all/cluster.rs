@@ -128,8 +128,10 @@ async fn the_newest_command_of_a_log_is_known_before_its_group_is_open() {
     propose(&leader, 0, 5).await;
     let newest = Bytes::from_static(b"the newest one");
     leader.propose(newest.clone()).await.unwrap();
-    eventually("all have it on disk", || leader.status().matched.iter().all(|(_, matched)| *matched == leader.status().last))
-        .await;
+    eventually("all have it on disk", || {
+        leader.status().matched.iter().all(|(_, matched)| *matched == leader.status().last)
+    })
+    .await;
     drop(leader);
     cluster.kill(node).await;
     cluster.start(node).await;
@@ -243,7 +245,8 @@ async fn a_machine_that_fails_stops_its_own_group() {
     assert_eq!(cluster.running[&1].machines[&group_id()].roles().last(), Some(&Role::Stopped));
     let refused = leader.propose(Bytes::from_static(b"x")).await.unwrap_err();
     assert!(matches!(refused, ProposeError::Fault { .. }), "{refused:?}");
-    let lively = marchland_raft::testkit::leader_of(&second, Duration::from_secs(5)).await.expect("the other group lives");
+    let lively =
+        marchland_raft::testkit::leader_of(&second, Duration::from_secs(5)).await.expect("the other group lives");
     lively.propose(Bytes::from_static(b"x")).await.unwrap();
 }
 
@@ -252,8 +255,10 @@ async fn a_machine_that_panics_stops_its_group_visibly() {
     let cluster = Cluster::three().await;
     let (node, leader) = cluster.leader().await;
     let _ = leader.propose(Bytes::from_static(PANIC)).await.unwrap_err();
-    eventually("the panic shows", || cluster.group(node).status().fault.is_some_and(|fault| fault.contains("told to panic")))
-        .await;
+    eventually("the panic shows", || {
+        cluster.group(node).status().fault.is_some_and(|fault| fault.contains("told to panic"))
+    })
+    .await;
 }
 
 #[tokio::test]

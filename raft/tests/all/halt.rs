@@ -79,7 +79,10 @@ async fn one_group_halts_and_goes_on_and_no_other_notices() {
     let at = halt(&cluster, &leader).await;
 
     let next = leader.propose(Bytes::from_static(b"x")).await.unwrap_err();
-    assert!(matches!(&next, ProposeError::Refused { reason, .. } if reason.contains(&format!("entry {at}: halt"))), "{next:?}");
+    assert!(
+        matches!(&next, ProposeError::Refused { reason, .. } if reason.contains(&format!("entry {at}: halt"))),
+        "{next:?}"
+    );
     assert!(leader.status().fault.is_none());
     assert!(leader.persist_now().await.is_err(), "half of an entry was made durable");
     let other_leader = marchland_raft::testkit::leader_of(&others, Duration::from_secs(30)).await.expect("a leader");

@@ -23,11 +23,21 @@ fn client(cluster: &Cluster, who: PeerIdentity) -> RaftTransportClient<tonic::tr
 }
 
 fn vote(term: u64) -> Body {
-    Body::Vote(RaftVote { vote: Some(RaftVoteId { term, replica: replica(2).0, committed: false }), ..RaftVote::default() })
+    Body::Vote(RaftVote {
+        vote: Some(RaftVoteId { term, replica: replica(2).0, committed: false }),
+        ..RaftVote::default()
+    })
 }
 
 /// Sends one envelope and returns the answer's body.
-async fn ask(cluster: &Cluster, who: PeerIdentity, from: ReplicaId, to: ReplicaId, group: GroupId, body: Option<Body>) -> Body {
+async fn ask(
+    cluster: &Cluster,
+    who: PeerIdentity,
+    from: ReplicaId,
+    to: ReplicaId,
+    group: GroupId,
+    body: Option<Body>,
+) -> Body {
     ask_from(cluster, who, FolderTag::default(), (from, to), group, body).await
 }
 
@@ -120,8 +130,9 @@ async fn a_replica_of_another_founding_is_refused_by_its_folder() {
     let cluster = Cluster::three().await;
     cluster.leader().await;
     let (me, you) = (replica(2), replica(1));
-    let vote =
-        async |folder| ask_from(&cluster, cluster.identity(2), FolderTag(folder), (me, you), group_id(), Some(vote(0))).await;
+    let vote = async |folder| {
+        ask_from(&cluster, cluster.identity(2), FolderTag(folder), (me, you), group_id(), Some(vote(0))).await
+    };
     assert!(matches!(vote(7).await, Body::VoteAnswer(_)), "nothing is known of its folder");
     cluster.book.set_folder(me, FolderTag(7));
     assert!(matches!(vote(7).await, Body::VoteAnswer(_)));
@@ -136,7 +147,8 @@ async fn snapshots_are_checked_alike() {
     propose(&leader, 0, 2).await;
     cluster.converge(2).await;
     let edge = PeerIdentity { roles: [PeerRole::Edge].into(), ..cluster.identity(2) };
-    let request = SnapshotRequest { group: group_id().0, from: replica(2).0, to: replica(1).0, ..SnapshotRequest::default() };
+    let request =
+        SnapshotRequest { group: group_id().0, from: replica(2).0, to: replica(1).0, ..SnapshotRequest::default() };
     assert!(client(&cluster, edge.clone()).fetch_snapshot(request.clone()).await.is_err());
     let mut chunks = client(&cluster, cluster.identity(2)).fetch_snapshot(request).await.unwrap().into_inner();
     assert!(matches!(chunks.message().await.unwrap().unwrap().body, Some(Chunk::Begin(_))));
@@ -177,8 +189,10 @@ async fn a_node_whose_data_folder_was_made_anew_is_another_replica() {
     // It comes back as a learner, then as a voter in the place of the one that was lost.
     leader.add_learner(new).await.unwrap();
     eventually("it follows", || cluster.tally(lost).count == 6).await;
-    eventually("the leader knows", || leader.status().matched.iter().any(|(id, at)| *id == new && *at == leader.status().last))
-        .await;
+    eventually("the leader knows", || {
+        leader.status().matched.iter().any(|(id, at)| *id == new && *at == leader.status().last)
+    })
+    .await;
     let voters = (1..=3).map(|n| if n == lost { new } else { replica(n) }).collect();
     leader.change_voters(&voters).await.unwrap();
     assert!(group.status().fault.is_none());

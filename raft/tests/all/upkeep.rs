@@ -43,8 +43,10 @@ async fn an_idle_group_is_persisted_by_age() {
     cluster.boot().await;
     let (_, leader) = cluster.leader().await;
     propose(&leader, 0, 3).await;
-    eventually("every replica has persisted all", || (1..=3).all(|n| cluster.group(n).status().durable == leader.status().last))
-        .await;
+    eventually("every replica has persisted all", || {
+        (1..=3).all(|n| cluster.group(n).status().durable == leader.status().last)
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -226,7 +228,8 @@ async fn many_groups_share_connections_and_disks() {
         first.initialize(&(1..=3).map(replica).collect()).await.unwrap();
     }
     for serial in 1..=6 {
-        let groups: Vec<_> = (1..=3).map(|n| cluster.running[&n].local.raft.group(bench_group(serial)).unwrap()).collect();
+        let groups: Vec<_> =
+            (1..=3).map(|n| cluster.running[&n].local.raft.group(bench_group(serial)).unwrap()).collect();
         let leader = marchland_raft::testkit::leader_of(&groups, Duration::from_secs(30)).await.expect("a leader");
         for _ in 0..5 {
             leader.propose(Bytes::from_static(b"x")).await.unwrap();

@@ -12,7 +12,8 @@ use bytes::Bytes;
 use marchland_proto::storage::{RegionEntry, StoredMove, stored_input};
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, Effects, EntityId, Game, LogIndex, OpenGround, Refusal, Region, Registry, Spawn,
+    Action, BadParameters, CharacterId, Context, Effects, EntityId, Game, LogIndex, OpenGround, Refusal, Region,
+    Registry, Spawn,
 };
 use prost::Message as _;
 

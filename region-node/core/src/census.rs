@@ -37,13 +37,17 @@ impl<G: Game> Region<G> {
         let world = &self.world;
         let sample = |count: usize, only_players: bool| {
             let views = world.entities().filter(|view| !only_players || view.identity.character.is_some());
-            views.step_by(count / POSITIONS_MAX + 1).map(|view| [view.body.position[0], view.body.position[2]]).collect()
+            views
+                .step_by(count / POSITIONS_MAX + 1)
+                .map(|view| [view.body.position[0], view.body.position[2]])
+                .collect()
         };
         let posted = self.outbox().flat_map(|(_, messages)| messages);
         let under_way = posted.filter(|message| match &message.body {
             // Who merely walks over a border does not count: at a busy one somebody always does.
             Some(Body::Handoff(handoff)) => {
-                world.is_spare() || Record::take(&handoff.record).is_ok_and(|record| world.reach().is_far_out(&record.body))
+                world.is_spare()
+                    || Record::take(&handoff.record).is_ok_and(|record| world.reach().is_far_out(&record.body))
             }
             _ => false,
         });
@@ -65,7 +69,8 @@ impl<G: Game> Region<G> {
     /// Entities beyond the region's authority.
     pub(crate) fn left_behind(&self) -> usize {
         let world = &self.world;
-        let is_far_out = |slot: &&u32| world.state.bodies.get(**slot).is_some_and(|body| world.reach().is_far_out(body));
+        let is_far_out =
+            |slot: &&u32| world.state.bodies.get(**slot).is_some_and(|body| world.reach().is_far_out(body));
         if world.is_spare() { world.entity_count() } else { world.outside().iter().filter(is_far_out).count() }
     }
 }

@@ -75,7 +75,11 @@ impl Channels {
 
     pub(crate) fn sent(&self) -> impl Iterator<Item = Sent> {
         let acked = |outbox: &Outbox| outbox.last.saturating_sub(outbox.messages.len() as u64);
-        self.outboxes.iter().map(move |(to, outbox)| Sent { to_group: to.0, acked_seq: acked(outbox), posted_seq: outbox.last })
+        self.outboxes.iter().map(move |(to, outbox)| Sent {
+            to_group: to.0,
+            acked_seq: acked(outbox),
+            posted_seq: outbox.last,
+        })
     }
 
     pub(crate) fn inbox_mut(&mut self, from: GroupId) -> &mut Inbox {
@@ -96,7 +100,14 @@ impl Channels {
         self.outboxes.iter().map(|(to, outbox)| (*to, outbox.messages.iter().map(|posted| &posted.message)))
     }
 
-    pub(crate) fn post(&mut self, to: GroupId, from: GroupId, cut: u64, map_epoch: u64, body: Body) -> Result<(), PostError> {
+    pub(crate) fn post(
+        &mut self,
+        to: GroupId,
+        from: GroupId,
+        cut: u64,
+        map_epoch: u64,
+        body: Body,
+    ) -> Result<(), PostError> {
         if self.waiting(to) >= CHANNEL_MESSAGES_MAX {
             return Err(PostError::Full(to));
         }

@@ -30,7 +30,9 @@ use crate::view::RegionView;
 use crate::world::core::Core;
 use crate::world::slots::Slots;
 use crate::world::state::Borders;
-use crate::world::state::{SEED_BODIES, SEED_IDENTITIES, SEED_INVENTORIES, SEED_MOVERS, SEED_SESSIONS, SET_ASIDE_MAX, State};
+use crate::world::state::{
+    SEED_BODIES, SEED_IDENTITIES, SEED_INVENTORIES, SEED_MOVERS, SEED_SESSIONS, SET_ASIDE_MAX, State,
+};
 
 const MAGIC: &[u8; 4] = b"MLRG";
 const FORMAT: u16 = 1;
@@ -184,7 +186,8 @@ impl State {
                 }
             }
             DEAD_LETTERS => {
-                let stored = take_messages::<StoredDeadLetters>(input)?.pop().ok_or(CodecError::Invalid("no trouble"))?;
+                let stored =
+                    take_messages::<StoredDeadLetters>(input)?.pop().ok_or(CodecError::Invalid("no trouble"))?;
                 self.dead_letters = DeadLetters::take(stored)?;
             }
             BORDERS => self.borders = Borders::take(input)?,
@@ -305,7 +308,9 @@ fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<
         return Err(DecodeError::Damaged { section });
     }
     let component = (COMPONENTS..2 * COMPONENTS).contains(&section);
-    if version != VERSION || !(component || section == DEAD_LETTERS || section == BORDERS || SECTIONS.contains(&section)) {
+    if version != VERSION
+        || !(component || section == DEAD_LETTERS || section == BORDERS || SECTIONS.contains(&section))
+    {
         return Err(DecodeError::UnknownSection { section, version });
     }
     if section <= last {

@@ -130,7 +130,8 @@ impl<'a> Reader<'a> {
 
     /// The next `wanted` bytes.
     pub fn raw(&mut self, wanted: usize) -> Result<&'a [u8], CodecError> {
-        let (head, rest) = self.bytes.split_at_checked(wanted).ok_or(CodecError::Truncated { wanted, left: self.bytes.len() })?;
+        let (head, rest) =
+            self.bytes.split_at_checked(wanted).ok_or(CodecError::Truncated { wanted, left: self.bytes.len() })?;
         self.bytes = rest;
         Ok(head)
     }
@@ -178,7 +179,11 @@ impl<'a> Reader<'a> {
     pub fn count(&mut self, each_bytes: usize) -> Result<usize, CodecError> {
         let count = self.u32()? as usize;
         let wanted = count.saturating_mul(each_bytes.max(1));
-        if wanted > self.bytes.len() { Err(CodecError::Truncated { wanted, left: self.bytes.len() }) } else { Ok(count) }
+        if wanted > self.bytes.len() {
+            Err(CodecError::Truncated { wanted, left: self.bytes.len() })
+        } else {
+            Ok(count)
+        }
     }
 
     /// A length, then that many bytes.
@@ -238,7 +243,10 @@ mod tests {
 
     #[test]
     fn lengths_are_not_trusted() {
-        assert_eq!(Reader::new(&[255, 255, 255, 255, 0]).bytes(), Err(CodecError::Truncated { wanted: 0xffff_ffff, left: 1 }));
+        assert_eq!(
+            Reader::new(&[255, 255, 255, 255, 0]).bytes(),
+            Err(CodecError::Truncated { wanted: 0xffff_ffff, left: 1 })
+        );
         assert!(Reader::new(&[2, 0, 0, 0, 0, 0, 0]).count(8).is_err());
         assert!(Reader::new(&f32::NAN.to_le_bytes()).f32().is_err());
         assert!(Reader::new(&[2]).bool().is_err());

@@ -97,7 +97,8 @@ impl DeadLetters {
         if stored.letters.len() > DEAD_LETTERS_MAX || stored.skipped.len() > SKIPPED_MAX {
             return Err(CodecError::Invalid("more is set aside than is kept"));
         }
-        let mut dead_letters = Self { skipped: Arc::new(stored.skipped.into()), set_aside: stored.set_aside, ..Self::default() };
+        let mut dead_letters =
+            Self { skipped: Arc::new(stored.skipped.into()), set_aside: stored.set_aside, ..Self::default() };
         let count = stored.letters.len();
         stored.letters.into_iter().for_each(|letter| dead_letters.keep(letter));
         if dead_letters.letters.len() != count {

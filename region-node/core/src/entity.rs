@@ -145,7 +145,8 @@ impl Body {
     /// Whether every number is one that the state may hold.
     #[must_use]
     pub fn is_sound(&self) -> bool {
-        self.position.iter().all(|value| value.abs() <= POSITION_MAX_M) && self.velocity.iter().all(|value| value.is_finite())
+        self.position.iter().all(|value| value.abs() <= POSITION_MAX_M)
+            && self.velocity.iter().all(|value| value.is_finite())
     }
 
     /// Unit vector (east, south) of the facing.

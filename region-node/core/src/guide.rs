@@ -91,7 +91,8 @@ impl Guide {
     /// A button for each action. None takes or answers anything.
     #[must_use]
     pub fn of_actions(actions: &[ActionName]) -> Self {
-        let button = |action: &ActionName| ActionGuide { code: action.code, name: action.name, takes: &[], answers: &[] };
+        let button =
+            |action: &ActionName| ActionGuide { code: action.code, name: action.name, takes: &[], answers: &[] };
         Self { actions: actions.iter().map(button).collect(), ..Self::default() }
     }
 }

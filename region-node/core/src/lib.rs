@@ -53,7 +53,9 @@ pub use crate::context::{AREA_EVENT_MAX_BYTES, Context, InventoryError, TellErro
 pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD_LETTERS_MAX_BYTES, SKIPPED_MAX};
 pub use crate::deed::{Deed, DeedAnswer, DeedOutcome, Holder, ItemMove};
 pub use crate::doing::{Doing, Handler};
-pub use crate::effects::{Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, SessionReply, TakenCut};
+pub use crate::effects::{
+    Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, SessionReply, TakenCut,
+};
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
 pub use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, NEIGHBOUR_SILENT_MS};
@@ -65,7 +67,9 @@ pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, 
 pub use crate::random::Pcg;
 pub use crate::record::Record;
 pub use crate::region::{ApplyFault, ENTRY_FORMAT, Region, SessionInfo};
-pub use crate::session::{MOVE_CREDIT_MAX_MS, MOVE_DURATION_MAX_MS, Mover, Presence, QueuedMove, REPLY_MAX_BYTES, Session};
+pub use crate::session::{
+    MOVE_CREDIT_MAX_MS, MOVE_DURATION_MAX_MS, Mover, Presence, QueuedMove, REPLY_MAX_BYTES, Session,
+};
 pub use crate::step::{ATTACHED_MAX, DWELL_MS, HYSTERESIS_M, SKIP_REASON_MAX_BYTES, skip_entry, skipped_by};
 pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};

@@ -122,5 +122,6 @@ fn nested<T: crate::codec::Row>(input: &mut Reader<'_>) -> Result<T, CodecError>
 
 /// Ids of the items in a record; none when it is no record.
 pub(crate) fn items_of(record: &[u8]) -> Vec<u64> {
-    Record::take(record).map_or_else(|_| Vec::new(), |record| record.inventory.items.iter().map(|item| item.item.0).collect())
+    Record::take(record)
+        .map_or_else(|_| Vec::new(), |record| record.inventory.items.iter().map(|item| item.item.0).collect())
 }

@@ -191,7 +191,8 @@ impl<G: Game> Region<G> {
     /// Applies a committed entry; the effects replace what is in `effects`, whose memory is used again.
     pub fn apply_into(&mut self, index: LogIndex, entry: &[u8], effects: &mut Effects<G>) -> Result<(), ApplyFault> {
         effects.clear();
-        let entry = RegionEntry::decode(entry).map_err(|error| ApplyFault::Malformed { index, reason: error.to_string() })?;
+        let entry =
+            RegionEntry::decode(entry).map_err(|error| ApplyFault::Malformed { index, reason: error.to_string() })?;
         if entry.format != ENTRY_FORMAT {
             return Err(ApplyFault::UnknownFormat { index, found: entry.format });
         }

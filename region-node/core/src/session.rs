@@ -23,7 +23,8 @@ pub const MOVE_CREDIT_MAX_MS: u32 = 250;
 /// Movement time that one input may cover.
 pub const MOVE_DURATION_MAX_MS: u32 = 250;
 
-const _: () = assert!(REPLY_MAX_BYTES + KEPT_EVENTS_MAX_BYTES <= KEPT_REPLIES_MAX_BYTES, "an answer fits beside all events");
+const _: () =
+    assert!(REPLY_MAX_BYTES + KEPT_EVENTS_MAX_BYTES <= KEPT_REPLIES_MAX_BYTES, "an answer fits beside all events");
 const _: () = assert!(KEPT_EVENTS_MAX < KEPT_REPLIES_MAX);
 
 /// Whether a client is there.
@@ -103,7 +104,8 @@ impl Session {
     /// Whether an event of `bytes` can be kept beside `pending` others of `pending_bytes`.
     #[must_use]
     pub fn has_room_for_event(&self, bytes: usize, pending: usize, pending_bytes: usize) -> bool {
-        self.replies.len() + pending < KEPT_EVENTS_MAX && self.replies_bytes + pending_bytes + bytes <= KEPT_EVENTS_MAX_BYTES
+        self.replies.len() + pending < KEPT_EVENTS_MAX
+            && self.replies_bytes + pending_bytes + bytes <= KEPT_EVENTS_MAX_BYTES
     }
 
     /// Whether [`Session::acknowledge`] would forget anything.
@@ -178,7 +180,11 @@ impl Row for Session {
             replies_bytes: 0,
         };
         let count = input.count(16)?;
-        let first = session.last_reply_seq.0.checked_sub(count as u64).ok_or(CodecError::Invalid("more replies than numbers"))?;
+        let first = session
+            .last_reply_seq
+            .0
+            .checked_sub(count as u64)
+            .ok_or(CodecError::Invalid("more replies than numbers"))?;
         for number in 0..count as u64 {
             let (command_seq, code, body) = (input.u64()?, input.u32()?, input.owned()?);
             session.replies_bytes += body.len();
@@ -227,7 +233,8 @@ impl Mover {
     /// Time that may be used in `tick`.
     #[must_use]
     pub fn credit_at(&self, tick: Tick) -> u32 {
-        let gained = tick.0.saturating_sub(self.credit_tick.0).saturating_mul(TICK_MS).saturating_add(u64::from(self.credit_ms));
+        let gained =
+            tick.0.saturating_sub(self.credit_tick.0).saturating_mul(TICK_MS).saturating_add(u64::from(self.credit_ms));
         gained.min(u64::from(MOVE_CREDIT_MAX_MS)) as u32
     }
 

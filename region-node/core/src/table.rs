@@ -90,14 +90,16 @@ impl<T: Row> Table<T> {
 
     /// All rows by ascending slot.
     pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        self.chunks.iter().enumerate().filter_map(|(number, chunk)| chunk.as_ref().map(|chunk| (number, chunk))).flat_map(
-            |(number, chunk)| {
+        self.chunks
+            .iter()
+            .enumerate()
+            .filter_map(|(number, chunk)| chunk.as_ref().map(|chunk| (number, chunk)))
+            .flat_map(|(number, chunk)| {
                 chunk
                     .iter()
                     .enumerate()
                     .filter_map(move |(at, row)| row.as_ref().map(|row| ((number * CHUNK_ROWS + at) as u32, row)))
-            },
-        )
+            })
     }
 
     /// Whether `slot` was written since the last [`Table::settle`].

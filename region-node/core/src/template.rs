@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use marchland_proto::storage::{Admit, ChannelMessage, Expel, Genesis, RegionEntry, TickEntry, channel_message, region_entry};
+use marchland_proto::storage::{
+    Admit, ChannelMessage, Expel, Genesis, RegionEntry, TickEntry, channel_message, region_entry,
+};
 use marchland_types::{EntityId, GroupId, LogIndex, WorldId};
 use prost::Message as _;
 

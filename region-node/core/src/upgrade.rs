@@ -142,7 +142,10 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;
     let tick = TickEntry { now_ms: region.now_ms() + TICK_MS, ..TickEntry::default() };
-    apply_whole(&mut region, &RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Tick(tick)) }.encode_to_vec())
+    apply_whole(
+        &mut region,
+        &RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Tick(tick)) }.encode_to_vec(),
+    )
 }
 
 /// Applies an entry. A handler that panics counts, also one that a region would go on without.

@@ -110,7 +110,8 @@ impl<G: Game> RegionView<G> {
         reply.characters.sort_unstable();
         reply.sessions.sort_by_key(|session| session.character);
         let hashes = self.state.hashes(true, &mut Writer::new());
-        reply.components = hashes.into_iter().map(|(name, hash)| cluster::ComponentHash { name: name.into(), hash }).collect();
+        reply.components =
+            hashes.into_iter().map(|(name, hash)| cluster::ComponentHash { name: name.into(), hash }).collect();
         reply
     }
 

@@ -49,7 +49,14 @@ fn serve(hub: &mut Hub, edge: u64, character: u64) {
 }
 
 fn stamp(tick: u64) -> Stamp {
-    Stamp { tick: Tick(tick), index: LogIndex(tick), server_ms: tick * 50, time_rate: 100, next_in: None, map_epoch: MapEpoch(3) }
+    Stamp {
+        tick: Tick(tick),
+        index: LogIndex(tick),
+        server_ms: tick * 50,
+        time_rate: 100,
+        next_in: None,
+        map_epoch: MapEpoch(3),
+    }
 }
 
 fn hub() -> Hub {
@@ -61,7 +68,10 @@ fn cell(x: i16) -> CellId {
 }
 
 fn walk(slot: u32, to: i16, from: Option<i16>) -> TickChanges {
-    TickChanges { moved: vec![(Motion { slot, ..Motion::default() }, cell(to), from.map(cell))], ..TickChanges::default() }
+    TickChanges {
+        moved: vec![(Motion { slot, ..Motion::default() }, cell(to), from.map(cell))],
+        ..TickChanges::default()
+    }
 }
 
 fn next(out: &mut mpsc::Receiver<NodeToEdge>) -> RegionBatch {
@@ -205,13 +215,18 @@ fn who_follows_a_character_hears_where_it_went_and_that_it_came() {
     next(&mut batches);
 
     // It comes from elsewhere: everything that is kept for it follows, to whoever waits for it.
-    hub.publish(stamp(2), TickChanges { arrived: vec![CharacterId(5), CharacterId(6)], ..TickChanges::default() }, &Place);
+    hub.publish(
+        stamp(2),
+        TickChanges { arrived: vec![CharacterId(5), CharacterId(6)], ..TickChanges::default() },
+        &Place,
+    );
     let batch = next(&mut batches);
     assert_eq!(batch.sessions.iter().map(|s| s.character).collect::<Vec<_>>(), [5]);
 
     // It goes: its entity is handed over and has not just left.
     let handed = HandedOff { slot: 3, entity: 9, move_number: 2, to_group: 4 };
-    let gone_on = [5, 6].map(|character| SessionMoved { character, move_number: 2, ..SessionMoved::default() }).to_vec();
+    let gone_on =
+        [5, 6].map(|character| SessionMoved { character, move_number: 2, ..SessionMoved::default() }).to_vec();
     hub.publish(stamp(3), TickChanges { handed: vec![(handed, cell(1))], gone_on, ..TickChanges::default() }, &Place);
     let batch = next(&mut batches);
     assert_eq!((batch.cells[0].handed.as_slice(), batch.cells[0].left.len()), ([handed].as_slice(), 0));
@@ -240,8 +255,12 @@ fn an_edge_is_told_nothing_of_players_whose_secret_it_has_not() {
     hub.prove(EdgeId(2), CharacterId(10), &[9; 32], &Place);
     assert!(hub.speaks_for(EdgeId(1), CharacterId(10), &Place) && !hub.speaks_for(EdgeId(2), CharacterId(10), &Place));
     let tag_of = |hash: [u8; 32]| SecretTag::of_hash(&hash).0;
-    let answer =
-        |code: Code, hash| AttachAnswer { character: 10, code: code as u32, secret_tag: tag_of(hash), ..AttachAnswer::default() };
+    let answer = |code: Code, hash| AttachAnswer {
+        character: 10,
+        code: code as u32,
+        secret_tag: tag_of(hash),
+        ..AttachAnswer::default()
+    };
     let changes = TickChanges {
         own: vec![OwnState { character: 10, ..OwnState::default() }],
         sessions: vec![SessionBatch { character: 10, ..SessionBatch::default() }],

@@ -58,7 +58,9 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
 
     fn deliver(self: Arc<Self>, messages: Vec<ChannelMessage>) -> BoxFuture<'static, DeliverOutcome> {
         Box::pin(async move {
-            let Ok(waiting) = self.run(move |replica| replica.deliver(messages)).await else { return DeliverOutcome::Busy };
+            let Ok(waiting) = self.run(move |replica| replica.deliver(messages)).await else {
+                return DeliverOutcome::Busy;
+            };
             self.outlets.demand.notify_one();
             if waiting.is_ok() {
                 self.outlets.delivered.notify_one();

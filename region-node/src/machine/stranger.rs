@@ -45,7 +45,12 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
 
     /// The state has these rules: the replica has none from here on, and waits for one that this build can go on from. `durable` is what the
     /// newest checkpoint holds.
-    pub(super) async fn leave_off(&self, rules: RulesId, durable: Applied, refused: Option<String>) -> Result<(), MachineFault> {
+    pub(super) async fn leave_off(
+        &self,
+        rules: RulesId,
+        durable: Applied,
+        refused: Option<String>,
+    ) -> Result<(), MachineFault> {
         *lock(&self.whole) = durable.position.is_some().then(|| durable.clone());
         *lock(&self.durable) = durable;
         *lock(&self.halted) = None;
@@ -116,7 +121,12 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     }
 
     /// Takes a state with other rules. It is loaded if it waits for this build's, and these can take it over.
-    pub(super) async fn install_strange(&self, bytes: Bytes, facts: StateFacts, applied: Applied) -> Result<(), MachineFault> {
+    pub(super) async fn install_strange(
+        &self,
+        bytes: Bytes,
+        facts: StateFacts,
+        applied: Applied,
+    ) -> Result<(), MachineFault> {
         self.write_at_last(|| self.write_as_it_came(bytes.clone(), facts, applied.clone())).await?;
         point!("rules.state_stored");
         let own = RulesId::of(&*self.game);

@@ -69,7 +69,9 @@ impl<G: Game> Replica<G> {
             Ok(Ok(())) => {}
             // Two leaders, or one that was not sure, each proposed to make the region. The first made it.
             Ok(Err(ApplyFault::SecondGenesis { .. })) => self.effects.clear(),
-            Ok(Err(fault @ (ApplyFault::Panicked { .. } | ApplyFault::Malformed { .. } | ApplyFault::UnknownBody { .. }))) => {
+            Ok(Err(
+                fault @ (ApplyFault::Panicked { .. } | ApplyFault::Malformed { .. } | ApplyFault::UnknownBody { .. }),
+            )) => {
                 let said = self.region.take_last_panic().map_or_else(String::new, |(_, text)| format!(": {text}"));
                 return Err(self.halts(position, &format!("{fault}{said}")));
             }
@@ -81,7 +83,10 @@ impl<G: Game> Replica<G> {
                 return Err(MachineFault { group: self.group, reason: format!("entry {position}: {fault}") }.into());
             }
             Err(panic) => {
-                let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+                let text = panic
+                    .downcast_ref::<&str>()
+                    .copied()
+                    .or_else(|| panic.downcast_ref::<String>().map(String::as_str));
                 return Err(self.halts(position, &format!("panicked: {}", text.unwrap_or("no text"))));
             }
         }

@@ -45,7 +45,8 @@ impl<G: Game> Replica<G> {
         let (hub, source) = (&mut self.hub, Source(&self.region));
         // Before it unfollows them. The region checks a secret's tag; an edge of an earlier version names none.
         let names_its_own = |order: &DetachOrder| {
-            SecretTag(order.secret_tag) != SecretTag::UNSAID || hub.speaks_for(edge, CharacterId(order.character), &source)
+            SecretTag(order.secret_tag) != SecretTag::UNSAID
+                || hub.speaks_for(edge, CharacterId(order.character), &source)
         };
         let detaches: Vec<_> = message.detaches.into_iter().filter(names_its_own).collect();
         if hub.is_unaware(edge) {
@@ -67,7 +68,8 @@ impl<G: Game> Replica<G> {
         // An attach counts from its tick on, so it stands before the inputs that follow it.
         message.attaches.into_iter().for_each(|order| self.backlog.attach(order));
         // What an edge gives too early it gives again, with an attach.
-        let own = message.inputs.into_iter().filter(|inputs| hub.speaks_for(edge, CharacterId(inputs.character), &source));
+        let own =
+            message.inputs.into_iter().filter(|inputs| hub.speaks_for(edge, CharacterId(inputs.character), &source));
         own.for_each(|inputs| self.backlog.session(inputs));
         detaches.into_iter().for_each(|order| self.backlog.detach(order));
     }

@@ -59,7 +59,8 @@ impl<G: Game> Replica<G> {
             }
             changes.moved.push((moved.motion, moved.cell, crossed));
         }
-        let handed: BTreeMap<u32, HandedOff> = self.effects.handed.iter().map(|handed| (handed.slot, *handed)).collect();
+        let handed: BTreeMap<u32, HandedOff> =
+            self.effects.handed.iter().map(|handed| (handed.slot, *handed)).collect();
         for gone in &self.effects.vanished {
             match handed.get(&gone.slot).filter(|handed| handed.entity == gone.entity) {
                 Some(handed) => changes.handed.push((wire(handed), gone.cell)),

@@ -66,7 +66,8 @@ async fn an_edge_that_has_not_the_secret_neither_plays_nor_ends_a_session() {
     replica.clone().edge_message(own, says(own, Some(secret_of(ADA, 1))));
     replica.clone().edge_message(stranger, says(stranger, None));
     let tick = next_tick(&replica).await;
-    let from: Vec<u64> = tick.sessions.iter().flat_map(|session| &session.inputs).map(|input| input.client_tick).collect();
+    let from: Vec<u64> =
+        tick.sessions.iter().flat_map(|session| &session.inputs).map(|input| input.client_tick).collect();
     assert_eq!(from, [own.0]);
     replica.clone().edge_message(own, leaves);
     assert_eq!(next_tick(&replica).await.detaches, [farewell]);

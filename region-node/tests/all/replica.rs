@@ -14,12 +14,15 @@ use marchland_region::{
 };
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, EntityId, Game, OpenGround, Order, Refusal, Registry, Spawn, skip_entry,
+    Action, BadParameters, CharacterId, Context, EntityId, Game, OpenGround, Order, Refusal, Registry, Spawn,
+    skip_entry,
 };
 use marchland_storage::checkpoint::{CheckpointOptions, Checkpoints};
 use marchland_storage::disk::{Disk, SimDisk};
 use marchland_types::seam::Clock;
-use marchland_types::{CutNumber, GroupId, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term, WorldId};
+use marchland_types::{
+    CutNumber, GroupId, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term, WorldId,
+};
 use tokio::time::timeout;
 
 /// An order that makes the next tick panic.
@@ -156,7 +159,8 @@ async fn a_tick_that_panics_halts_its_region_and_is_skipped_from_a_checkpoint_or
     let executor = ThreadExecutor::start(1).unwrap();
     // A panic that is told with its backtrace takes its time.
     let budget = StepBudget::default();
-    let (replica, other) = (replica(1, &executor, &Arc::default(), budget), replica(1, &executor, &Arc::default(), budget));
+    let (replica, other) =
+        (replica(1, &executor, &Arc::default(), budget), replica(1, &executor, &Arc::default(), budget));
     let mut log = Log::new();
     for replica in [&replica, &other] {
         replica.restored().await.unwrap();
@@ -215,7 +219,8 @@ async fn a_rule_that_does_not_return_is_given_up_and_others_on_its_worker_go_on(
 
     // The one worker serves the other region, and this one's questions.
     log.0.tick();
-    let rest = [log.entry(LogIndex(at.0 + 1))].map(|entry| Entry { position: Position { index: at, ..entry.position }, ..entry });
+    let rest = [log.entry(LogIndex(at.0 + 1))]
+        .map(|entry| Entry { position: Position { index: at, ..entry.position }, ..entry });
     timeout(WITHIN, other.apply(rest.to_vec())).await.expect("the worker is free").unwrap();
     timeout(WITHIN, stuck.clone().inspect(CutNumber(0))).await.expect("the worker is free");
 

@@ -11,7 +11,8 @@ use marchland_raft::{Entry, Fit, Machine, Payload};
 use marchland_region::{GhostPosts, RegionMachine, RegionMachineOptions, RegionPort, StepBudget, ThreadExecutor};
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, EntityId, Game, OpenGround, Refusal, Registry, RulesId, Spawn, order_rules,
+    Action, BadParameters, CharacterId, Context, EntityId, Game, OpenGround, Refusal, Registry, RulesId, Spawn,
+    order_rules,
 };
 use marchland_storage::checkpoint::{CheckpointOptions, Checkpoints};
 use marchland_storage::disk::SimDisk;
@@ -77,7 +78,8 @@ fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
             region: RegionId(1),
             replica: ReplicaId::new(NodeId(1), Incarnation(1)),
             genesis: Genesis::default(),
-            checkpoints: Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default()).unwrap(),
+            checkpoints: Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default())
+                .unwrap(),
             executor: ThreadExecutor::start(1).unwrap(),
             clock: Still,
             build: "test".into(),

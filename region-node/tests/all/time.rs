@@ -122,8 +122,14 @@ impl Owner {
             let (group, min_x) = (GroupId::region(WORLD, RegionId(region)).0, (region - 1) as f32 * 100.0);
             Neighbour { region, group, min_x, min_z: 0.0, max_x: min_x + 100.0, max_z: 100.0 }
         });
-        let genesis =
-            Genesis { world: WORLD.0, region: 1, rules_version: 1, map_epoch: 1, map: map.collect(), ..Genesis::default() };
+        let genesis = Genesis {
+            world: WORLD.0,
+            region: 1,
+            rules_version: 1,
+            map_epoch: 1,
+            map: map.collect(),
+            ..Genesis::default()
+        };
         let clock = Hand::default();
         clock.set(agreed_ms);
         let replica = Arc::new(RegionMachine::new(
@@ -284,7 +290,9 @@ async fn a_delivery_to_a_slow_region_is_taken_early_and_the_next_tick_is_at_full
     owner.tick().await;
     let propose = async |owner: &mut Owner| {
         let Next::Propose(entry, then) = owner.replica.next().await else { panic!("it is awake") };
-        let Some(region_entry::Body::Tick(tick)) = RegionEntry::decode(entry.clone()).unwrap().body else { panic!("no tick") };
+        let Some(region_entry::Body::Tick(tick)) = RegionEntry::decode(entry.clone()).unwrap().body else {
+            panic!("no tick")
+        };
         owner.apply(Payload::Command(entry)).await;
         (tick, then.as_millis() as u64)
     };
@@ -292,7 +300,8 @@ async fn a_delivery_to_a_slow_region_is_taken_early_and_the_next_tick_is_at_full
     assert_eq!(then_ms, 5 * TICK_MS, "nobody is there");
 
     owner.clock.pass(60);
-    let message = ChannelMessage { from_group: GroupId::region(WORLD, RegionId(2)).0, seq: 1, ..ChannelMessage::default() };
+    let message =
+        ChannelMessage { from_group: GroupId::region(WORLD, RegionId(2)).0, seq: 1, ..ChannelMessage::default() };
     tokio::spawn(owner.replica.clone().deliver(vec![message]));
     tokio::time::timeout(Duration::from_secs(10), owner.replica.delivered()).await.expect("the ticker is told");
     let (early, then_ms) = propose(&mut owner).await;

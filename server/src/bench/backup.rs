@@ -46,10 +46,14 @@ pub(super) async fn run(args: &BackupArgs, dir: &Path) -> anyhow::Result<Outcome
     restore.args(["restore", "--name", "copy", "--from"]).arg(&backups).arg("--data").arg(&copy).stdout(Stdio::null());
     ensure!(restore.status().await?.success(), "the backup is not restored with equal hashes");
     let asked = Asked { data: copy, base_port: Some(plan.base_port), ..Asked::default() };
-    let check =
-        async |servers: &mut LocalCluster| Ok(verify(Cluster::of(&servers.ready())?.admin(), Duration::from_secs(60)).await?);
+    let check = async |servers: &mut LocalCluster| {
+        Ok(verify(Cluster::of(&servers.ready())?.admin(), Duration::from_secs(60)).await?)
+    };
     let verdict = on_cluster(asked, check).await?;
-    ensure!(verdict.sound() && verdict.characters == args.characters + u64::from(args.players), "the copy: {verdict:?}");
+    ensure!(
+        verdict.sound() && verdict.characters == args.characters + u64::from(args.players),
+        "the copy: {verdict:?}"
+    );
     outcome.results["restored_and_verified_s"] = began.elapsed().as_secs_f64().into();
     Ok(outcome)
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::Args;
-use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate};
+use marchland_proto::net::{
+    ClusterSecurity, PeerIdentity, Role, TokioTransport, make_authority, make_node_certificate,
+};
 use marchland_raft::testkit::{CommitFigures, commit_latencies};
 use marchland_storage::disk::RealDisk;
 use marchland_storage::log::{LogOptions, SharedLog};

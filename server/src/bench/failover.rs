@@ -196,7 +196,12 @@ async fn rounds_of(
     let everybody = async || {
         let began = Instant::now();
         while counters.here() < players as u64 {
-            ensure!(began.elapsed() < JOIN_WITHIN, "{} of {players} players after {} s", counters.here(), JOIN_WITHIN.as_secs());
+            ensure!(
+                began.elapsed() < JOIN_WITHIN,
+                "{} of {players} players after {} s",
+                counters.here(),
+                JOIN_WITHIN.as_secs()
+            );
             sleep(Duration::from_millis(50)).await;
         }
         Ok(())

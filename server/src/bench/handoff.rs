@@ -191,9 +191,17 @@ fn outcome(args: &HandoffArgs, seen: &Seen) -> anyhow::Result<Outcome> {
     let doubled = report.commands_duplicated + seen.most(|v| v.duplicated_items + v.characters_in_two_places);
     let wrong = lost + doubled + report.rollbacks + seen.most(|v| v.divergent);
     let complaints = report.complaints.join("; ");
-    ensure!(wrong == 0, "{lost} lost, {doubled} doubled, {} rollbacks: {:?}; {complaints}", report.rollbacks, seen.verdicts);
+    ensure!(
+        wrong == 0,
+        "{lost} lost, {doubled} doubled, {} rollbacks: {:?}; {complaints}",
+        report.rollbacks,
+        seen.verdicts
+    );
     let longest_ms = report.frame_gap_ms.max;
-    ensure!(longest_ms <= BLACKOUT_MAX_MS, "a player saw nothing for {longest_ms} ms, at most {BLACKOUT_MAX_MS}: {complaints}");
+    ensure!(
+        longest_ms <= BLACKOUT_MAX_MS,
+        "a player saw nothing for {longest_ms} ms, at most {BLACKOUT_MAX_MS}: {complaints}"
+    );
     let ground = args.open_ground_m.map_or("map".to_owned(), |side_m| format!("open, {side_m} m"));
     Ok(Outcome {
         name: "handoff",
@@ -235,7 +243,10 @@ fn outcome(args: &HandoffArgs, seen: &Seen) -> anyhow::Result<Outcome> {
         }),
         ratios: [
             ("crossing_p99_to_limit".to_owned(), report.crossing_ms.p99 as f64 / limit_ms as f64),
-            ("crossing_p99_to_frame_gap_p99".to_owned(), report.crossing_ms.p99 as f64 / report.frame_gap_ms.p99.max(1) as f64),
+            (
+                "crossing_p99_to_frame_gap_p99".to_owned(),
+                report.crossing_ms.p99 as f64 / report.frame_gap_ms.p99.max(1) as f64,
+            ),
         ]
         .into(),
     })

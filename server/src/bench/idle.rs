@@ -137,7 +137,8 @@ pub(super) async fn run(args: &IdleArgs, dir: &Path, talk: bool) -> anyhow::Resu
     ensure!((1..=3600).contains(&args.seconds), "--seconds must be between 1 and 3600");
     ensure!((1..=1000).contains(&args.wakes), "--wakes must be between 1 and 1000");
     let one = cluster(args, GridConfig::default(), &dir.join("one"), talk).await.context("with one region")?;
-    let many = cluster(args, grid, &dir.join("many"), talk).await.with_context(|| format!("with {} regions", args.regions))?;
+    let many =
+        cluster(args, grid, &dir.join("many"), talk).await.with_context(|| format!("with {} regions", args.regions))?;
     ensure!(many.asleep > 0, "no region slept: nothing was measured");
     let replicas_more = f64::from(args.regions - 1);
     let mut results = serde_json::to_value(&many)?;
@@ -230,7 +231,11 @@ async fn until_all_sleep(cluster: &Cluster, regions: usize) -> anyhow::Result<()
         if asleep == regions {
             return Ok(());
         }
-        ensure!(began.elapsed() < SLEEP_WITHIN, "{asleep} of {regions} regions sleep after {} s", SLEEP_WITHIN.as_secs());
+        ensure!(
+            began.elapsed() < SLEEP_WITHIN,
+            "{asleep} of {regions} regions sleep after {} s",
+            SLEEP_WITHIN.as_secs()
+        );
         sleep(Duration::from_secs(1)).await;
     }
 }
@@ -259,7 +264,8 @@ async fn walk(players: usize, targets: &[Target]) -> anyhow::Result<Option<Bots>
     if players == 0 {
         return Ok(None);
     }
-    let options = BotOptions { count: players, targets: targets.to_vec(), behaviour: Behaviour::Wander, ..BotOptions::default() };
+    let options =
+        BotOptions { count: players, targets: targets.to_vec(), behaviour: Behaviour::Wander, ..BotOptions::default() };
     let bots = Bots::start(options)?;
     bots.until_here(JOIN_WITHIN).await?;
     Ok(Some(bots))
@@ -271,14 +277,24 @@ async fn cpu_percent(pids: &[u32], seconds: u64, bar: &ProgressBar) -> anyhow::R
     let (before, began) = (read()?, Instant::now());
     pass(bar, seconds).await;
     let (after, elapsed_us) = (read()?, began.elapsed().as_micros() as f64);
-    let each: Vec<f64> = before.iter().zip(&after).map(|(before, after)| (after - before) / elapsed_us * 100.0).collect();
-    ensure!(!each.is_empty() && each.iter().all(|percent| *percent > 0.0), "nodes took no processor time: nothing was measured");
+    let each: Vec<f64> =
+        before.iter().zip(&after).map(|(before, after)| (after - before) / elapsed_us * 100.0).collect();
+    ensure!(
+        !each.is_empty() && each.iter().all(|percent| *percent > 0.0),
+        "nodes took no processor time: nothing was measured"
+    );
     Ok(PerNode { mean: each.iter().sum::<f64>() / each.len() as f64, max: each.iter().copied().fold(0.0, f64::max) })
 }
 
 /// Lets newcomers into the world, one after the other, and times how long those wait who come into a region that slept; or all, in a
 /// world of one region.
-async fn wake(wakes: u32, grid: GridConfig, cluster: &Cluster, targets: &[Target], bar: &ProgressBar) -> anyhow::Result<Times> {
+async fn wake(
+    wakes: u32,
+    grid: GridConfig,
+    cluster: &Cluster,
+    targets: &[Target],
+    bar: &ProgressBar,
+) -> anyhow::Result<Times> {
     let mut times = histogram();
     // Some come into regions that are awake, around players.
     for number in 0..wakes.saturating_mul(ATTEMPTS) {
@@ -342,7 +358,11 @@ async fn restart(servers: &mut LocalCluster, cluster: &Cluster, regions: usize) 
 }
 
 /// Waits until as many regions have owners as are wanted; returns how long ago it began then.
-async fn until_owned(cluster: &Cluster, began: Instant, is_enough: impl Fn(&BTreeSet<GroupId>) -> bool) -> anyhow::Result<u64> {
+async fn until_owned(
+    cluster: &Cluster,
+    began: Instant,
+    is_enough: impl Fn(&BTreeSet<GroupId>) -> bool,
+) -> anyhow::Result<u64> {
     loop {
         let owned: BTreeSet<GroupId> = owners_now(cluster.admin()).await.into_keys().collect();
         if is_enough(&owned) {
@@ -360,7 +380,10 @@ mod tests {
     #[test]
     fn grids_are_as_square_as_their_number_allows() {
         let of = |regions| grid_of(regions).map(|grid| grid.to_string()).ok();
-        assert_eq!((of(1000).as_deref(), of(64).as_deref(), of(6).as_deref()), (Some("40x25"), Some("8x8"), Some("3x2")));
+        assert_eq!(
+            (of(1000).as_deref(), of(64).as_deref(), of(6).as_deref()),
+            (Some("40x25"), Some("8x8"), Some("3x2"))
+        );
         assert_eq!((of(1), of(0), of(5000), of(997)), (None, None, None, None));
     }
 }

@@ -128,7 +128,8 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
         let token = fetch_token(&target.http, &name).await?;
         let began = Instant::now();
         let login = Login::SignIn { token, character_name: name };
-        let mut client = timeout(GIVEN_UP_AFTER, connect(target, &login)).await.context("no log-in in a quiet world")??;
+        let mut client =
+            timeout(GIVEN_UP_AFTER, connect(target, &login)).await.context("no log-in in a quiet world")??;
         quiet.record(began.elapsed().as_millis() as u64)?;
         client.goodbye().await?;
     }

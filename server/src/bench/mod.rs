@@ -213,7 +213,10 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// Measures on a cluster that is ready, and stops it whatever comes of that.
-async fn on_cluster<T>(asked: Asked, measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>) -> anyhow::Result<T> {
+async fn on_cluster<T>(
+    asked: Asked,
+    measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let mut servers = LocalCluster::start(Layout::open(asked, &SystemEntropy)?, None, None)?;
     let outcome = match servers.until_ready().await {
         Ok(()) => measure(&mut servers).await,
@@ -278,7 +281,8 @@ async fn owners_now(cluster: &AdminCluster) -> BTreeMap<GroupId, u32> {
     for node in &cluster.nodes {
         // A node that does not answer owns nothing that could be told.
         let Ok(status) = node.status().await else { continue };
-        owners.extend(status.groups.iter().filter(|group| group.owner).map(|group| (GroupId(group.group), status.node)));
+        owners
+            .extend(status.groups.iter().filter(|group| group.owner).map(|group| (GroupId(group.group), status.node)));
     }
     owners
 }

@@ -9,7 +9,8 @@ pub(super) fn cpu_us(pid: u32) -> io::Result<BTreeMap<String, f64>> {
     for entry in std::fs::read_dir(format!("/proc/{pid}/task"))? {
         let path = entry?.path();
         // A thread that ended between the two calls has no more to say.
-        let (Ok(name), Ok(stat)) = (std::fs::read_to_string(path.join("comm")), std::fs::read_to_string(path.join("schedstat")))
+        let (Ok(name), Ok(stat)) =
+            (std::fs::read_to_string(path.join("comm")), std::fs::read_to_string(path.join("schedstat")))
         else {
             continue;
         };

@@ -94,7 +94,8 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, t
     bots.begin_window(Window::Quiet);
     sleep(QUIET).await;
     let longest = LongestSync::default();
-    let (tally, syncs) = probed(dir, longest.clone(), operate(args, servers, cluster.admin(), &bots, &longest, talk)).await?;
+    let (tally, syncs) =
+        probed(dir, longest.clone(), operate(args, servers, cluster.admin(), &bots, &longest, talk)).await?;
     bots.begin_window(Window::Quiet);
     sleep(AFTERMATH).await;
     let [quiet, moved, redrawn, killed, of_nodes] =

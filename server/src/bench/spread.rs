@@ -114,7 +114,8 @@ async fn taken(args: &SpreadArgs, regions: u32, servers: &mut LocalCluster, talk
     let pids = servers.pids();
     let (ticks_before, cpu_before, began) = (ticks(&cluster, regions).await?, cpu(&pids)?, Instant::now());
     pass(&bar, args.seconds).await;
-    let (elapsed_s, cpu_after, ticks_after) = (began.elapsed().as_secs_f64(), cpu(&pids)?, ticks(&cluster, regions).await?);
+    let (elapsed_s, cpu_after, ticks_after) =
+        (began.elapsed().as_secs_f64(), cpu(&pids)?, ticks(&cluster, regions).await?);
     bar.finish_and_clear();
     let regions_by_players = by_players(&cluster).await;
     for bots in layers {
@@ -175,8 +176,10 @@ fn cpu(pids: &[u32]) -> anyhow::Result<(f64, f64)> {
 pub(super) async fn ticks(cluster: &Cluster, regions: u32) -> anyhow::Result<u64> {
     let view = cluster_status(cluster.admin()).await;
     let groups = view.nodes.iter().filter_map(|node| node.status.as_ref()).flat_map(|status| &status.groups);
-    let ticks: BTreeMap<&str, u64> =
-        groups.filter(|group| group.is_region() && group.owner).map(|group| (group.group.as_str(), group.tick)).collect();
+    let ticks: BTreeMap<&str, u64> = groups
+        .filter(|group| group.is_region() && group.owner)
+        .map(|group| (group.group.as_str(), group.tick))
+        .collect();
     let owned = ticks.len();
     ensure!(owned == regions as usize, "{owned} of {regions} regions had an owner when ticks were counted");
     Ok(ticks.values().sum())

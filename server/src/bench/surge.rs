@@ -57,12 +57,14 @@ struct Watch<'a> {
 
 impl Watch<'_> {
     async fn until(&mut self, what: &str, holds: impl Fn(&WorldView) -> bool) -> anyhow::Result<WorldView> {
-        let shape = |world: &WorldView| world.regions.iter().map(|region| (region.ground, region.owner)).collect::<Vec<_>>();
+        let shape =
+            |world: &WorldView| world.regions.iter().map(|region| (region.ground, region.owner)).collect::<Vec<_>>();
         let (end, mut held) = (Instant::now() + PHASE_WITHIN, 0);
         loop {
             let (world, status) = (operations::world_with_players(self.admin).await?, cluster_status(self.admin).await);
             let groups = status.nodes.iter().flat_map(|node| &node.status).flat_map(|node| &node.groups);
-            self.time_rates.extend(groups.filter(|group| group.owner && group.sessions > 0).map(|group| group.time_rate).min());
+            self.time_rates
+                .extend(groups.filter(|group| group.owner && group.sessions > 0).map(|group| group.time_rate).min());
             held = if holds(&world) { held + 1 } else { 0 };
             if held == HOLDS_FOR || self.panels.last().is_some_and(|(_, last)| shape(last) != shape(&world)) {
                 self.panels.push((self.began.elapsed(), world.clone()));
@@ -70,7 +72,11 @@ impl Watch<'_> {
             if held == HOLDS_FOR {
                 return Ok(world);
             }
-            ensure!(Instant::now() < end, "not within {PHASE_WITHIN:?}: {what}. The balancer: {}", world.balancer.advice);
+            ensure!(
+                Instant::now() < end,
+                "not within {PHASE_WITHIN:?}: {what}. The balancer: {}",
+                world.balancer.advice
+            );
             sleep(Duration::from_secs(1)).await;
         }
     }
@@ -78,14 +84,19 @@ impl Watch<'_> {
 
 pub(super) async fn run(args: &SurgeArgs, dir: &Path) -> anyhow::Result<Outcome> {
     let (grid, ground) = (GridConfig { columns: 2, rows: 2 }, GroundConfig::Open { side_m: 2.0 * REGION_M });
-    on_cluster((&ClusterPlan { grid, ground, ..plan("surge", dir)? }).into(), async |servers| measure(args, servers).await).await
+    on_cluster((&ClusterPlan { grid, ground, ..plan("surge", dir)? }).into(), async |servers| {
+        measure(args, servers).await
+    })
+    .await
 }
 
 async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Outcome> {
     let (cluster, players_max) = (Cluster::of(&servers.ready())?, args.players * 2 / 5);
     let (admin, bots) = (cluster.admin(), players(servers, args.players, Behaviour::Wander).await?);
-    let automatic = BalancerChange { mode: Some(Mode::Automatic.into()), players_max: Some(players_max), pause_s: None };
-    let order = OperationOrder { key: "on".into(), change: Some(Change::Balancer(automatic)), ..OperationOrder::default() };
+    let automatic =
+        BalancerChange { mode: Some(Mode::Automatic.into()), players_max: Some(players_max), pause_s: None };
+    let order =
+        OperationOrder { key: "on".into(), change: Some(Change::Balancer(automatic)), ..OperationOrder::default() };
     operations::order(admin, order, false).await?;
     let mut watch = Watch { admin, began: Instant::now(), panels: Vec::new(), time_rates: Vec::new() };
     let mut random = SmallRng::seed_from_u64(1);
@@ -93,7 +104,12 @@ async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Out
         [quarter % 2, quarter / 2].map(|at| at as f32 * REGION_M + random.random_range(MARGIN_M..REGION_M - MARGIN_M))
     };
     let corner = |world: &WorldView| -> Vec<_> {
-        world.regions.iter().filter(|region| region.ground.max_x.max(region.ground.max_z) <= REGION_M).cloned().collect()
+        world
+            .regions
+            .iter()
+            .filter(|region| region.ground.max_x.max(region.ground.max_z) <= REGION_M)
+            .cloned()
+            .collect()
     };
     bots.begin_window(Window::Quiet);
     watch.until("the baseline is measured", |_| true).await?;
@@ -146,9 +162,13 @@ fn picture(panels: &[(Duration, WorldView)]) -> String {
     ];
     for (at, (time, world)) in panels.iter().enumerate() {
         let (x, y, title) = (at % PANELS_IN_ROW * across + 12, at / PANELS_IN_ROW * down + 48, time.as_secs());
-        lines.push(format!("<g transform='translate({x} {y})'><text y='-10'>{title} s: {} regions</text>", world.regions.len()));
+        lines.push(format!(
+            "<g transform='translate({x} {y})'><text y='-10'>{title} s: {} regions</text>",
+            world.regions.len()
+        ));
         for region in &world.regions {
-            let (g, fill) = (region.ground, region.owner.map_or("white", |node| COLOURS[node as usize % COLOURS.len()]));
+            let (g, fill) =
+                (region.ground, region.owner.map_or("white", |node| COLOURS[node as usize % COLOURS.len()]));
             let dots: String = region.positions.iter().map(|[x, z]| format!("M{x:.0} {z:.0}h2")).collect();
             lines.push(format!(
                 "<path d='M{0} {1}H{2}V{3}H{0}Z' fill='{fill}' stroke='black'/>",

@@ -50,7 +50,8 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
     in_range(args.players, args.rounds)?;
     let maps = (1..=args.rounds as usize + 1).map(|edition| map(dir, edition)).collect::<anyhow::Result<Vec<_>>>()?;
     let content = format!("{:#018x}", FrontierMap::load(&maps[0])?.content_hash());
-    let plan = ClusterPlan { grid: REGIONS, map: Some(OwnMap { file: maps[0].clone(), content }), ..plan("upgrade", dir)? };
+    let plan =
+        ClusterPlan { grid: REGIONS, map: Some(OwnMap { file: maps[0].clone(), content }), ..plan("upgrade", dir)? };
     let servers = LocalCluster::start_awaiting_rules(Layout::open(&plan, &SystemEntropy)?)?;
     let round = std::cell::Cell::new(0);
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {
@@ -68,7 +69,12 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
             anyhow::Ok(node.restart()?)
         };
         let ((), upgraded) = tokio::try_join!(kill, give(cluster, first))?;
-        ensure!(upgraded.rules.version == round.get() as u64 + 1, "round {} brought rules {}", round.get(), upgraded.rules);
+        ensure!(
+            upgraded.rules.version == round.get() as u64 + 1,
+            "round {} brought rules {}",
+            round.get(),
+            upgraded.rules
+        );
         for node in (1..=3).filter(|node| *node != first) {
             // Stopping a node while another one starts would take the majority away.
             servers.until_ready().await?;

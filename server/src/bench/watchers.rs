@@ -37,7 +37,8 @@ pub(super) async fn run(args: &WatchersArgs, dir: &Path, talk: bool) -> anyhow::
         });
         Value::Object(each.collect())
     };
-    let ratios = measured[1..].iter().enumerate().map(|(i, m)| (format!("owner_{}_edges_to_1", i + 2), owner_us_per_s(m) / one));
+    let ratios =
+        measured[1..].iter().enumerate().map(|(i, m)| (format!("owner_{}_edges_to_1", i + 2), owner_us_per_s(m) / one));
     Ok(Outcome {
         name: "watchers",
         params: scene.params(),

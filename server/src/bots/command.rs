@@ -64,7 +64,8 @@ pub async fn run(args: BotsArgs) -> anyhow::Result<ExitCode> {
             (args.url.iter().enumerate().map(pair).collect::<anyhow::Result<Vec<_>>>()?, None)
         }
     };
-    let options = BotOptions { count: args.count, targets, authority, behaviour: args.behaviour, name: args.name.clone() };
+    let options =
+        BotOptions { count: args.count, targets, authority, behaviour: args.behaviour, name: args.name.clone() };
     let bots = Bots::start(options)?;
     let counters = bots.counters();
     let mut stop = std::pin::pin!(crate::signals::stop_requested()?);

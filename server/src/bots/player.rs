@@ -97,7 +97,9 @@ impl Player {
                         End::Stopped => break,
                         End::Lost(error) => {
                             truth.disconnected();
-                            self.shared.sent_away.fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
+                            self.shared
+                                .sent_away
+                                .fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
                             truth.figures.complain(format!("{}: connection lost: {error}", self.name));
                             next = self.named(&error).unwrap_or(next);
                             resume = Some(client.resume_key());
@@ -142,7 +144,10 @@ impl Player {
         }
         let login = match resume {
             Some(key) => Login::Resume(key.clone()),
-            None => Login::SignIn { token: token::fetch(&target.http, &self.name).await?, character_name: self.name.clone() },
+            None => Login::SignIn {
+                token: token::fetch(&target.http, &self.name).await?,
+                character_name: self.name.clone(),
+            },
         };
         Ok(PlayerClient::connect(&TokioTransport, &target.address, &self.options, &login).await?)
     }
@@ -243,7 +248,13 @@ impl Player {
     }
 
     /// One command: a step, or a grab at ore.
-    async fn act(&self, client: &mut Client, truth: &mut Truth, walk: &mut Walk, rng: &mut SmallRng) -> Result<(), ClientError> {
+    async fn act(
+        &self,
+        client: &mut Client,
+        truth: &mut Truth,
+        walk: &mut Walk,
+        rng: &mut SmallRng,
+    ) -> Result<(), ClientError> {
         let now = self.clock.monotonic();
         let own = client.view.own();
         let here = [own.x, own.z];
@@ -265,7 +276,8 @@ impl Player {
                         }
                     }
                     Behaviour::Wander | Behaviour::Gather | Behaviour::Crowd => {
-                        let goal = self.shared.goals.lock().unwrap_or_else(PoisonError::into_inner).get(self.number).copied();
+                        let goal =
+                            self.shared.goals.lock().unwrap_or_else(PoisonError::into_inner).get(self.number).copied();
                         walk.step(rng, here, goal.or(vein.filter(|(_, d)| *d >= REACH_M).map(|(at, _)| at)));
                     }
                 }

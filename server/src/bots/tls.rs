@@ -13,7 +13,8 @@ const SERVER_NAME: &str = "marchland.cluster";
 
 /// Checks players' TLS against the certificate of a development cluster.
 pub fn player_tls(authority: &Path) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
-    let pem = marchland_types::text::read_unmarked(authority).with_context(|| format!("cannot read {}", authority.display()))?;
+    let pem = marchland_types::text::read_unmarked(authority)
+        .with_context(|| format!("cannot read {}", authority.display()))?;
     let mut roots = rustls::RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(&pem) {
         roots.add(certificate.context("not a certificate")?)?;

@@ -21,7 +21,9 @@ struct Minted {
 /// Asks the node at `http` (`http://host:port`) for a token of `account`.
 pub async fn fetch(http: &str, account: &str) -> anyhow::Result<String> {
     let body = page(http, &format!("/play/token?name={account}")).await?;
-    Ok(serde_json::from_str::<Minted>(&body).with_context(|| format!("{http} answered something else than a token"))?.token)
+    Ok(serde_json::from_str::<Minted>(&body)
+        .with_context(|| format!("{http} answered something else than a token"))?
+        .token)
 }
 
 /// The map that the node at `http` gives out.

@@ -94,7 +94,12 @@ impl Ways {
         Vec::new()
     }
 
-    fn way(&self, came_from: &std::collections::BTreeMap<[i32; 2], [i32; 2]>, end: [i32; 2], start: [i32; 2]) -> Vec<[f32; 2]> {
+    fn way(
+        &self,
+        came_from: &std::collections::BTreeMap<[i32; 2], [i32; 2]>,
+        end: [i32; 2],
+        start: [i32; 2],
+    ) -> Vec<[f32; 2]> {
         let mut way = Vec::new();
         let mut tile = end;
         while tile != start {
@@ -144,7 +149,8 @@ mod tests {
                 solid[z * 8 + x] = u8::from(z == 0);
             }
         }
-        let json = serde_json::json!({ "width": 8, "tile_m": 2.0, "solid": solid, "columns": 2, "rows": 1 }).to_string();
+        let json =
+            serde_json::json!({ "width": 8, "tile_m": 2.0, "solid": solid, "columns": 2, "rows": 1 }).to_string();
         let ways = Ways::parse(&json).unwrap();
         let way = ways.over_a_border([9.0, 5.0]);
         assert!(way.iter().any(|at| at[1] > 14.0), "through the gap: {way:?}");

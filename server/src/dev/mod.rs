@@ -77,11 +77,19 @@ pub async fn run(args: DevArgs) -> anyhow::Result<()> {
 }
 
 /// Builds the game as it is saved, and has it take the world over.
-async fn follow(project: &Project, server: &mut Server, saved_ms: Option<u64>, clock: SystemClock) -> anyhow::Result<()> {
+async fn follow(
+    project: &Project,
+    server: &mut Server,
+    saved_ms: Option<u64>,
+    clock: SystemClock,
+) -> anyhow::Result<()> {
     let since = |begun_ms: u64| clock.wall_ms().saturating_sub(begun_ms) as f64 / 1000.0;
     let begun_ms = clock.wall_ms();
     let Some(program) = project.build().await? else {
-        println!("it does not compile; {}", if server.runs() { "the world goes on as it is" } else { "save it when it should" });
+        println!(
+            "it does not compile; {}",
+            if server.runs() { "the world goes on as it is" } else { "save it when it should" }
+        );
         return Ok(());
     };
     let built = since(begun_ms);

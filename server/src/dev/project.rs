@@ -100,11 +100,16 @@ mod tests {
     #[test]
     fn cargo_names_the_program_and_what_it_is_made_of() {
         let artifact = |name: &str, executable: &str| {
-            format!(r#"{{"reason":"compiler-artifact","target":{{"name":"{name}","kind":["bin"]}},"executable":{executable}}}"#)
+            format!(
+                r#"{{"reason":"compiler-artifact","target":{{"name":"{name}","kind":["bin"]}},"executable":{executable}}}"#
+            )
         };
         let (library, game) = (artifact("rules", "null"), artifact("game", r#""/built/game""#));
         let said = |lines: &[&str]| program(format!("{}\nno JSON\n", lines.join("\n")).as_bytes());
-        assert_eq!(said(&[&library, &game, r#"{"reason":"build-finished","success":true}"#]).unwrap(), Path::new("/built/game"));
+        assert_eq!(
+            said(&[&library, &game, r#"{"reason":"build-finished","success":true}"#]).unwrap(),
+            Path::new("/built/game")
+        );
         assert!(said(&[&library]).unwrap_err().to_string().contains("no program"));
         let other = artifact("tool", r#""/built/tool""#);
         assert!(said(&[&game, &other]).unwrap_err().to_string().contains("--bin game or --bin tool"));

@@ -219,7 +219,9 @@ impl<'a, G: Game> Engine<'a, G> {
     /// Applies a command; what it was, if not what it says.
     fn apply(&mut self, index: LogIndex, bytes: &[u8]) -> anyhow::Result<Option<&'static str>> {
         if self.skipped.contains(&index) {
-            self.region.skip_into(index, bytes, &mut self.effects).with_context(|| format!("entry {index}, to be skipped"))?;
+            self.region
+                .skip_into(index, bytes, &mut self.effects)
+                .with_context(|| format!("entry {index}, to be skipped"))?;
             return Ok(Some("skipped"));
         }
         match self.region.apply_into(index, bytes, &mut self.effects) {
@@ -263,7 +265,8 @@ impl<'a, G: Game> Engine<'a, G> {
         for index in (index.0..index.0 + LOOK_AHEAD).map(LogIndex) {
             let Some(logged) = self.source.history.entry(index)? else { return Ok(()) };
             if let Payload::Command(bytes) = logged_entry(&logged)?.payload
-                && let Some(region_entry::Body::Tick(told)) = RegionEntry::decode(bytes).ok().and_then(|entry| entry.body)
+                && let Some(region_entry::Body::Tick(told)) =
+                    RegionEntry::decode(bytes).ok().and_then(|entry| entry.body)
             {
                 self.compare(&told, index);
             }

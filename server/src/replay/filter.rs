@@ -47,7 +47,9 @@ impl Filter {
     }
 
     fn concerns(&self, entity: Option<EntityId>, items: &[ItemReport]) -> bool {
-        let holds = |item: &ItemReport| entity.is_some_and(|entity| [item.from.entity, item.to.entity].contains(&Some(entity.0)));
+        let holds = |item: &ItemReport| {
+            entity.is_some_and(|entity| [item.from.entity, item.to.entity].contains(&Some(entity.0)))
+        };
         items.iter().any(|item| Some(item.item) == self.item || holds(item))
     }
 

@@ -115,7 +115,10 @@ pub fn main<G: Game>(args: &ReplayArgs, serve: Serve<G>) -> anyhow::Result<ExitC
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
-    error.chain().filter_map(|cause| cause.downcast_ref::<std::io::Error>()).any(|io| io.kind() == ErrorKind::BrokenPipe)
+    error
+        .chain()
+        .filter_map(|cause| cause.downcast_ref::<std::io::Error>())
+        .any(|io| io.kind() == ErrorKind::BrokenPipe)
 }
 
 fn failure(summary: &Summary) -> Option<String> {

@@ -53,7 +53,8 @@ impl<W: Write> Output for Text<W> {
             Some(path) => format!("the state after tick {} in {path}", header.start_tick),
             None => "the beginning of the world".to_owned(),
         };
-        writeln!(self.0, "region {region} of world {world}, from the folder of node {node}, {folder}").context(UNWRITTEN)?;
+        writeln!(self.0, "region {region} of world {world}, from the folder of node {node}, {folder}")
+            .context(UNWRITTEN)?;
         writeln!(self.0, "rules {rules_version}, content {content_hash}; begins with {from}").context(UNWRITTEN)?;
         match &header.item {
             Some(item) => writeln!(self.0, "there, {item}").context(UNWRITTEN),
@@ -118,7 +119,9 @@ fn lines(out: &mut impl Write, report: &EntryReport) -> std::io::Result<()> {
         let (character, epoch, attach) = (session.character, session.epoch, session.attach);
         writeln!(out, "  character {character}, session {epoch}, attach {attach}: {} ({})", session.what, session.why)?;
     }
-    for (entities, what) in [(&report.appeared, "appears"), (&report.changed, "looks different"), (&report.vanished, "leaves")] {
+    for (entities, what) in
+        [(&report.appeared, "appears"), (&report.changed, "looks different"), (&report.vanished, "leaves")]
+    {
         for entity in entities {
             writeln!(out, "  {} (entity {}) {what}", entity.name, entity.entity)?;
         }
@@ -168,7 +171,11 @@ fn sum(out: &mut impl Write, summary: &Summary) -> std::io::Result<()> {
     }
     if let Some(mismatch) = &summary.mismatch {
         let (tick, recorded, replayed) = (mismatch.tick, mismatch.recorded, mismatch.replayed);
-        writeln!(out, "DIFFERS after tick {tick}: recorded {recorded} in {}, replayed {replayed}", mismatch.recorded_in)?;
+        writeln!(
+            out,
+            "DIFFERS after tick {tick}: recorded {recorded} in {}, replayed {replayed}",
+            mismatch.recorded_in
+        )?;
         let component = mismatch.component.as_deref().unwrap_or("not known: no checkpoint follows");
         writeln!(out, "first part that differs: {component}")?;
     }

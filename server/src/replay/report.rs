@@ -146,9 +146,11 @@ impl HolderReport {
         match holder {
             Holder::Nobody => Self { entity: None, dormant: None, name: "nobody".into() },
             Holder::Entity(entity) => Self { entity: Some(entity.0), dormant: None, name: name(entity.0) },
-            Holder::Dormant(character) => {
-                Self { entity: None, dormant: Some(character.0), name: format!("character {character}, not in the world") }
-            }
+            Holder::Dormant(character) => Self {
+                entity: None,
+                dormant: Some(character.0),
+                name: format!("character {character}, not in the world"),
+            },
         }
     }
 }

@@ -213,7 +213,11 @@ impl Source {
         let starts = self.starts();
         let Some(earliest) = starts.first() else {
             let damage = self.damage.first().map_or_else(String::new, |damage| format!(": {damage}"));
-            bail!("data folder {} has no checkpoint of {} from which its log goes on{damage}", self.folder.display(), self.group);
+            bail!(
+                "data folder {} has no checkpoint of {} from which its log goes on{damage}",
+                self.folder.display(),
+                self.group
+            );
         };
         let Some(from) = from else {
             let last_run = self.history.runs().last().map_or(LogIndex(0), |run| *run.start());

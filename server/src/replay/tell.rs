@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{StoredAction, TickEntry, stored_input};
-use marchland_region_core::{Action, Applied, Change, Deed, DeedOutcome, Effects, Game, Handler, ItemMove, Region, World};
+use marchland_region_core::{
+    Action, Applied, Change, Deed, DeedOutcome, Effects, Game, Handler, ItemMove, Region, World,
+};
 use marchland_types::EntityId;
 
 use super::filter::Filter;
 use super::report::{
-    CommandReport, DeedReport, EntityReport, EntryReport, HolderReport, ItemReport, MoveReport, PositionReport, SessionReport,
+    CommandReport, DeedReport, EntityReport, EntryReport, HolderReport, ItemReport, MoveReport, PositionReport,
+    SessionReport,
 };
 
 /// Bytes of an action that are shown when the game has no words for it.

@@ -85,7 +85,11 @@ impl NodeProcess {
                 false
             }
             Err(_) => {
-                tracing::error!(node = self.node, "node did not stop within {} s and was killed", STOP_WITHIN.as_secs());
+                tracing::error!(
+                    node = self.node,
+                    "node did not stop within {} s and was killed",
+                    STOP_WITHIN.as_secs()
+                );
                 if let Err(error) = self.child.kill().await {
                     tracing::error!(node = self.node, %error, "could not kill the node");
                 }

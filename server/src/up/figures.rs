@@ -43,7 +43,9 @@ impl Figures {
         self.every.tick().await;
         let (mut text, health) = self.cluster.look().await;
         for told in &health.findings {
-            if matches!(told.finding, Finding::Halted { .. } | Finding::Failed { .. }) && self.told.insert(told.cause.clone()) {
+            if matches!(told.finding, Finding::Halted { .. } | Finding::Failed { .. })
+                && self.told.insert(told.cause.clone())
+            {
                 self.say(&self.in_full(told));
             }
         }

@@ -31,8 +31,8 @@ use serde::{Deserialize, Serialize};
 use super::claim::{Claim, no_node_runs, ports_are_free};
 pub use super::plan::{Asked, ClusterPlan, OwnMap};
 use crate::config::{
-    AdminConfig, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig, NodeConfig, REALM_HOSTS,
-    RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WorldConfig,
+    AdminConfig, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig, NodeConfig,
+    REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WorldConfig,
 };
 
 const FORMAT: u32 = 1;
@@ -230,8 +230,12 @@ impl Layout {
         let (first, node) = (&self.nodes[0].1, self.nodes.len() as u32 + 1);
         let tls = first.edge.tls.is_some();
         let members = first.members.iter().cloned().chain([member(&self.cluster, node, tls)]).collect();
-        let config =
-            NodeConfig { node, join: true, listen: listen(&self.cluster, node), ..node_config(&self.cluster, 1, members, tls) };
+        let config = NodeConfig {
+            node,
+            join: true,
+            listen: listen(&self.cluster, node),
+            ..node_config(&self.cluster, 1, members, tls)
+        };
         let written = write_node(&self.data, &authority(&self.data, &self.cluster.cluster)?, &config)?;
         self.nodes.push(written.clone());
         Ok(written)
@@ -349,7 +353,12 @@ fn listen(cluster: &ClusterFile, k: u32) -> ListenConfig {
 
 fn member(cluster: &ClusterFile, k: u32, tls: bool) -> MemberConfig {
     let ListenConfig { grpc, http, ws } = listen(cluster, k);
-    MemberConfig { node: k, grpc, ws: format!("{}://{ws}", if tls { "wss" } else { "ws" }), http: Some(format!("http://{http}")) }
+    MemberConfig {
+        node: k,
+        grpc,
+        ws: format!("{}://{ws}", if tls { "wss" } else { "ws" }),
+        http: Some(format!("http://{http}")),
+    }
 }
 
 fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: bool) -> NodeConfig {
@@ -385,7 +394,8 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         storage: StorageConfig::default(),
         rules: RulesConfig::default(),
         edge: EdgeConfig {
-            tls: tls.then(|| crate::config::EdgeTlsConfig { certificate: "players.pem".into(), key: "players.key".into() }),
+            tls: tls
+                .then(|| crate::config::EdgeTlsConfig { certificate: "players.pem".into(), key: "players.key".into() }),
             ..EdgeConfig::default()
         },
         admin: Some(AdminConfig { token_file: "../admin.token".into() }),
@@ -413,7 +423,8 @@ fn write(path: &Path, bytes: &[u8], private: bool) -> Result<(), LayoutError> {
     let temporary = path.with_extension("new");
     let put = || {
         let mode = if private { 0o600 } else { 0o644 };
-        let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;
+        let mut file =
+            std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;
         file.write_all(bytes)?;
         file.sync_all()?;
         std::fs::rename(&temporary, path)

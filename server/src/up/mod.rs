@@ -149,12 +149,18 @@ impl LocalCluster {
     pub(crate) fn set_map(&mut self, map: &Path) -> anyhow::Result<()> {
         for (path, config) in &mut self.layout.nodes {
             config.world.map = Some(map.to_owned());
-            std::fs::write(&path, toml::to_string(&config)?).with_context(|| format!("cannot write {}", path.display()))?;
+            std::fs::write(&path, toml::to_string(&config)?)
+                .with_context(|| format!("cannot write {}", path.display()))?;
         }
         Ok(())
     }
 
-    fn start_with(layout: Layout, ready_file: Option<PathBuf>, pin: Option<usize>, awaits_rules: bool) -> anyhow::Result<Self> {
+    fn start_with(
+        layout: Layout,
+        ready_file: Option<PathBuf>,
+        pin: Option<usize>,
+        awaits_rules: bool,
+    ) -> anyhow::Result<Self> {
         let mut nodes = Vec::new();
         for (path, config) in &layout.nodes {
             let log = layout.data.join(format!("node-{}", config.node)).join("node.log");
@@ -307,9 +313,13 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     let view = cluster.ready();
     for node in &view.nodes {
         let world = if view.worlds.len() > 1 { format!("  world {}", node.world) } else { String::new() };
-        println!("node {}  pid {:<7} grpc {}  http {}  players {}{world}", node.id, node.pid, node.grpc, node.http, node.ws);
+        println!(
+            "node {}  pid {:<7} grpc {}  http {}  players {}{world}",
+            node.id, node.pid, node.grpc, node.http, node.ws
+        );
     }
-    let pages: Vec<_> = view.worlds.iter().filter_map(|w| view.of_world(w).next()).map(|n| format!("{}/play", n.http)).collect();
+    let pages: Vec<_> =
+        view.worlds.iter().filter_map(|w| view.of_world(w).next()).map(|n| format!("{}/play", n.http)).collect();
     println!("ready after {:.1} s; play at {}", started.elapsed().as_secs_f64(), pages.join(", "));
     let bots = start_bots(&view, args.bots)?;
     let data = cluster.layout.data.clone();
@@ -354,7 +364,8 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
 /// Players, as evenly over the worlds as they come out. Those of one world know nothing of the others.
 fn start_bots(view: &ReadyFile, count: usize) -> anyhow::Result<Vec<Bots>> {
     let worlds = view.worlds.len().max(1);
-    let shares = view.worlds.iter().enumerate().map(|(at, world)| (world, count / worlds + usize::from(at < count % worlds)));
+    let shares =
+        view.worlds.iter().enumerate().map(|(at, world)| (world, count / worlds + usize::from(at < count % worlds)));
     let start = |(world, count): (&String, usize)| {
         let targets = view.of_world(world).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
         Bots::start(BotOptions { count, targets, authority: Some(view.authority.clone()), ..BotOptions::default() })

@@ -31,7 +31,10 @@ pub struct OwnMap {
 
 impl OwnMap {
     fn describe(map: Option<&Self>) -> String {
-        map.map_or_else(|| "of the demo".to_owned(), |map| format!("{} with content {}", map.file.display(), map.content))
+        map.map_or_else(
+            || "of the demo".to_owned(),
+            |map| format!("{} with content {}", map.file.display(), map.content),
+        )
     }
 }
 
@@ -182,11 +185,19 @@ fn in_words(ground: GroundConfig) -> String {
     }
 }
 
-fn same<T: ToString + PartialEq>(path: &Path, what: &'static str, asked: Option<T>, found: T) -> Result<(), LayoutError> {
+fn same<T: ToString + PartialEq>(
+    path: &Path,
+    what: &'static str,
+    asked: Option<T>,
+    found: T,
+) -> Result<(), LayoutError> {
     match asked {
-        Some(asked) if asked != found => {
-            Err(LayoutError::OtherShape { path: path.to_owned(), what, found: found.to_string(), expected: asked.to_string() })
-        }
+        Some(asked) if asked != found => Err(LayoutError::OtherShape {
+            path: path.to_owned(),
+            what,
+            found: found.to_string(),
+            expected: asked.to_string(),
+        }),
         _ => Ok(()),
     }
 }

@@ -30,7 +30,10 @@ pub(super) fn why_ended(said: &str) -> Option<String> {
 
 /// The line of code at which a panic came from that a region halts for; `reason` holds its text.
 pub(super) fn place_of(said: &str, reason: &str) -> Option<String> {
-    panics(said).filter(|panic| !panic.text.is_empty() && reason.contains(panic.text)).last().map(|panic| panic.place.to_owned())
+    panics(said)
+        .filter(|panic| !panic.text.is_empty() && reason.contains(panic.text))
+        .last()
+        .map(|panic| panic.place.to_owned())
 }
 
 struct Panic<'a> {

@@ -41,7 +41,11 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     };
     if let Some(kept) = upgraded.kept.first() {
         let (changed, all) = (upgraded.changed, upgraded.regions);
-        bail!("{changed} of the {all} regions of world {world} got the new rules, but not {}: {}", kept.group, kept.reason);
+        bail!(
+            "{changed} of the {all} regions of world {world} got the new rules, but not {}: {}",
+            kept.group,
+            kept.reason
+        );
     }
     if upgraded.changed > 0 {
         println!("world {world} has rules {} from here on", upgraded.rules);

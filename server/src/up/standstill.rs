@@ -61,7 +61,8 @@ fn agree(said: &[StatusReply]) -> bool {
         let Some(furthest) = replicas.iter().max_by_key(|replica| replica.last_index) else { return true };
         // Time does not help these.
         let is_stuck = |replica: &GroupStatus| replica.halted_index > 0 || !replica.fault.is_empty();
-        let mut voters = replicas.iter().filter(|replica| furthest.voters.contains(&replica.replica) && !is_stuck(replica));
+        let mut voters =
+            replicas.iter().filter(|replica| furthest.voters.contains(&replica.replica) && !is_stuck(replica));
         replicas.iter().all(|replica| replica.awaits_rules)
             || voters.all(|voter| !voter.awaits_rules && voter.applied_index == furthest.last_index)
     })
@@ -76,7 +77,8 @@ mod tests {
     /// Three voters that have applied entry 9, with something changed in the last.
     fn agree_with(change: impl FnOnce(&mut GroupStatus)) -> bool {
         let group = GroupId::region(WorldId(1), RegionId(1)).0;
-        let like = GroupStatus { group, last_index: 9, applied_index: 9, voters: vec![1, 2, 3], ..GroupStatus::default() };
+        let like =
+            GroupStatus { group, last_index: 9, applied_index: 9, voters: vec![1, 2, 3], ..GroupStatus::default() };
         let mut groups = [1, 2, 3].map(|replica| GroupStatus { replica, ..like.clone() });
         change(&mut groups[2]);
         agree(&groups.map(|group| StatusReply { groups: vec![group], ..StatusReply::default() }))

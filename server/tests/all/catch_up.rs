@@ -27,7 +27,11 @@ fn page(http: &str, path: &str) -> Option<Value> {
 fn owns_a_region(http: &str) -> Option<bool> {
     let status = page(http, "/status.json")?;
     let mut groups = status["groups"].as_array()?.iter();
-    Some(groups.any(|group| group["group"].as_str().is_some_and(|name| name.starts_with("region")) && group["owner"] == true))
+    Some(
+        groups.any(|group| {
+            group["group"].as_str().is_some_and(|name| name.starts_with("region")) && group["owner"] == true
+        }),
+    )
 }
 
 /// A player who walks all the time, at the pace of the clock.
@@ -43,7 +47,8 @@ impl Walker {
         let token = token["token"].as_str().expect("a token").to_owned();
         let address = node["ws"].as_str().and_then(|ws| ws.strip_prefix("ws://")).expect("an address");
         let login = Login::SignIn { token, character_name: "Walker".into() };
-        let client = PlayerClient::connect(&TokioTransport, address, &ClientOptions::default(), &login).await.expect("enters");
+        let client =
+            PlayerClient::connect(&TokioTransport, address, &ClientOptions::default(), &login).await.expect("enters");
         Self { client, moves: VecDeque::new(), walked_at: Instant::now() }
     }
 

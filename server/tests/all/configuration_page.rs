@@ -84,7 +84,8 @@ fn fullest() -> NodeConfig {
         keys_url: Some("u".into()),
         plain_subjects: false,
     });
-    config.development = Some(DevelopmentConfig { token_key: "t".into(), tokens_for: TokensFor::default(), origins: vec![] });
+    config.development =
+        Some(DevelopmentConfig { token_key: "t".into(), tokens_for: TokensFor::default(), origins: vec![] });
     config.members.push(MemberConfig { node: 2, grpc: "g".into(), ws: "w".into(), http: Some("h".into()) });
     config
 }

@@ -14,7 +14,11 @@ fn pages(folder: &Path, found: &mut Vec<PathBuf>) {
         let entry = entry.expect("a folder of the repository");
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
         if entry.file_type().expect("a file type").is_dir() {
-            if !name.starts_with('.') && !name.starts_with("target") && name != "node_modules" && name != "marchland-data" {
+            if !name.starts_with('.')
+                && !name.starts_with("target")
+                && name != "node_modules"
+                && name != "marchland-data"
+            {
                 pages(&path, found);
             }
         } else if path.extension().is_some_and(|extension| extension == "md") {
@@ -36,7 +40,8 @@ fn prose(page: &str) -> impl Iterator<Item = (usize, &str)> {
 /// The anchors that GitHub gives a page's headings.
 fn anchors(page: &str) -> Vec<String> {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
-    let headings = prose(page).filter_map(|(_, line)| line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' '));
+    let headings =
+        prose(page).filter_map(|(_, line)| line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' '));
     headings
         .map(|heading| {
             let kept = heading.trim().to_lowercase().replace(' ', "-");
@@ -100,9 +105,14 @@ fn links_between_pages_lead_somewhere() {
 #[test]
 fn a_link_that_leads_nowhere_is_found() {
     let page = Path::new(ROOT).join("README.md");
-    for good in
-        ["docs/", "docs/operations.md", "docs/operations.md#ports", "#tests", "types/src/lib.rs#L1", "https://example.org/#x"]
-    {
+    for good in [
+        "docs/",
+        "docs/operations.md",
+        "docs/operations.md#ports",
+        "#tests",
+        "types/src/lib.rs#L1",
+        "https://example.org/#x",
+    ] {
         assert_eq!(fault(&page, good), None, "{good}");
     }
     assert_eq!(fault(&page, "docs/gone.md"), Some("no such file"));

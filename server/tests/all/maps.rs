@@ -25,7 +25,10 @@ fn what_a_map_lacks_is_told_before_anything_is_made() {
     let output = up(folder.path(), &["--map", "town.tmx", "--data", "data"]);
     let told = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{told}");
-    assert!(told.contains("no property tile_m") && told.contains("no object on an object layer named \"spawn\""), "{told}");
+    assert!(
+        told.contains("no property tile_m") && told.contains("no object on an object layer named \"spawn\""),
+        "{told}"
+    );
     assert!(!folder.path().join("data").exists());
     let both = up(folder.path(), &["--map", "town.tmx", "--open-ground-m", "100"]);
     assert_eq!(both.status.code(), Some(2));
@@ -37,7 +40,8 @@ fn the_demo_world_is_served_on_the_map() {
     let map = folder.path().join("town.tmx");
     std::fs::write(&map, town()).unwrap();
     let (grid, ground) = (GridConfig { columns: 2, rows: 1 }, GroundConfig::Map);
-    let world = WorldConfig { id: 1, name: "town".into(), seed: 1, ground, map: Some(map), grid, animals: 0, exists: false };
+    let world =
+        WorldConfig { id: 1, name: "town".into(), seed: 1, ground, map: Some(map), grid, animals: 0, exists: false };
     let served = demo::serve(&world).unwrap();
     let json: serde_json::Value = serde_json::from_str(&served.map_json).unwrap();
     let expected = serde_json::json!({

@@ -176,8 +176,9 @@ fn forge(data: &Path, change: impl FnOnce(&mut Vec<LogEntry>)) {
     let runs = history.runs();
     let [run] = &runs[..] else { panic!("{runs:?}") };
     let committed = *run.end();
-    let mut entries: Vec<LogEntry> =
-        (run.start().0..=committed.0).map(|index| history.entry(LogIndex(index)).expect("read").expect("there")).collect();
+    let mut entries: Vec<LogEntry> = (run.start().0..=committed.0)
+        .map(|index| history.entry(LogIndex(index)).expect("read").expect("there"))
+        .collect();
     change(&mut entries);
     fs::remove_dir_all(data.join("log")).expect("removed");
     let (log, mut writer) = SharedLog::open(RealDisk, &data.join("log"), LogOptions::default()).expect("a log");
@@ -225,7 +226,8 @@ fn what_ran_is_replayed_and_what_is_damaged_is_refused() {
         let live = document(&cluster.node(1), &[]);
         assert_eq!(live["summary"]["agrees"], true);
         let commands = live["entries"].as_array()?.iter().flat_map(|entry| entry["commands"].as_array());
-        (commands.flatten().filter(|command| command["what"] == "gather" && command["code"] == 0).count() >= 3).then_some(())
+        (commands.flatten().filter(|command| command["what"] == "gather" && command["code"] == 0).count() >= 3)
+            .then_some(())
     });
     // Another owner, another term, and a node that recovers.
     cluster.kill_node(1);
@@ -242,7 +244,10 @@ fn what_ran_is_replayed_and_what_is_damaged_is_refused() {
         let summary = &document["summary"];
         assert_eq!(summary["agrees"], true, "{summary}");
         let (compared, equal) = (summary["hashes_compared"].as_u64(), summary["hashes_equal"].as_u64());
-        assert!(compared == equal && compared.is_some_and(|compared| compared as usize > hashes.len() / 2), "{summary}");
+        assert!(
+            compared == equal && compared.is_some_and(|compared| compared as usize > hashes.len() / 2),
+            "{summary}"
+        );
         assert_eq!(summary["ticks"].as_u64(), Some(hashes.len() as u64));
         // From the first tick of the world, for nothing was let go yet.
         assert_eq!(hashes.keys().next(), Some(&1));
@@ -260,17 +265,23 @@ fn what_ran_is_replayed_and_what_is_damaged_is_refused() {
 /// Who got an item by which command, and where an entity went.
 fn filters(node: &Path, document: &Value) {
     let entries = document["entries"].as_array().into_iter().flatten();
-    let commands =
-        entries.flat_map(|entry| entry["commands"].as_array().into_iter().flatten().map(move |command| (entry, command)));
-    let (given, gathered) =
-        commands.into_iter().find(|(_, command)| command["what"] == "gather" && command["code"] == 0).expect("gathered");
+    let commands = entries
+        .flat_map(|entry| entry["commands"].as_array().into_iter().flatten().map(move |command| (entry, command)));
+    let (given, gathered) = commands
+        .into_iter()
+        .find(|(_, command)| command["what"] == "gather" && command["code"] == 0)
+        .expect("gathered");
     let (item, entity) = (&gathered["items"][0]["item"], &gathered["entity"]);
     let (name, seq) = (gathered["name"].as_str().expect("a name"), &gathered["seq"]);
     let of_item = self::document(node, &["--item", &item.to_string()]);
     let first = &of_item["entries"][0]["commands"][0];
     assert_eq!((&first["entity"], &first["seq"], &first["items"][0]["to"]["entity"]), (entity, seq, entity));
     assert_eq!(first["items"][0]["from"]["name"], "nobody");
-    assert!(of_item["replay"]["item"].as_str().is_some_and(|text| text.ends_with("is nowhere")), "{}", of_item["replay"]);
+    assert!(
+        of_item["replay"]["item"].as_str().is_some_and(|text| text.ends_with("is nowhere")),
+        "{}",
+        of_item["replay"]
+    );
     // In the end players leave the world, and what they have goes with them, unless the nodes stop before: it is looked at when it was given.
     let then = self::document(node, &["--item", &item.to_string(), "--to", &given["tick"].to_string()]);
     let held = then["summary"]["item"].as_str().expect("told");
@@ -279,11 +290,17 @@ fn filters(node: &Path, document: &Value) {
     for choice in [name.to_owned(), entity.to_string()] {
         let of_entity = self::document(node, &["--entity", &choice]);
         let entries = of_entity["entries"].as_array().expect("entries");
-        assert!(entries.iter().any(|entry| entry["commands"].as_array().is_some_and(|all| all.iter().any(|c| c["seq"] == *seq))));
-        let others = entries.iter().flat_map(|entry| entry["commands"].as_array()).flatten().filter(|c| c["entity"] != *entity);
+        assert!(
+            entries
+                .iter()
+                .any(|entry| entry["commands"].as_array().is_some_and(|all| all.iter().any(|c| c["seq"] == *seq)))
+        );
+        let others =
+            entries.iter().flat_map(|entry| entry["commands"].as_array()).flatten().filter(|c| c["entity"] != *entity);
         assert_eq!(others.count(), 0);
         // Each step begins where the one before ended.
-        let steps: Vec<&Value> = entries.iter().map(|entry| &entry["position"]).filter(|step| !step.is_null()).collect();
+        let steps: Vec<&Value> =
+            entries.iter().map(|entry| &entry["position"]).filter(|step| !step.is_null()).collect();
         assert!(steps.len() > 20 && steps.iter().any(|step| step["from"] != step["to"]), "{} steps", steps.len());
         assert!(steps.windows(2).all(|pair| pair[0]["to"] == pair[1]["from"]));
         assert!(steps.iter().all(|step| step["entity"] == *entity));
@@ -350,7 +367,8 @@ fn damage(data: &Path, scratch: &Path, all: &BTreeMap<u64, String>) {
 
     // A damaged checkpoint is told, although an older start does.
     let states = |folder: &Path| -> Vec<PathBuf> {
-        let mut paths: Vec<_> = fs::read_dir(folder.join("checkpoints")).expect("read").flatten().map(|e| e.path()).collect();
+        let mut paths: Vec<_> =
+            fs::read_dir(folder.join("checkpoints")).expect("read").flatten().map(|e| e.path()).collect();
         paths.sort();
         paths
     };
@@ -375,7 +393,10 @@ fn damage(data: &Path, scratch: &Path, all: &BTreeMap<u64, String>) {
     let found = entry_of(&document, tick);
     assert!((at..at + 4).contains(&found), "entry {at} was changed, the tick of entry {found} differs");
     assert!(stderr(&output).contains(&format!("replay differs after tick {tick}: recorded")), "{}", stderr(&output));
-    assert!(mismatch["component"].as_str().is_some_and(|part| part.contains(", at the checkpoint of tick")), "{mismatch}");
+    assert!(
+        mismatch["component"].as_str().is_some_and(|part| part.contains(", at the checkpoint of tick")),
+        "{mismatch}"
+    );
 
     // Rewritten and not changed, it agrees: what is found above is the change.
     let same = scratch.join("same");

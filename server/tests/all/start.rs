@@ -25,7 +25,8 @@ fn check(config: &Path) -> (Option<i32>, String) {
 
 /// The configuration of the first node of a cluster that was made and never started.
 fn made(folder: &Path) -> (Layout, PathBuf) {
-    let layout = Layout::open(Asked { data: folder.join("cluster"), ..Asked::default() }, &SystemEntropy).expect("a cluster");
+    let layout =
+        Layout::open(Asked { data: folder.join("cluster"), ..Asked::default() }, &SystemEntropy).expect("a cluster");
     let config = layout.nodes[0].0.clone();
     (layout, config)
 }
@@ -66,15 +67,19 @@ fn check_tells_everything_that_peers_would_refuse() {
     let (layout, config) = made(folder.path());
     let node = config.parent().expect("a folder");
     // Another authority's certificate, with the key of the old one, and an empty token.
-    let identity = format!("marchland://{}/node/1?roles=shard&worlds=1", layout.cluster.cluster).parse().expect("an identity");
+    let identity =
+        format!("marchland://{}/node/1?roles=shard&worlds=1", layout.cluster.cluster).parse().expect("an identity");
     let (certificate, _) = make_node_certificate(&make_authority("live").expect("made"), &identity).expect("made");
     std::fs::write(node.join("node.pem"), certificate).expect("written");
     std::fs::write(layout.data.join("admin.token"), "\n").expect("written");
     let (code, text) = check(&config);
     assert_eq!(code, Some(1), "{text}");
-    for says in
-        ["did not sign the certificate", "node.key: the key is not that of", "the admin token is empty", "3 of what it names"]
-    {
+    for says in [
+        "did not sign the certificate",
+        "node.key: the key is not that of",
+        "the admin token is empty",
+        "3 of what it names",
+    ] {
         assert!(text.contains(says), "{text} does not say {says:?}");
     }
 }
@@ -114,7 +119,8 @@ fn a_certificate_lasts_as_many_days_as_it_is_told() {
     let files = TlsFiles { authority, certificate, key, denied: None };
     let day = Duration::from_secs(86_400);
     let now = Duration::from_millis(SystemClock::start().wall_ms());
-    let after = |days: u32| flaws_of_node(&files, now + day * days).into_iter().map(|flaw| flaw.what).collect::<Vec<_>>();
+    let after =
+        |days: u32| flaws_of_node(&files, now + day * days).into_iter().map(|flaw| flaw.what).collect::<Vec<_>>();
     assert_eq!((after(0), after(29)), (vec![], vec![]));
     assert!(matches!(after(31)[..], [Fault::Expired(_)]));
 }

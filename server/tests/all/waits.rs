@@ -78,7 +78,9 @@ fn a_node_that_waits_says_so_and_ends_when_asked() {
         let mut node = Waiting::start(folder.path());
         let answer = wait("the port answers", || node.get("/healthz"));
         assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
-        wait("it waits", || fs::read_to_string(&node.log).ok()?.contains("waiting to learn its incarnation").then_some(()));
+        wait("it waits", || {
+            fs::read_to_string(&node.log).ok()?.contains("waiting to learn its incarnation").then_some(())
+        });
         let answer = node.get("/readyz").expect("an answer");
         assert!(answer.starts_with("HTTP/1.1 503 ") && answer.contains("the node has not started yet"), "{answer}");
         let status = node.get("/status.json").expect("an answer");

@@ -107,16 +107,21 @@ pub fn plan(regions: &[RegionLoad], nodes: &[NodeId], undo: &[RegionMerge]) -> A
             "region {} is at {percent} %, but no line divides its crowd and leaves {SIDE_MIN_M} m on both sides",
             ground.region
         )),
-        busiest => {
-            nothing(format!("the busiest region is at {} %, and no move helps", busiest.map_or(0, |region| region.percent)))
-        }
+        busiest => nothing(format!(
+            "the busiest region is at {} %, and no move helps",
+            busiest.map_or(0, |region| region.percent)
+        )),
     })
 }
 
 fn split(regions: &[RegionLoad]) -> Option<Advice> {
-    let helps = |region: &&RegionLoad| region.division.is_some_and(|division| division.share_percent >= SHARE_MIN_PERCENT);
-    let hot =
-        regions.iter().filter(|region| region.percent > SPLIT_ABOVE_PERCENT).filter(helps).max_by_key(|region| region.percent)?;
+    let helps =
+        |region: &&RegionLoad| region.division.is_some_and(|division| division.share_percent >= SHARE_MIN_PERCENT);
+    let hot = regions
+        .iter()
+        .filter(|region| region.percent > SPLIT_ABOVE_PERCENT)
+        .filter(helps)
+        .max_by_key(|region| region.percent)?;
     let region = hot.ground.region.0;
     let change = Change::Split(RegionSplit { region, line: hot.division.map(|division| division.line) });
     Some(Advice { change: Some(change), why: format!("region {region} is at {} %", hot.percent) })

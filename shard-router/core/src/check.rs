@@ -109,7 +109,12 @@ pub fn check_vault(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
     let common = collect(records, |key, value| vault.collect(key, value))?;
     channels(&common)?;
     let counters = &common.counters;
-    hold!(vault.kept.len() as u64 == counters.held, "{} characters are kept, {} are counted", vault.kept.len(), counters.held);
+    hold!(
+        vault.kept.len() as u64 == counters.held,
+        "{} characters are kept, {} are counted",
+        vault.kept.len(),
+        counters.held
+    );
     for (id, kept) in &vault.kept {
         hold!(!vault.stubs.contains_key(id), "character {id} is kept and has a stub");
         hold!(kept.move_number > 0, "character {id} came without a move");
@@ -130,8 +135,14 @@ pub fn check_realm(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
     channels(&common)?;
     realm.nodes.check()?;
     let begun = realm.genesis.is_some();
-    hold!(begun || (realm.worlds.is_empty() && realm.nodes.nodes.is_empty()), "something was recorded before the realm began");
-    hold!(begun == realm.plans.contains_key(&GroupId::realm()), "the realm's own plan and its genesis do not go together");
+    hold!(
+        begun || (realm.worlds.is_empty() && realm.nodes.nodes.is_empty()),
+        "something was recorded before the realm began"
+    );
+    hold!(
+        begun == realm.plans.contains_key(&GroupId::realm()),
+        "the realm's own plan and its genesis do not go together"
+    );
     hold!(
         realm.plans.len() == realm.worlds.len() + usize::from(begun),
         "{} plans, {} worlds",
@@ -141,9 +152,17 @@ pub fn check_realm(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
     hold!(realm.names.len() == realm.worlds.len(), "{} names, {} worlds", realm.names.len(), realm.worlds.len());
     for (&id, world) in &realm.worlds {
         hold!(world.world == id.0, "world {id} is stored as {}", world.world);
-        hold!(realm.names.get(&world.name) == Some(&id), "the name of world {id} belongs to {:?}", realm.names.get(&world.name));
+        hold!(
+            realm.names.get(&world.name) == Some(&id),
+            "the name of world {id} belongs to {:?}",
+            realm.names.get(&world.name)
+        );
         for node in world.nodes.iter().copied().map(NodeId) {
-            hold!(realm.world_of.get(&node) == Some(&id), "node {node} of world {id} belongs to {:?}", realm.world_of.get(&node));
+            hold!(
+                realm.world_of.get(&node) == Some(&id),
+                "node {node} of world {id} belongs to {:?}",
+                realm.world_of.get(&node)
+            );
         }
         let Some(plan) = realm.plans.get(&GroupId::directory(id)) else {
             return Err(Violation::Contradiction(format!("the directory of world {id} has no plan")));
@@ -230,11 +249,18 @@ impl Nodes {
     fn check(&self) -> Result<(), Violation> {
         let mut given: BTreeMap<NodeId, BTreeSet<u32>> = BTreeMap::new();
         for (&(node, _), &incarnation) in &self.folders {
-            hold!(given.entry(node).or_default().insert(incarnation), "incarnation {node}.{incarnation} was given twice");
+            hold!(
+                given.entry(node).or_default().insert(incarnation),
+                "incarnation {node}.{incarnation} was given twice"
+            );
         }
         for (node, record) in &self.nodes {
             let newest = given.get(node).and_then(|all| all.last().copied());
-            hold!(newest == Some(record.incarnation), "node {node} is at {}, its folders at {newest:?}", record.incarnation);
+            hold!(
+                newest == Some(record.incarnation),
+                "node {node} is at {}, its folders at {newest:?}",
+                record.incarnation
+            );
         }
         hold!(given.len() == self.nodes.len(), "folders of {} nodes, {} nodes", given.len(), self.nodes.len());
         Ok(())
@@ -244,7 +270,10 @@ impl Nodes {
 impl Realm {
     fn collect(&mut self, key: &Key, value: &Bytes) -> Result<bool, Violation> {
         let world = || {
-            value[..].try_into().map(|number| WorldId(u32::from_be_bytes(number))).map_err(|_| Violation::Unreadable(key.clone()))
+            value[..]
+                .try_into()
+                .map(|number| WorldId(u32::from_be_bytes(number)))
+                .map_err(|_| Violation::Unreadable(key.clone()))
         };
         match key {
             Key::Realm => self.genesis = Some(read(key, value)?),
@@ -283,7 +312,12 @@ fn names_and_accounts(state: &State, counters: &DirectoryCounters) -> Result<(),
         // One that was seeded has not been signed in.
         hold!((character.epoch > 0) == (character.admitted_group != 0), "character {id} was never admitted");
     }
-    hold!(state.names.len() == state.characters.len(), "{} names, {} characters", state.names.len(), state.characters.len());
+    hold!(
+        state.names.len() == state.characters.len(),
+        "{} names, {} characters",
+        state.names.len(),
+        state.characters.len()
+    );
     let owned: usize = state.accounts.values().map(|a| a.characters.len()).sum();
     hold!(owned == state.characters.len(), "accounts list {owned} of {} characters", state.characters.len());
     for (account, record) in &state.accounts {
@@ -296,7 +330,12 @@ fn requests(state: &State, counters: &DirectoryCounters) -> Result<(), Violation
     let kept = counters.requests_begin..counters.requests_end;
     hold!(state.orders.keys().copied().eq(kept.clone()), "kept requests are not {kept:?}");
     hold!(state.orders.len() as u64 <= REQUESTS_KEPT, "{} requests are kept", state.orders.len());
-    hold!(state.requests.len() == state.orders.len(), "{} requests, {} orders", state.requests.len(), state.orders.len());
+    hold!(
+        state.requests.len() == state.orders.len(),
+        "{} requests, {} orders",
+        state.requests.len(),
+        state.orders.len()
+    );
     for (order, digest) in &state.orders {
         hold!(state.requests.get(digest) == Some(order), "request {order} has no answer");
     }
@@ -321,6 +360,10 @@ fn channels(state: &Common) -> Result<(), Violation> {
     hold!(waiting == state.posted.len(), "{} messages are kept, {waiting} wait", state.posted.len());
     let (found, expected) = (state.counters.state_hash, state.hash);
     hold!(found == expected, "state hash is {found:016x}, the records' is {expected:016x}");
-    hold!(state.set_aside == state.counters.set_aside && state.set_aside <= SET_ASIDE_MAX, "{} set aside", state.set_aside);
+    hold!(
+        state.set_aside == state.counters.set_aside && state.set_aside <= SET_ASIDE_MAX,
+        "{} set aside",
+        state.set_aside
+    );
     Ok(())
 }

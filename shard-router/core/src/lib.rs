@@ -52,8 +52,8 @@ mod vault;
 pub use accounts::{ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account};
 pub use check::{Violation, check, check_realm, check_vault};
 pub use directory::{
-    REQUESTS_KEPT, SEED_COUNT_MAX, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX, VAULTS_MAX, apply, check_entry,
-    encode_entry,
+    REQUESTS_KEPT, SEED_COUNT_MAX, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX, VAULTS_MAX, apply,
+    check_entry, encode_entry,
 };
 pub use group::inbox::SET_ASIDE_MAX;
 pub use group::{ApplyFault, NotApplied, Transition, Writes};

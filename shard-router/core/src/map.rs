@@ -43,7 +43,12 @@ impl MapRegion {
 
 impl From<&Neighbour> for MapRegion {
     fn from(n: &Neighbour) -> Self {
-        Self { region: RegionId(n.region), group: GroupId(n.group), min_m: [n.min_x, n.min_z], max_m: [n.max_x, n.max_z] }
+        Self {
+            region: RegionId(n.region),
+            group: GroupId(n.group),
+            min_m: [n.min_x, n.min_z],
+            max_m: [n.max_x, n.max_z],
+        }
     }
 }
 
@@ -287,7 +292,10 @@ mod tests {
         assert_eq!(parse(&[square(1, 0.0, 0.0, 0.0)]), Err(BadMap::NoGround(RegionId(1))));
         assert_eq!(parse(&[square(1, f32::NAN, 0.0, 1.0)]), Err(BadMap::NoGround(RegionId(1))));
         assert_eq!(parse(&[square(1, 0.0, 0.0, 9.0), square(1, 9.0, 0.0, 9.0)]), Err(BadMap::Twice(RegionId(1))));
-        assert_eq!(parse(&[square(2, 0.0, 0.0, 9.0), square(1, 8.5, 8.5, 9.0)]), Err(BadMap::Overlap(RegionId(1), RegionId(2))));
+        assert_eq!(
+            parse(&[square(2, 0.0, 0.0, 9.0), square(1, 8.5, 8.5, 9.0)]),
+            Err(BadMap::Overlap(RegionId(1), RegionId(2)))
+        );
         let foreign = Neighbour { group: GroupId::region(WorldId(2), RegionId(1)).0, ..square(1, 0.0, 0.0, 1.0) };
         assert!(matches!(parse(&[foreign]), Err(BadMap::Group { .. })));
         // Zero has two signs, and is one place.
@@ -324,8 +332,9 @@ mod tests {
     #[test]
     fn a_region_is_told_what_is_near_its_ground_as_it_was_and_as_it_is() {
         let map = parse(&grid(WORLD, [[0.0, 0.0], [1000.0, 100.0]], 10, 1)).unwrap();
-        let told =
-            |map: &RegionMap, former, region| map.told_to(RegionId(region), former).iter().map(|n| n.region).collect::<Vec<_>>();
+        let told = |map: &RegionMap, former, region| {
+            map.told_to(RegionId(region), former).iter().map(|n| n.region).collect::<Vec<_>>()
+        };
         assert_eq!((told(&map, None, 5), told(&map, None, 99)), (vec![5, 4, 6], vec![]));
         // 5 ends 110 m west of 7, which begins 40 m east of where 5 ended.
         let mut list: Vec<Neighbour> = map.regions().iter().map(MapRegion::record).collect();

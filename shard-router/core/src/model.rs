@@ -13,7 +13,8 @@ use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::directory_entry::Body as Order;
 use marchland_proto::storage::vault_entry::Body as VaultOrder;
 use marchland_proto::storage::{
-    Admit, ChannelMessage, ChannelMessages, Cut, Deposit, DirectoryCharacter, DirectoryCut, EntityHandoff, LocationUpdate, Moved,
+    Admit, ChannelMessage, ChannelMessages, Cut, Deposit, DirectoryCharacter, DirectoryCut, EntityHandoff,
+    LocationUpdate, Moved,
 };
 use marchland_types::{CharacterId, CutNumber, GroupId, GroupKind, vault_of};
 use proptest::prelude::*;
@@ -77,7 +78,8 @@ impl Region {
     fn post(&mut self, to: GroupId, body: Body) {
         let seq = self.posted.entry(to).or_default();
         *seq += 1;
-        let message = ChannelMessage { from_group: self.group.0, seq: *seq, cut: self.cut, map_epoch: 1, body: Some(body) };
+        let message =
+            ChannelMessage { from_group: self.group.0, seq: *seq, cut: self.cut, map_epoch: 1, body: Some(body) };
         self.outbox.entry(to).or_default().push(message);
     }
 
@@ -227,7 +229,11 @@ impl World {
         let answer = self.directory.sign_in(&format!("account{name}"), &format!("name{name}"), requests);
         assert_eq!(answer.code, 0);
         let named = GroupId(answer.group);
-        assert_eq!((named.kind(), named.serial()), (Some(GroupKind::Region), answer.region), "a session is admitted by a region");
+        assert_eq!(
+            (named.kind(), named.serial()),
+            (Some(GroupKind::Region), answer.region),
+            "a session is admitted by a region"
+        );
     }
 
     fn posted(&mut self, from: GroupId, to: GroupId) -> Vec<ChannelMessage> {
@@ -352,7 +358,9 @@ impl World {
             taken.extend(state.taken().iter().map(|t| ((GroupId(t.from_group), vault.group), t.seq)));
         }
         let arrived = |from, to| taken.get(&(from, to)).copied().unwrap_or_default();
-        found.extend(sent.iter().filter(|(from, to, seq, _)| *seq > arrived(*from, *to)).map(|(_, _, _, character)| character));
+        found.extend(
+            sent.iter().filter(|(from, to, seq, _)| *seq > arrived(*from, *to)).map(|(_, _, _, character)| character),
+        );
         found.sort_unstable();
         born.sort_unstable();
         assert_eq!(found, born, "at cut {number}");
@@ -422,7 +430,8 @@ fn run(world: &mut World, steps: Vec<Step>) -> u64 {
             Step::LogOut { character } => world.regions.iter_mut().for_each(|r| r.log_out(character)),
             Step::Deliver { from, to, skip, count } => {
                 let (from, to) = (groups[from as usize], groups[to as usize]);
-                let messages: Vec<_> = world.posted(from, to).into_iter().skip(skip as usize / 2).take(count as usize).collect();
+                let messages: Vec<_> =
+                    world.posted(from, to).into_iter().skip(skip as usize / 2).take(count as usize).collect();
                 if !messages.is_empty() {
                     world.deliver(to, messages);
                 }

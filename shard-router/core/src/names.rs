@@ -85,8 +85,10 @@ impl Name {
     #[must_use]
     pub fn before_folding(text: &str) -> Option<Self> {
         let shown = text.trim();
-        let is_name =
-            !shown.is_empty() && shown.len() <= NAME_MAX_BYTES && !shown.chars().any(was_refused) && !shown.contains("  ");
+        let is_name = !shown.is_empty()
+            && shown.len() <= NAME_MAX_BYTES
+            && !shown.chars().any(was_refused)
+            && !shown.contains("  ");
         is_name.then(|| Self { shown: shown.to_owned(), folded: shown.chars().flat_map(char::to_lowercase).collect() })
     }
 

@@ -4,7 +4,9 @@ use std::mem::take;
 
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge};
+use marchland_proto::storage::{
+    DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge,
+};
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
 use marchland_types::{GroupId, RegionId};
 
@@ -42,7 +44,9 @@ pub enum Objection {
     TooMany,
     #[error("region {0} is too small for this split: both parts must be at least {SIDE_MIN_M} m wide")]
     Small(u32),
-    #[error("the line must lie between {from_m} and {to_m}: both parts of region {region} must be at least {SIDE_MIN_M} m wide")]
+    #[error(
+        "the line must lie between {from_m} and {to_m}: both parts of region {region} must be at least {SIDE_MIN_M} m wide"
+    )]
     Line { region: u32, from_m: f32, to_m: f32 },
     #[error("regions {0} and {1} do not share a whole edge, so together they are no rectangle")]
     NoEdge(u32, u32),
@@ -84,13 +88,18 @@ pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
 }
 
 /// The operation that an order would begin, without id and times.
-pub fn preview(map: &RegionMap, operations: &DirectoryOperations, mut order: OperationOrder) -> Result<Operation, Objection> {
+pub fn preview(
+    map: &RegionMap,
+    operations: &DirectoryOperations,
+    mut order: OperationOrder,
+) -> Result<Operation, Objection> {
     check_size(&order)?;
     let change = order.change.ok_or(Objection::NoChange)?;
     let is_of_nodes = |change| matches!(change, Some(Change::Nodes(_)));
     // A region that a split makes meanwhile could begin with a node that has left all others.
     if !matches!(change, Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_))
-        && let Some(other) = operations.running.iter().find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
+        && let Some(other) =
+            operations.running.iter().find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
     {
         return Err(Objection::Exclusive(other.id));
     }
@@ -162,7 +171,8 @@ fn halves(whole: MapRegion, line: Line, spare: RegionId) -> Result<[MapRegion; 2
     if !(from_m..=to_m).contains(&at_m) {
         return Err(Objection::Line { region: whole.region.0, from_m, to_m });
     }
-    let (mut kept, mut given) = (whole, MapRegion { region: spare, group: GroupId::region(whole.group.world(), spare), ..whole });
+    let (mut kept, mut given) =
+        (whole, MapRegion { region: spare, group: GroupId::region(whole.group.world(), spare), ..whole });
     (kept.max_m[axis], given.min_m[axis]) = (at_m, at_m);
     Ok([kept, given])
 }

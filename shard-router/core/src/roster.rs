@@ -35,7 +35,9 @@ pub enum Unwise {
     NowhereToGo(u32),
     #[error("too few nodes would host the realm without node {0}: add a node first")]
     Realm(u32),
-    #[error("zone {crowded:?} would have several replicas and zone {free:?} none: choose another node, or --ignore-zones")]
+    #[error(
+        "zone {crowded:?} would have several replicas and zone {free:?} none: choose another node, or --ignore-zones"
+    )]
     Zones { crowded: String, free: String },
 }
 
@@ -80,12 +82,15 @@ pub fn begin(now: Option<&Roster>, known: &[RosterNode], change: NodeChange) -> 
         return Err(Unwise::Unknown(change.remove));
     }
     let both = voters(&roster, change);
-    let is_thinned = |[before, after]: [usize; 2]| (before > 0 && after == 0) || (before >= VOTERS_MIN && after < VOTERS_MIN);
+    let is_thinned =
+        |[before, after]: [usize; 2]| (before > 0 && after == 0) || (before >= VOTERS_MIN && after < VOTERS_MIN);
     match both.each_ref().map(Vec::len) {
         [_, 0] => Err(Unwise::Last(change.remove)),
         [before, after] if after > before.max(REPLICAS_MAX) => Err(Unwise::TooMany),
         counts if is_thinned(counts) => Err(Unwise::NowhereToGo(change.remove)),
-        _ if is_thinned(both.map(|nodes| nodes.iter().filter(|node| node.realm).count())) => Err(Unwise::Realm(change.remove)),
+        _ if is_thinned(both.map(|nodes| nodes.iter().filter(|node| node.realm).count())) => {
+            Err(Unwise::Realm(change.remove))
+        }
         _ => Ok(roster),
     }
 }
@@ -95,7 +100,8 @@ pub fn check_zones(roster: &Roster, change: NodeChange, zones: &BTreeMap<u32, St
     let [before, after] = voters(roster, change);
     let leaves = !change.ignore_zones && before.iter().any(|entry| entry.node == change.remove);
     let mut kept = BTreeSet::new();
-    let twice: Vec<_> = after.iter().filter_map(|entry| zones.get(&entry.node)).filter(|zone| !kept.insert(*zone)).collect();
+    let twice: Vec<_> =
+        after.iter().filter_map(|entry| zones.get(&entry.node)).filter(|zone| !kept.insert(*zone)).collect();
     match (twice.first(), zones.get(&change.remove).filter(|zone| leaves && !kept.contains(zone))) {
         (Some(&crowded), Some(free)) => Err(Unwise::Zones { crowded: crowded.clone(), free: free.clone() }),
         _ => Ok(()),

@@ -26,7 +26,8 @@ const CONTEXT: &[u8] = b"marchland sign-in token v1\0";
 const FIXED_BYTES: usize = 4 + 8;
 const SIGNATURE_BYTES: usize = 64;
 /// Longest text of a token.
-pub const TOKEN_MAX_BYTES: usize = TOKEN_PREFIX.len() + (FIXED_BYTES + ACCOUNT_MAX_BYTES + SIGNATURE_BYTES).div_ceil(3) * 4;
+pub const TOKEN_MAX_BYTES: usize =
+    TOKEN_PREFIX.len() + (FIXED_BYTES + ACCOUNT_MAX_BYTES + SIGNATURE_BYTES).div_ceil(3) * 4;
 
 /// What a token says.
 #[derive(Clone, Debug, PartialEq, Eq)]

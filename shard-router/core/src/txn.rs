@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use marchland_proto::storage::{
     DirectoryAccount, DirectoryChannel, DirectoryChannelList, DirectoryCharacter, DirectoryCounters, DirectoryFolder,
-    DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld, VaultCharacter,
-    VaultStub,
+    DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld,
+    VaultCharacter, VaultStub,
 };
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
 use prost::Message;
@@ -66,7 +66,8 @@ pub(crate) struct Changes {
 impl<'a> Txn<'a> {
     /// `wanted` is what every transition of the group reads.
     pub(crate) fn begin(view: &'a dyn Read, index: LogIndex, wanted: &[Key]) -> Result<Self, Abort> {
-        let mut txn = Self { view, index, counters: DirectoryCounters::default(), changes: Changes::default(), sender: None };
+        let mut txn =
+            Self { view, index, counters: DirectoryCounters::default(), changes: Changes::default(), sender: None };
         txn.want(wanted.iter().cloned().chain([Key::Counters]))?;
         txn.counters = txn.message(&Key::Counters)?.unwrap_or_default();
         Ok(txn)
@@ -96,7 +97,9 @@ impl<'a> Txn<'a> {
     pub(crate) fn message<M: Message + Default>(&self, key: &Key) -> Result<Option<M>, Abort> {
         match self.get(key)? {
             None => Ok(None),
-            Some(bytes) => M::decode(bytes).map(Some).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() })),
+            Some(bytes) => {
+                M::decode(bytes).map(Some).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() }))
+            }
         }
     }
 
@@ -177,7 +180,8 @@ impl<'a> Txn<'a> {
 
     fn world_number(&self, key: &Key) -> Result<Option<WorldId>, Abort> {
         let Some(bytes) = self.get(key)? else { return Ok(None) };
-        let number = <[u8; 4]>::try_from(&bytes[..]).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() }))?;
+        let number =
+            <[u8; 4]>::try_from(&bytes[..]).map_err(|_| Abort::Fault(ApplyFault::Damaged { key: key.clone() }))?;
         Ok(Some(WorldId(u32::from_be_bytes(number))))
     }
 
@@ -229,7 +233,11 @@ impl<'a> Txn<'a> {
         self.counters.state_hash = self.state_hash()?;
         let counters = encode(&self.counters);
         self.put_bytes(&Key::Counters, counters);
-        Ok(Written { writes: self.changes.writes.into_iter().collect(), posted: self.changes.posted, cuts: self.changes.cuts })
+        Ok(Written {
+            writes: self.changes.writes.into_iter().collect(),
+            posted: self.changes.posted,
+            cuts: self.changes.cuts,
+        })
     }
 }
 

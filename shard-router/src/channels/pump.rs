@@ -46,7 +46,11 @@ pub trait Outbox: Send + Sync + 'static {
     fn receivers(&self) -> impl Future<Output = Result<Vec<GroupId>, OutboxError>> + Send;
 
     /// The first unacknowledged messages to a group, at most `limit`, with consecutive numbers.
-    fn pending(&self, to: GroupId, limit: usize) -> impl Future<Output = Result<Vec<ChannelMessage>, OutboxError>> + Send;
+    fn pending(
+        &self,
+        to: GroupId,
+        limit: usize,
+    ) -> impl Future<Output = Result<Vec<ChannelMessage>, OutboxError>> + Send;
 
     /// A receiver has taken messages: record it in the group's log. May return before that has happened; it is told again for
     /// as long as the messages are pending.
@@ -63,7 +67,12 @@ pub struct ChannelPump<O, D> {
 
 impl<O, D> Clone for ChannelPump<O, D> {
     fn clone(&self) -> Self {
-        Self { group: self.group, outbox: self.outbox.clone(), delivery: self.delivery.clone(), options: self.options.clone() }
+        Self {
+            group: self.group,
+            outbox: self.outbox.clone(),
+            delivery: self.delivery.clone(),
+            options: self.options.clone(),
+        }
     }
 }
 

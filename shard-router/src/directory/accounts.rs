@@ -114,7 +114,9 @@ impl Accounts {
         let proven = keys.map(|keys| self.site.verify(&token, &keys, now_ms));
         let may_have_changed = match &proven {
             None => true,
-            Some(proven) => matches!(proven, Err(BadJwt::Key { .. })) && (!are_newest || is_newer(&token, asked_ago, now_ms)),
+            Some(proven) => {
+                matches!(proven, Err(BadJwt::Key { .. })) && (!are_newest || is_newer(&token, asked_ago, now_ms))
+            }
         };
         if may_have_changed && let Some(fetcher) = &self.fetcher {
             if !are_newest {
@@ -181,7 +183,11 @@ mod tests {
         accounts.keys().publish(KeySet::parse(KEYS).unwrap());
         accounts.keys().asked();
         let code = |now_ms| accounts.verify(ISSUED, now_ms).unwrap_err().code();
-        assert_eq!((code(2_500), wanted.try_recv().is_ok()), (Code::Unavailable, false), "the site was asked a moment ago");
+        assert_eq!(
+            (code(2_500), wanted.try_recv().is_ok()),
+            (Code::Unavailable, false),
+            "the site was asked a moment ago"
+        );
         assert_eq!(code(3_500), Code::TokenKey, "keys of 3.5 s would have it");
         tokio::time::advance(NEWEST_FOR).await;
         assert_eq!((code(2_500 + 5_000), wanted.try_recv().is_ok()), (Code::Unavailable, true));

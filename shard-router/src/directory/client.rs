@@ -49,7 +49,13 @@ pub struct DirectoryClient<T> {
 
 impl<T: Transport> DirectoryClient<T> {
     /// For the directory whose replicas are on `members` (node and `host:port`). `start` says which one is asked first.
-    pub fn new(world: WorldId, peers: Peers<T>, members: Vec<(NodeId, String)>, start: usize, options: ClientOptions) -> Self {
+    pub fn new(
+        world: WorldId,
+        peers: Peers<T>,
+        members: Vec<(NodeId, String)>,
+        start: usize,
+        options: ClientOptions,
+    ) -> Self {
         Self { world, client: KeyedClient::new(peers, members, start, options) }
     }
 
@@ -64,7 +70,9 @@ impl<T: Transport> DirectoryClient<T> {
         request.world = self.world.0;
         let call = |channel, request: SignInRequest| async move { Grpc::over(channel).sign_in(request).await };
         let reply = self.ask(within, || request.clone(), call).await?;
-        reply.answer.ok_or_else(|| DirectoryError::Refused { code: Code::Internal, reason: "an answer without content".into() })
+        reply
+            .answer
+            .ok_or_else(|| DirectoryError::Refused { code: Code::Internal, reason: "an answer without content".into() })
     }
 
     /// Where a character is: linearizable, from the leader. Refused with [`Code::BadResume`] when there is no such character.

@@ -63,7 +63,8 @@ impl<K: KeyedStore, C: Clock> Directory<K, C> {
         let machine = Arc::new(KeyedMachine::directory(id, store, registry).await?);
         let group = raft.rebuild_group(id, machine.clone(), peers).await?;
         let view = DirectoryView::new(machine.store().clone());
-        let service = DirectoryService::new(world, group, view, clock, options).issued_by(issuer).with_accounts(accounts);
+        let service =
+            DirectoryService::new(world, group, view, clock, options).issued_by(issuer).with_accounts(accounts);
         let service = Arc::new(service);
         Ok(Self { machine, service })
     }
@@ -94,7 +95,11 @@ impl<K: KeyedStore, C: Clock> Directory<K, C> {
     }
 
     /// Delivers to regions and vaults while this replica leads, until the group stops. To be run as a task.
-    pub fn pump<D: Deliver>(&self, delivery: Arc<D>, options: PumpOptions) -> impl Future<Output = ()> + Send + use<K, C, D> {
+    pub fn pump<D: Deliver>(
+        &self,
+        delivery: Arc<D>,
+        options: PumpOptions,
+    ) -> impl Future<Output = ()> + Send + use<K, C, D> {
         let outbox = Arc::new(KeyedOutbox::new(self.service.clone(), self.machine.posted()));
         let pump = ChannelPump::new(self.service.group().id(), outbox, delivery, options);
         let roles = self.machine.roles();

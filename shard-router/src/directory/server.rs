@@ -5,7 +5,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use marchland_proto::cluster::directory_server::{Directory, DirectoryServer};
 use marchland_proto::cluster::{
-    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply, SignInRequest,
+    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply,
+    SignInRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, peer_of};
@@ -77,7 +78,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Directory for Directories<G, K, C> 
         let request = request.into_inner();
         Ok(Response::new(match self.get(WorldId(request.world)) {
             Some(service) => service.sign_in(&peer, request).await,
-            None => SignInReply { code: NOT_HERE, reason: "no directory of this world here".into(), ..SignInReply::default() },
+            None => SignInReply {
+                code: NOT_HERE,
+                reason: "no directory of this world here".into(),
+                ..SignInReply::default()
+            },
         }))
     }
 
@@ -95,9 +100,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Directory for Directories<G, K, C> 
         let request = request.into_inner();
         Ok(Response::new(match self.get(WorldId(request.world)) {
             Some(service) => service.register(&peer, request).await,
-            None => {
-                RegisterReply { code: NOT_HERE, reason: "no directory of this world here".into(), ..RegisterReply::default() }
-            }
+            None => RegisterReply {
+                code: NOT_HERE,
+                reason: "no directory of this world here".into(),
+                ..RegisterReply::default()
+            },
         }))
     }
 }

@@ -7,8 +7,9 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, DeliverAnswer, DeliverRequest, InspectReply, LocateReply, LocateRequest, RegisterReply,
-    RegisterRequest, SeedCharactersReply, SeedCharactersRequest, SignInReply, SignInRequest, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, DeliverAnswer, DeliverRequest, InspectReply, LocateReply, LocateRequest,
+    RegisterReply, RegisterRequest, SeedCharactersReply, SeedCharactersRequest, SignInReply, SignInRequest,
+    TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role};
@@ -122,7 +123,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
                 return Ok(accounts.verify(token, now_ms).map_err(|bad| (bad.code(), bad.to_string())));
             }
             Some(accounts) if !accounts.takes_world_tokens() => {
-                let reason = "the token is signed by the world's own key, and this world takes those of the studio's site alone";
+                let reason =
+                    "the token is signed by the world's own key, and this world takes those of the studio's site alone";
                 return Ok(Err((Code::TokenIssuer, reason.to_owned())));
             }
             _ => {}
@@ -234,7 +236,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
 
     /// Gives a node the incarnation of its data folder. A node speaks for itself alone.
     pub async fn register(&self, peer: &PeerIdentity, request: RegisterRequest) -> RegisterReply {
-        let refused = |code: Code, reason: String, leader| RegisterReply { code: code as u32, incarnation: 0, leader, reason };
+        let refused =
+            |code: Code, reason: String, leader| RegisterReply { code: code as u32, incarnation: 0, leader, reason };
         if let Err(reason) = self.orders.peer_may(peer, &[Role::Shard]) {
             return refused(Code::Forbidden, reason, 0);
         }
@@ -247,7 +250,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             return refused(code, error.to_string(), leader);
         }
         let Some(_call) = self.orders.call().await else {
-            return refused(Code::Unavailable, format!("{} calls are in flight", self.orders.options.calls_in_flight), 0);
+            return refused(
+                Code::Unavailable,
+                format!("{} calls are in flight", self.orders.options.calls_in_flight),
+                0,
+            );
         };
         let node = match self.with_issued(node).await {
             Ok(node) => node,
@@ -261,9 +268,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             Ok::<_, OrderError>((answer, known.roster.unwrap_or_default()))
         };
         match ordered.await {
-            Ok((_, known)) if claimed.is_some_and(|replica| roster::is_fenced(&known, replica)) => {
-                refused(Code::Superseded, "the world was restored or recovered without this one: use --rejoin".into(), 0)
-            }
+            Ok((_, known)) if claimed.is_some_and(|replica| roster::is_fenced(&known, replica)) => refused(
+                Code::Superseded,
+                "the world was restored or recovered without this one: use --rejoin".into(),
+                0,
+            ),
             Ok((answer, _)) => RegisterReply {
                 code: answer.code,
                 incarnation: answer.node.map_or(0, |node| node.incarnation),

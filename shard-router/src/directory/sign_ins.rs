@@ -128,7 +128,8 @@ async fn commit<G: KeyedGroup, C: Clock>(orders: &Orders<G, C>, signing_in: Vec<
         [one] => Body::SignIn(one.clone()),
         _ => Body::SignIns(SignIns { orders: all }),
     };
-    let answer: Result<DirectoryAnswer, OrderError> = orders.order(true, |now_ms| encode_entry(now_ms, body.clone())).await;
+    let answer: Result<DirectoryAnswer, OrderError> =
+        orders.order(true, |now_ms| encode_entry(now_ms, body.clone())).await;
     let answers = match answer {
         Ok(answer) if signing_in.len() == 1 => vec![Ok(answer)],
         Ok(answer) if answer.each.len() == signing_in.len() => answer.each.into_iter().map(Ok).collect(),

@@ -48,7 +48,8 @@ impl<T: Transport> KeyedClient<T> {
     /// `list` has nodes and their `host:port`; `start` says which one is asked first.
     pub(crate) fn new(peers: Peers<T>, list: Vec<(NodeId, String)>, start: usize, options: ClientOptions) -> Self {
         let first = start.checked_rem(list.len()).map(|at| list[at].0);
-        let [attempt, pause, pause_max] = [options.try_ms, options.pause_ms, options.pause_max_ms].map(Duration::from_millis);
+        let [attempt, pause, pause_max] =
+            [options.try_ms, options.pause_ms, options.pause_max_ms].map(Duration::from_millis);
         let leader = LeaderFinder::new(first, Backoff { attempt, pause, pause_max });
         Self { members: Mutex::new(Addresses { peers, list }), leader }
     }

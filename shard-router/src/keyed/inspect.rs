@@ -6,7 +6,8 @@
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, InspectCode, InspectReply, SeedCharactersReply, SeedCharactersRequest, Sent, TakeCutReply,
+    ChangeMapReply, ChangeMapRequest, InspectCode, InspectReply, SeedCharactersReply, SeedCharactersRequest, Sent,
+    TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{ChannelMessage, DirectoryCharacter, DirectoryCut};
@@ -190,8 +191,11 @@ fn restless(id: GroupId) -> Failed {
 }
 
 fn reply(cut: &DirectoryCut) -> InspectReply {
-    let sent =
-        cut.channels.iter().map(|c| Sent { to_group: c.group, acked_seq: c.acked_seq, posted_seq: c.posted_seq }).collect();
+    let sent = cut
+        .channels
+        .iter()
+        .map(|c| Sent { to_group: c.group, acked_seq: c.acked_seq, posted_seq: c.posted_seq })
+        .collect();
     InspectReply { sent, index: cut.index, state_hash: cut.state_hash, taken: taken_at(cut), ..InspectReply::default() }
 }
 
@@ -220,7 +224,9 @@ pub(crate) async fn cut_reply<K: KeyedStore>(
     match taken {
         Ok((0, _, number)) => match records.cut(CutNumber(number)).await {
             Ok(cut) => TakeCutReply { number, index: cut.map_or(0, |cut| cut.index), ..TakeCutReply::default() },
-            Err(error) => TakeCutReply { code: Code::Internal as u32, reason: error.to_string(), ..TakeCutReply::default() },
+            Err(error) => {
+                TakeCutReply { code: Code::Internal as u32, reason: error.to_string(), ..TakeCutReply::default() }
+            }
         },
         Ok((code, reason, _)) => TakeCutReply { code, reason, ..TakeCutReply::default() },
         Err(error) => {

@@ -78,7 +78,13 @@ impl Read for Known {
 }
 
 impl Kind {
-    fn apply(&self, group: GroupId, view: &dyn Read, index: LogIndex, command: &[u8]) -> Result<Transition<Bytes>, NotApplied> {
+    fn apply(
+        &self,
+        group: GroupId,
+        view: &dyn Read,
+        index: LogIndex,
+        command: &[u8],
+    ) -> Result<Transition<Bytes>, NotApplied> {
         fn encoded(Transition { writes, answer, posted, cuts }: Transition<impl Message>) -> Transition<Bytes> {
             Transition { writes, answer: answer.encode_to_vec().into(), posted, cuts }
         }
@@ -102,7 +108,9 @@ impl Kind {
     /// Takes in what has been written.
     fn learn(&self, written: Vec<Bytes>) -> Result<(), prost::DecodeError> {
         match self {
-            Self::Directory(registry) | Self::Realm(registry) => written.into_iter().try_for_each(|node| registry.learn(node)),
+            Self::Directory(registry) | Self::Realm(registry) => {
+                written.into_iter().try_for_each(|node| registry.learn(node))
+            }
             Self::Vault => Ok(()),
         }
     }
@@ -226,7 +234,12 @@ impl<K: KeyedStore> KeyedMachine<K> {
         Ok(answers)
     }
 
-    async fn transition(&self, known: &mut Known, index: LogIndex, command: &[u8]) -> Result<(Bytes, bool), MachineFault> {
+    async fn transition(
+        &self,
+        known: &mut Known,
+        index: LogIndex,
+        command: &[u8],
+    ) -> Result<(Bytes, bool), MachineFault> {
         loop {
             match self.kind.apply(self.group, known, index, command) {
                 Ok(done) => {
@@ -261,7 +274,8 @@ impl<K: KeyedStore> KeyedMachine<K> {
                 (key, value)
             })
             .collect();
-        let nodes: Vec<_> = writes.iter().filter(|(key, _)| Registry::holds(key)).filter_map(|(_, node)| node.clone()).collect();
+        let nodes: Vec<_> =
+            writes.iter().filter(|(key, _)| Registry::holds(key)).filter_map(|(_, node)| node.clone()).collect();
         writes.push((Key::Applied.encode(), Some(encode_applied(applied))));
         point!("directory.before_store");
         self.store.apply(Batch { writes }).await.map_err(|e| self.fault(e))?;
@@ -345,7 +359,8 @@ fn encode_applied(applied: &Applied) -> Bytes {
 }
 
 fn decode_applied(bytes: Bytes) -> Result<Applied, String> {
-    let record = DirectoryApplied::decode(bytes).map_err(|e| format!("record of the applied position is damaged: {e}"))?;
+    let record =
+        DirectoryApplied::decode(bytes).map_err(|e| format!("record of the applied position is damaged: {e}"))?;
     if record.format == 0 || record.format > KEYED_FORMAT {
         return Err(format!("store has format {}, this build knows up to {KEYED_FORMAT}", record.format));
     }

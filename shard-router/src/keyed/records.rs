@@ -48,7 +48,11 @@ impl<K: KeyedStore> Records<K> {
     }
 
     /// All records of a type, in the order of their keys, from `first` on.
-    pub(crate) async fn each<M: Message + Default>(&self, first: &Key, mut take: impl FnMut(Key, M)) -> Result<(), ReadError> {
+    pub(crate) async fn each<M: Message + Default>(
+        &self,
+        first: &Key,
+        mut take: impl FnMut(Key, M),
+    ) -> Result<(), ReadError> {
         let decode = |key: Key, value: Bytes| match M::decode(value) {
             Ok(message) => {
                 take(key, message);

@@ -57,7 +57,8 @@ impl<T: Transport> RealmClient<T> {
     /// Records a world with the members of its directory.
     pub async fn record_world(&self, world: RealmWorld, within: Duration) -> Result<(), RealmError> {
         let request = RecordWorldRequest { world: Some(world) };
-        let call = |channel, request: RecordWorldRequest| async move { Grpc::over(channel).record_world(request).await };
+        let call =
+            |channel, request: RecordWorldRequest| async move { Grpc::over(channel).record_world(request).await };
         self.0.ask(within, || request.clone(), call).await.map(drop).map_err(|none| no_answer(none, within))
     }
 
@@ -65,7 +66,8 @@ impl<T: Transport> RealmClient<T> {
     /// [`Code::Superseded`] when another folder has taken the node over.
     pub async fn register_node(&self, node: RealmNode, within: Duration) -> Result<Incarnation, RealmError> {
         let request = RegisterNodeRequest { node: Some(node) };
-        let call = |channel, request: RegisterNodeRequest| async move { Grpc::over(channel).register_node(request).await };
+        let call =
+            |channel, request: RegisterNodeRequest| async move { Grpc::over(channel).register_node(request).await };
         let reply = self.0.ask(within, || request.clone(), call).await.map_err(|none| no_answer(none, within))?;
         Ok(Incarnation(reply.incarnation))
     }

@@ -90,7 +90,9 @@ async fn perform(group: Group, step: Replacement, new: bool) {
             }
         }
         Ok(Err(error)) if new => tracing::warn!(group = %group.id(), ?step, %error, "members not changed; tried again"),
-        Err(_) if new => tracing::warn!(group = %group.id(), ?step, "members not changed within {STEP_WITHIN:?}; tried again"),
+        Err(_) if new => {
+            tracing::warn!(group = %group.id(), ?step, "members not changed within {STEP_WITHIN:?}; tried again")
+        }
         Ok(Err(_)) | Err(_) => {}
     }
 }

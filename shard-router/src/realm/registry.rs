@@ -93,8 +93,10 @@ impl Registry {
         let concerned = known.nodes.iter().filter(|entry| entry.realm || group != GroupId::realm());
         let seats = concerned.filter_map(|entry| {
             let node = NodeId(entry.node);
-            let replica =
-                self.newest(node).map(|newest| ReplicaId::new(node, newest)).filter(|id| !roster::is_fenced(&known, *id));
+            let replica = self
+                .newest(node)
+                .map(|newest| ReplicaId::new(node, newest))
+                .filter(|id| !roster::is_fenced(&known, *id));
             let seat = match entry.state() {
                 NodeState::Active => Seat::Voter(replica?),
                 NodeState::Joining => Seat::Learner(replica?),

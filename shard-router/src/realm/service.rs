@@ -121,7 +121,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Audited for RealmService<G, K, C> {
 
     fn seed(&self, _request: SeedCharactersRequest, _record: Bytes) -> BoxFuture<'_, SeedCharactersReply> {
         let reason = "the realm has no characters".to_owned();
-        Box::pin(std::future::ready(SeedCharactersReply { code: Code::Refused as u32, reason, ..SeedCharactersReply::default() }))
+        Box::pin(std::future::ready(SeedCharactersReply {
+            code: Code::Refused as u32,
+            reason,
+            ..SeedCharactersReply::default()
+        }))
     }
 }
 

@@ -59,7 +59,11 @@ impl<K: KeyedStore, C: Clock> Vault<K, C> {
     }
 
     /// Delivers to the directory and to regions while this replica leads, until the group stops. To be run as a task.
-    pub fn pump<D: Deliver>(&self, delivery: Arc<D>, options: PumpOptions) -> impl Future<Output = ()> + Send + use<K, C, D> {
+    pub fn pump<D: Deliver>(
+        &self,
+        delivery: Arc<D>,
+        options: PumpOptions,
+    ) -> impl Future<Output = ()> + Send + use<K, C, D> {
         let outbox = Arc::new(KeyedOutbox::new(self.service.clone(), self.machine.posted()));
         let pump = ChannelPump::new(self.service.id(), outbox, delivery, options);
         let roles = self.machine.roles();

@@ -172,8 +172,10 @@ async fn sign_ins_survive_the_power_losses_of_their_leaders() {
 
     // A node registers through its own connection.
     let shard = ClusterSecurity::simulated(peer(2, &[PeerRole::Shard]));
-    let client = DirectoryClient::new(WORLD, Peers::new(TokioTransport, shard), members(&book), 0, ClientOptions::default());
-    let node = |node, folder: u8| NodeRegistration { node, folder_id: vec![folder; 16].into(), ..NodeRegistration::default() };
+    let client =
+        DirectoryClient::new(WORLD, Peers::new(TokioTransport, shard), members(&book), 0, ClientOptions::default());
+    let node =
+        |node, folder: u8| NodeRegistration { node, folder_id: vec![folder; 16].into(), ..NodeRegistration::default() };
     assert_eq!(client.register(node(2, 1), within).await, Ok(Incarnation(1)));
     assert_eq!(client.register(node(2, 2), within).await, Ok(Incarnation(2)));
     let refused = client.register(node(2, 1), within).await.unwrap_err();

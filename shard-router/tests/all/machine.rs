@@ -246,8 +246,10 @@ async fn newer_formats_damage_and_repeated_entries_stop_the_replica() {
     let newer = DirectoryApplied { format: 2, ..DirectoryApplied::default() }.encode_to_vec();
     for (bytes, expected) in [(newer, "format 2"), (vec![0xff; 5], "damaged")] {
         store.apply(Batch { writes: vec![(Key::Applied.encode(), Some(bytes.into()))] }).await.unwrap();
-        let refused =
-            KeyedMachine::directory(directory_group(), store.clone(), Registry::default()).await.err().expect("refused");
+        let refused = KeyedMachine::directory(directory_group(), store.clone(), Registry::default())
+            .await
+            .err()
+            .expect("refused");
         assert!(refused.reason.contains(expected), "{refused}");
     }
 }

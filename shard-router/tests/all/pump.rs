@@ -10,7 +10,9 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
 use marchland_proto::storage::{ChannelAck, ChannelMessage};
 use marchland_raft::{Machine, Role};
-use marchland_router::{ChannelPump, Deliver, DeliverError, DirectoryOptions, KeyedOutbox, Outbox, OutboxError, PumpOptions};
+use marchland_router::{
+    ChannelPump, Deliver, DeliverError, DirectoryOptions, KeyedOutbox, Outbox, OutboxError, PumpOptions,
+};
 use marchland_types::{GroupId, Term};
 use proptest::prelude::*;
 use tokio::sync::watch;
@@ -91,8 +93,11 @@ impl Deliver for FakeReceiver {
                 break;
             }
         }
-        let answer =
-            DeliverAnswer { code: code as u32, taken_seq: taken.last().copied().unwrap_or(0), ..DeliverAnswer::default() };
+        let answer = DeliverAnswer {
+            code: code as u32,
+            taken_seq: taken.last().copied().unwrap_or(0),
+            ..DeliverAnswer::default()
+        };
         match fault {
             3 => failed("taken, but the answer was lost"),
             4 => Ok(DeliverAnswer { code: Code::Unavailable as u32, ..DeliverAnswer::default() }),
@@ -235,7 +240,8 @@ impl Deliver for Withholding {
 
 #[tokio::test]
 async fn what_is_posted_during_a_delivery_does_not_wait_for_its_answer() {
-    let outbox = Arc::new(FakeOutbox { posted: watch::Sender::new(0), channels: Mutex::default(), faults: Mutex::default() });
+    let outbox =
+        Arc::new(FakeOutbox { posted: watch::Sender::new(0), channels: Mutex::default(), faults: Mutex::default() });
     let receiver = Arc::new(Withholding { sent: Mutex::default(), answers: tokio::sync::Semaphore::new(0) });
     let role = watch::Sender::new(LEADER);
     let options = PumpOptions { batch_messages: 64, ..quick() };
@@ -252,7 +258,11 @@ async fn what_is_posted_during_a_delivery_does_not_wait_for_its_answer() {
         outbox.post(region(2), [seq]);
         settled().await;
     }
-    assert_eq!(*receiver.sent.lock().unwrap(), [vec![1], vec![1, 2]], "each has all that may be missing; two and no more");
+    assert_eq!(
+        *receiver.sent.lock().unwrap(),
+        [vec![1], vec![1, 2]],
+        "each has all that may be missing; two and no more"
+    );
     receiver.answers.add_permits(1);
     settled().await;
     let sent = receiver.sent.lock().unwrap().clone();
@@ -267,7 +277,8 @@ async fn what_is_posted_during_a_delivery_does_not_wait_for_its_answer() {
 /// The directory's own channels: admits reach the region, acknowledgements trim the directory.
 #[tokio::test]
 async fn a_directory_delivers_its_admits() {
-    let rig = Rig::begun(DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }).await;
+    let rig =
+        Rig::begun(DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }).await;
     let receiver = Arc::new(FakeReceiver { taken: Mutex::default(), faults: Mutex::new(vec![3, 1, 4, 3]) });
     let outbox = Arc::new(KeyedOutbox::new(rig.service.clone(), rig.machine.posted()));
     let pump = ChannelPump::new(directory_group(), outbox, receiver.clone(), quick());

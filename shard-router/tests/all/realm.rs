@@ -16,8 +16,9 @@ use marchland_raft::testkit::{Book, leader_of};
 use marchland_raft::{BoxFuture, Machine, NodeOptions, RaftNode, Role};
 use marchland_router::core::check_realm;
 use marchland_router::{
-    Audited, ClientOptions, Directories, Directory, DirectoryClient, DirectoryError, DirectoryOptions, DirectoryService,
-    DirectoryView, Issuer, Peers, Realm, RealmClient, RealmError, RealmService, RealmSlot, RealmView, Registry, report_to_realm,
+    Audited, ClientOptions, Directories, Directory, DirectoryClient, DirectoryError, DirectoryOptions,
+    DirectoryService, DirectoryView, Issuer, Peers, Realm, RealmClient, RealmError, RealmService, RealmSlot, RealmView,
+    Registry, report_to_realm,
 };
 use marchland_storage::disk::SimDisk;
 use marchland_storage::keyed::{KeyedNode, SimKeyedNode};
@@ -155,12 +156,14 @@ impl Issuer for Near {
 
 /// A directory, founded by nodes 1 to 3, that asks `issuer`.
 async fn directory(issuer: Arc<Near>) -> (Arc<FakeGroup>, TestService) {
-    let machine =
-        Arc::new(TestMachine::directory(directory_group(), store(&SimDisk::new(2)), Registry::default()).await.unwrap());
+    let machine = Arc::new(
+        TestMachine::directory(directory_group(), store(&SimDisk::new(2)), Registry::default()).await.unwrap(),
+    );
     machine.role(Role::Leader(1.into()));
     let group = FakeGroup::new(machine.clone());
     let view = DirectoryView::new(machine.store().clone());
-    let service = DirectoryService::new(WORLD, group.clone(), view, TestClock::default(), quick()).issued_by(Some(issuer));
+    let service =
+        DirectoryService::new(WORLD, group.clone(), view, TestClock::default(), quick()).issued_by(Some(issuer));
     let mut genesis: DirectoryGenesis = genesis(1);
     genesis.plans.push(plan(directory_group(), 1..=3));
     assert_eq!(service.order(DirectoryBody::Genesis(genesis)).await.unwrap().code, 0);
@@ -245,12 +248,14 @@ async fn lone() -> Lone {
     let keyed = SimKeyedNode::open(disk, Path::new("/keyed"), None).expect("the store opens");
     let (registry, clock) = (Registry::default(), TestClock::default());
     let realm_store = keyed.namespace(GroupId::realm());
-    let realm = Realm::open(&raft, realm_store.clone(), (clock.clone(), Registry::default()), &[], quick()).await.unwrap();
+    let realm =
+        Realm::open(&raft, realm_store.clone(), (clock.clone(), Registry::default()), &[], quick()).await.unwrap();
     let client = Arc::new(RealmClient::new(peers(1), vec![(NodeId(1), address.clone())], 0, ClientOptions::default()));
     let store = keyed.namespace(directory_group());
     let issuer: Arc<dyn Issuer> = client.clone();
-    let directory =
-        Directory::open(&raft, WORLD, store, (clock, registry.clone()), (Some(issuer), None), &[], quick()).await.unwrap();
+    let directory = Directory::open(&raft, WORLD, store, (clock, registry.clone()), (Some(issuer), None), &[], quick())
+        .await
+        .unwrap();
     let (slot, directories) = (RealmSlot::default(), Directories::default());
     slot.set(realm.service());
     directories.insert(directory.service());

@@ -4,11 +4,15 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::support::*;
-use marchland_proto::cluster::{ChangeMapRequest, DeliverRequest, InspectCode, LocateRequest, RegisterRequest, SignInRequest};
+use marchland_proto::cluster::{
+    ChangeMapRequest, DeliverRequest, InspectCode, LocateRequest, RegisterRequest, SignInRequest,
+};
 use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{ChannelAck, ChannelMessage, Cut, Fin, Neighbour, NodeRegistration, SignInOrder, channel_message};
+use marchland_proto::storage::{
+    ChannelAck, ChannelMessage, Cut, Fin, Neighbour, NodeRegistration, SignInOrder, channel_message,
+};
 use marchland_router::core::SIGN_IN_CHANNEL_MESSAGES_MAX;
 use marchland_router::{Accounts, Audited, DirectoryOptions, OrderError, SiteKeys};
 use marchland_router_core::{KeySet, Name, TrustedIssuer};
@@ -75,7 +79,8 @@ async fn names_of_before_keep_their_holder_in_every_spelling() {
         (code(reply.code), reply.answer.map_or(0, |answer| answer.character))
     };
     // `ς` and `σ` were two letters then, and so were `ß` and `ss`.
-    for (account, name) in [("anna", "Νικος"), ("berta", "ΝΙΚΟΣ"), ("carla", "Jeßica"), ("dora", "Öde"), ("emma", "a\u{600}b")]
+    for (account, name) in
+        [("anna", "Νικος"), ("berta", "ΝΙΚΟΣ"), ("carla", "Jeßica"), ("dora", "Öde"), ("emma", "a\u{600}b")]
     {
         stored_before(&rig, account, name).await;
     }
@@ -105,7 +110,8 @@ async fn one_that_stays_unknown_is_unavailable_and_can_be_repeated() {
 }
 
 /// A site with one key, and what it signed for `anna`: valid until 900 s after 1970.
-const SITE_KEYS: &str = r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":"_RckOFqgx1tk-3jNYC-h2ZH96_drE8WO1wLqyDXp9hg"}]}"#;
+const SITE_KEYS: &str =
+    r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":"_RckOFqgx1tk-3jNYC-h2ZH96_drE8WO1wLqyDXp9hg"}]}"#;
 const SITE_TOKEN: &str = "eyJhbGciOiJFZERTQSIsImtpZCI6IjEifQ\
     .eyJpc3MiOiJzaXRlIiwic3ViIjoiYW5uYSIsImF1ZCI6ImF1cm9yYSIsImV4cCI6OTAwfQ\
     .6wTAnFrBLgrx0_AcHFbCB0QwwFNYgM7wCWsY0sJBvvHXuOPyHagnvnVzLqvrwQyRDvJhC_J65fdOhXvEuDmSDQ";
@@ -125,7 +131,8 @@ async fn players_sign_in_at_a_site_and_with_the_worlds_own_tokens_while_these_co
         };
         assert_eq!(ask(SITE_TOKEN, "Ann").await, (Code::Ok, Code::Ok));
         let own = sign_in_request("anna", "Ann", 2).token;
-        let expected = if takes_world_tokens { (Code::NameTaken, Code::Ok) } else { (Code::BadToken, Code::TokenIssuer) };
+        let expected =
+            if takes_world_tokens { (Code::NameTaken, Code::Ok) } else { (Code::BadToken, Code::TokenIssuer) };
         assert_eq!(ask(&own, "Ann").await, expected, "another anna, who has another account");
         // What clients of an earlier version know, and beside it what is wrong.
         assert_eq!(ask(&SITE_TOKEN.replace("6wTA", "6wTB"), "Ann").await, (Code::BadToken, Code::TokenSignature));
@@ -203,8 +210,12 @@ async fn followers_name_the_leader_and_answer_only_for_the_map() {
 async fn a_node_registers_itself_and_nobody_else() {
     let rig = Rig::begun(quick()).await;
     let node = |node, folder: u8| {
-        let node =
-            NodeRegistration { node, folder_id: vec![folder; 16].into(), grpc: "a:1".into(), ..NodeRegistration::default() };
+        let node = NodeRegistration {
+            node,
+            folder_id: vec![folder; 16].into(),
+            grpc: "a:1".into(),
+            ..NodeRegistration::default()
+        };
         RegisterRequest { world: WORLD.0, node: Some(node) }
     };
     let shard = peer(4, &[PeerRole::Shard]);
@@ -217,7 +228,10 @@ async fn a_node_registers_itself_and_nobody_else() {
     assert_eq!((code(reply.code), reply.incarnation), (Code::Superseded, 1));
     assert_eq!(code(rig.service.register(&shard, node(5, 1)).await.code), Code::Forbidden);
     assert_eq!(code(rig.service.register(&peer(4, &[PeerRole::Edge]), node(4, 1)).await.code), Code::Forbidden);
-    assert_eq!(code(rig.service.register(&shard, RegisterRequest { world: 1, node: None }).await.code), Code::Malformed);
+    assert_eq!(
+        code(rig.service.register(&shard, RegisterRequest { world: 1, node: None }).await.code),
+        Code::Malformed
+    );
     for (incarnation, expected) in [(0, false), (1, true), (2, true), (3, false)] {
         let id = ReplicaId::new(4.into(), incarnation.into());
         assert_eq!(rig.service.view().issued(id).await.unwrap(), expected);

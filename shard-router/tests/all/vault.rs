@@ -10,7 +10,9 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
 use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::vault_entry::Body;
-use marchland_proto::storage::{Admit, ChannelAck, ChannelMessage, ChannelMessages, Cut, Deposit, DropStub, VaultSeed, Withdraw};
+use marchland_proto::storage::{
+    Admit, ChannelAck, ChannelMessage, ChannelMessages, Cut, Deposit, DropStub, VaultSeed, Withdraw,
+};
 use marchland_raft::{Entry, Machine, Payload, Role};
 use marchland_router::core::{check_vault, encode_vault_entry};
 use marchland_router::{ChannelPump, Deliver, DeliverError, DirectoryOptions, KeyedOutbox, PumpOptions};
@@ -56,7 +58,8 @@ async fn deliveries_reach_their_vault_once_and_from_shards_alone() {
     assert_eq!(deliver(&rig, vec![message(region(1), 4, 0, deposit(9, 2))]).await, (Code::Gap, 2, 3));
     assert_eq!(deliver(&rig, vec![message(region(1), 3, 0, deposit(9, 2)); 1025]).await.0, Code::TooLarge);
     assert_eq!(inspect(&rig, 0).await.characters, [7, 8]);
-    let request = |to: GroupId| DeliverRequest { to_group: to.0, messages: vec![message(region(1), 3, 0, deposit(9, 2))] };
+    let request =
+        |to: GroupId| DeliverRequest { to_group: to.0, messages: vec![message(region(1), 3, 0, deposit(9, 2))] };
     assert_eq!(rig.vaults.deliver(&peer(2, &[PeerRole::Shard]), request(vault(2))).await, None);
     let mut foreign = peer(2, &[PeerRole::Shard]);
     foreign.worlds = Some([WorldId(2)].into());
@@ -104,8 +107,13 @@ async fn its_pump_delivers_and_an_acknowledgement_brings_the_receivers_cut() {
     }
     rig.machine.role(Role::Stopped);
     task.await.unwrap();
-    let admits =
-        taker.got.lock().unwrap().iter().filter(|m| matches!(&m.body, Some(Message::Admit(a)) if a.carried == "7")).count();
+    let admits = taker
+        .got
+        .lock()
+        .unwrap()
+        .iter()
+        .filter(|m| matches!(&m.body, Some(Message::Admit(a)) if a.carried == "7"))
+        .count();
     assert_eq!((admits, records.counters().await.unwrap().cut), (1, 4));
     // It was taken behind the receiver's cut, so at that cut it was on its way.
     let at = inspect(&rig, 4).await;

@@ -34,7 +34,9 @@ impl Progress {
         let rate = summary.seeds as f64 / minutes.max(1e-9);
         let (faults, points) = summary.fired_by_sort();
         let violations = summary.violations.len();
-        self.bar.set_message(format!("{rate:.0} a minute; {faults} faults, {points} crash points, {violations} violations"));
+        self.bar.set_message(format!(
+            "{rate:.0} a minute; {faults} faults, {points} crash points, {violations} violations"
+        ));
         self.bar.inc(1);
     }
 

@@ -43,7 +43,8 @@ pub(super) fn sweep(args: &Args) -> Result<bool, Failure> {
             progress.beside(|| println!("seed {} trace {}", report.seed, report.trace_hash));
         }
         if let Some(found) = found(args, scenario, &options, &report) {
-            progress.beside(|| eprintln!("seed {}: {}: {}\n  {}", found.seed, found.invariant, found.what, found.command));
+            progress
+                .beside(|| eprintln!("seed {}: {}: {}\n  {}", found.seed, found.invariant, found.what, found.command));
             summary.violations.push(found);
         }
         summary.add(report);
@@ -106,7 +107,8 @@ fn found(args: &Args, scenario: &'static Scenario, options: &RunOptions, report:
         None => plans::write(args, report.seed, "plan", &plan),
     };
     // Without the file the seed draws the same plan, as long as nobody changes how it is drawn.
-    let path = path.inspect_err(|error| eprintln!("the plan of seed {} could not be written: {error}", report.seed)).ok();
+    let path =
+        path.inspect_err(|error| eprintln!("the plan of seed {} could not be written: {error}", report.seed)).ok();
     let command = plans::command(args, report.seed, path.as_deref());
     Some(Found { seed: report.seed, invariant: violation.invariant, what: violation.what, command, plan })
 }

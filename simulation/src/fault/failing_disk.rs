@@ -63,8 +63,9 @@ impl FaultKind for FailingDisk {
                 && world.is_running(&target)
                 && world.elapsed() > at + STOPS_WITHIN
             {
-                let found =
-                    format!("{target} still runs, its raft log failed at {at:?}, expected to stop within {STOPS_WITHIN:?}");
+                let found = format!(
+                    "{target} still runs, its raft log failed at {at:?}, expected to stop within {STOPS_WITHIN:?}"
+                );
                 oracle::report(Violation::new("failed-log-stops", found));
             }
             world.excuse_no_more(&target, failed);

@@ -17,10 +17,12 @@ pub(super) struct AcknowledgedKept {
 impl AcknowledgedKept {
     fn missing_in(&self, state: &FinalState) -> Result<(), String> {
         let holds = |client: ClientId, seq: CommandSeq| {
-            state.commands.contains_key(&(client, seq)) || state.applied_up_to.get(&client).is_some_and(|last| *last >= seq)
+            state.commands.contains_key(&(client, seq))
+                || state.applied_up_to.get(&client).is_some_and(|last| *last >= seq)
         };
         let lost = self.one_by_one.iter().copied().chain(self.shown_up_to.iter().map(|(client, seq)| (*client, *seq)));
-        let lost: Vec<String> = lost.filter(|(c, s)| s.0 > 0 && !holds(*c, *s)).map(|(c, s)| format!("{c}:{s}")).collect();
+        let lost: Vec<String> =
+            lost.filter(|(c, s)| s.0 > 0 && !holds(*c, *s)).map(|(c, s)| format!("{c}:{s}")).collect();
         if lost.is_empty() {
             return Ok(());
         }

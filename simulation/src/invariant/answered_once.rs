@@ -17,7 +17,11 @@ impl Invariant for AnsweredOnce {
 
     fn hear(&mut self, fact: &Fact) -> Result<(), String> {
         let Fact::Answered { client, command } = fact else { return Ok(()) };
-        if self.0.insert((*client, *command)) { Ok(()) } else { Err(format!("{client} has two answers to command {command}")) }
+        if self.0.insert((*client, *command)) {
+            Ok(())
+        } else {
+            Err(format!("{client} has two answers to command {command}"))
+        }
     }
 }
 

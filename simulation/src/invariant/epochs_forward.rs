@@ -21,14 +21,17 @@ impl EpochsForward {
             return Err(format!("person {} had a session of epoch {old}, and joined with {new}", client.person()));
         }
         match self.attaches.insert(client, attach) {
-            Some(before) if before >= attach => Err(format!("{client} joined with attach {before}, then with {attach}")),
+            Some(before) if before >= attach => {
+                Err(format!("{client} joined with attach {before}, then with {attach}"))
+            }
             _ => Ok(()),
         }
     }
 
     /// A region may know a session that nobody was told of, and none that is older than one that somebody was.
     fn ends(&self, state: &FinalState) -> Result<(), String> {
-        let old = state.sessions.iter().find(|held| self.newest.get(&held.person()).is_some_and(|newest| newest > held));
+        let old =
+            state.sessions.iter().find(|held| self.newest.get(&held.person()).is_some_and(|newest| newest > held));
         match old {
             None => Ok(()),
             Some(held) => Err(format!(
@@ -75,7 +78,8 @@ mod tests {
 
     #[test]
     fn an_old_session_at_the_end_is_found() {
-        let end = |epoch| Fact::Final(FinalState { sessions: [ClientId::of(7, epoch)].into(), ..FinalState::default() });
+        let end =
+            |epoch| Fact::Final(FinalState { sessions: [ClientId::of(7, epoch)].into(), ..FinalState::default() });
         assert_eq!(verdict(EpochsForward::default(), &[joined(2, 1), end(2)]), Ok(()));
         assert_eq!(verdict(EpochsForward::default(), &[joined(2, 1), end(3)]), Ok(()));
         assert!(verdict(EpochsForward::default(), &[joined(2, 1), end(1)]).is_err());

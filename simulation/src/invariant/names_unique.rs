@@ -25,7 +25,11 @@ impl Invariant for NamesUnique {
             return Err(format!("{name:?} is character {first}, and {client} was told {character}"));
         }
         let known = self.names.entry(*character).or_insert_with(|| name.clone());
-        if known == name { Ok(()) } else { Err(format!("character {character} is {known:?}, and {client} has it as {name:?}")) }
+        if known == name {
+            Ok(())
+        } else {
+            Err(format!("character {character} is {known:?}, and {client} has it as {name:?}"))
+        }
     }
 }
 

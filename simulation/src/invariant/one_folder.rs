@@ -18,7 +18,11 @@ impl Invariant for OneFolder {
     fn hear(&mut self, fact: &Fact) -> Result<(), String> {
         let Fact::Bound { replica, folder } = fact else { return Ok(()) };
         let first = *self.0.entry(*replica).or_insert(*folder);
-        if first == *folder { Ok(()) } else { Err(format!("folders {first:032x} and {folder:032x} are both {replica}")) }
+        if first == *folder {
+            Ok(())
+        } else {
+            Err(format!("folders {first:032x} and {folder:032x} are both {replica}"))
+        }
     }
 }
 

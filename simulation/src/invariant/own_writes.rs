@@ -50,7 +50,8 @@ mod tests {
     #[test]
     fn a_client_that_is_set_back_is_found() {
         let client = ClientId(1);
-        let shown = |tick, applied| Fact::Shown { client, region: RegionId(1), tick: Tick(tick), applied: CommandSeq(applied) };
+        let shown =
+            |tick, applied| Fact::Shown { client, region: RegionId(1), tick: Tick(tick), applied: CommandSeq(applied) };
         let goes_on = |next| Fact::GoesOn { client, next: CommandSeq(next) };
         assert_eq!(verdict(OwnWrites::default(), &[goes_on(1), shown(5, 3), goes_on(4), shown(5, 3)]), Ok(()));
         assert_eq!(verdict(OwnWrites::default(), &[shown(5, 3), goes_on(9), shown(6, 8)]), Ok(()));

@@ -70,10 +70,13 @@ impl ReadyIsTrue {
     }
 
     fn is_ready(&self, node: NodeId, since: Duration, now: Duration) -> Result<(), String> {
-        let left_alone = self.guests.values().find(|guest| guest.node == node && now > guest.shown_at.max(since) + GRACE);
+        let left_alone =
+            self.guests.values().find(|guest| guest.node == node && now > guest.shown_at.max(since) + GRACE);
         if let Some(guest) = left_alone {
             let (client, silent) = (guest.client, now - guest.shown_at);
-            return Err(format!("node {node} says that it is ready, but {client} there was shown nothing for {silent:?}"));
+            return Err(format!(
+                "node {node} says that it is ready, but {client} there was shown nothing for {silent:?}"
+            ));
         }
         match self.kept_out.get(&node) {
             Some((first, last)) if *last > (*first).max(since) + KEPT_OUT_FOR => {
@@ -92,10 +95,13 @@ impl ReadyIsTrue {
             return Err(format!("node {node} is not ready {time:?} after the last fault: {because}"));
         }
         let mut guests = self.guests.values().filter(|guest| guest.node == node).peekable();
-        let is_served = |guest: &Guest| now > guest.served_since.max(since) + GRACE && now <= guest.shown_at + SERVED_EVERY;
+        let is_served =
+            |guest: &Guest| now > guest.served_since.max(since) + GRACE && now <= guest.shown_at + SERVED_EVERY;
         if guests.peek().is_some() && guests.all(is_served) {
             let time = now - since;
-            return Err(format!("node {node} says for {time:?} that it is not ready, but its players are served: {because}"));
+            return Err(format!(
+                "node {node} says for {time:?} that it is not ready, but its players are served: {because}"
+            ));
         }
         Ok(())
     }
@@ -137,7 +143,11 @@ impl Invariant for ReadyIsTrue {
             }
             Fact::Ready { node, ready, because } => {
                 let since = self.speaks(*node, *ready, now);
-                return if *ready { self.is_ready(*node, since, now) } else { self.is_not_ready(*node, since, now, because) };
+                return if *ready {
+                    self.is_ready(*node, since, now)
+                } else {
+                    self.is_not_ready(*node, since, now, because)
+                };
             }
             _ => {}
         }
@@ -197,7 +207,11 @@ mod tests {
             history
         };
         assert!(verdict_at(ReadyIsTrue::default(), &tries(3_000)).unwrap_err().contains("let in"));
-        assert_eq!(verdict_at(ReadyIsTrue::default(), &tries(10_000)), Ok(()), "nobody says that it was so all the time");
+        assert_eq!(
+            verdict_at(ReadyIsTrue::default(), &tries(10_000)),
+            Ok(()),
+            "nobody says that it was so all the time"
+        );
     }
 
     #[test]

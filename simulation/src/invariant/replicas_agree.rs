@@ -36,14 +36,18 @@ impl Invariant for ReplicasAgree {
                 let differing = seen.parts.iter().zip(parts).filter(|(a, b)| a != b).map(|(a, _)| a.0.as_str());
                 let differing = differing.collect::<Vec<_>>().join(", ");
                 let (first, by) = (seen.hash, seen.by);
-                Err(format!("{group} at {at}: {by} has {first:016x}, {replica} has {hash:016x}; differing parts: {differing}"))
+                Err(format!(
+                    "{group} at {at}: {by} has {first:016x}, {replica} has {hash:016x}; differing parts: {differing}"
+                ))
             }
             Fact::Final(FinalState { group, replica, applied, hash, .. }) => {
                 let (at, seen, by) = *self.finals.entry(*group).or_insert((*applied, *hash, *replica));
                 if (at, seen) == (*applied, *hash) {
                     return Ok(());
                 }
-                Err(format!("{group} ends at {at} with {seen:016x} on {by}, at {applied} with {hash:016x} on {replica}"))
+                Err(format!(
+                    "{group} ends at {at} with {seen:016x} on {by}, at {applied} with {hash:016x} on {replica}"
+                ))
             }
             _ => Ok(()),
         }
@@ -57,8 +61,13 @@ mod tests {
 
     #[test]
     fn different_hashes_at_one_moment_are_found() {
-        let hash =
-            |replica, at, hash| Fact::StateHash { group: GroupId(1), replica: ReplicaId(replica), at, hash, parts: Vec::new() };
+        let hash = |replica, at, hash| Fact::StateHash {
+            group: GroupId(1),
+            replica: ReplicaId(replica),
+            at,
+            hash,
+            parts: Vec::new(),
+        };
         assert_eq!(verdict(ReplicasAgree::default(), &[hash(1, 5, 9), hash(2, 5, 9), hash(1, 6, 8)]), Ok(()));
         assert!(verdict(ReplicasAgree::default(), &[hash(1, 5, 9), hash(1, 6, 8), hash(2, 6, 9)]).is_err());
     }

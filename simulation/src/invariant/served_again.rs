@@ -57,7 +57,9 @@ fn waited(client: ClientId, since: Duration, now: Duration) -> Result<(), String
     if time <= AGAIN_WITHIN {
         return Ok(());
     }
-    Err(format!("{client} waited {time:?} for a frame although there were no faults, at most {AGAIN_WITHIN:?} expected"))
+    Err(format!(
+        "{client} waited {time:?} for a frame although there were no faults, at most {AGAIN_WITHIN:?} expected"
+    ))
 }
 
 #[cfg(test)]
@@ -73,8 +75,9 @@ mod tests {
         let joined = Fact::Joined { client, resumed: false, attach: 1 };
         let shown = Fact::Shown { client, region: RegionId(1), tick: Tick(1), applied: CommandSeq(0) };
         let served = Fact::Served { client, times: 1 };
-        let at =
-            |s: &[(u64, &Fact)]| s.iter().map(|(ms, fact)| (Duration::from_millis(*ms), (*fact).clone())).collect::<Vec<_>>();
+        let at = |s: &[(u64, &Fact)]| {
+            s.iter().map(|(ms, fact)| (Duration::from_millis(*ms), (*fact).clone())).collect::<Vec<_>>()
+        };
         let good = at(&[(0, &joined), (10, &shown), (20_000, &Fact::Quiet), (24_000, &shown), (25_000, &served)]);
         assert_eq!(verdict_at(ServedAgain::default(), &good), Ok(()));
         let late = at(&[(0, &joined), (10, &shown), (20_000, &Fact::Quiet), (24_600, &shown)]);

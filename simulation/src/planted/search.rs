@@ -186,8 +186,9 @@ fn parts(seeds: Range<u64>, first: Option<u64>) -> Vec<Range<u64>> {
 }
 
 fn first_to_find(bug: &'static Bug, mut seeds: Range<u64>, jobs: usize) -> io::Result<Option<SeedReport>> {
-    let scenario = scenario::by_name(bug.scenario)
-        .ok_or_else(|| io::Error::other(format!("{} is looked for in {:?}, which is no scenario", bug.name, bug.scenario)))?;
+    let scenario = scenario::by_name(bug.scenario).ok_or_else(|| {
+        io::Error::other(format!("{} is looked for in {:?}, which is no scenario", bug.name, bug.scenario))
+    })?;
     while !seeds.is_empty() {
         let options = RunOptions { planted: Some(bug.name), ..RunOptions::default() };
         let sweep = Sweep { scenario, options, seeds: seeds.clone(), lasts_at_most: None, jobs };

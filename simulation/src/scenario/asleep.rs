@@ -75,7 +75,9 @@ impl Studio for Row {
 
     fn player(_number: u64) -> Wayfarer {
         Wayfarer::going(Duration::from_secs(20), |here, random| {
-            [0, 1].map(|axis| (here[axis] + random.random_range(-STROLL_M[axis]..STROLL_M[axis])).clamp(1.0, SIDE_M - 1.0))
+            [0, 1].map(|axis| {
+                (here[axis] + random.random_range(-STROLL_M[axis]..STROLL_M[axis])).clamp(1.0, SIDE_M - 1.0)
+            })
         })
     }
 }

@@ -56,8 +56,14 @@ fn expects() -> Vec<Expected> {
     let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let faults = Fault::KINDS.iter().map(|kind| expected(kind, 500));
     let points = BORDER_POINTS.iter().map(|point| expected(point.name, 500));
-    let often =
-        ["borders crossed", "goodbyes", "resumed sessions", "resumed through another edge", "items gathered", "borders moved"];
+    let often = [
+        "borders crossed",
+        "goodbyes",
+        "resumed sessions",
+        "resumed through another edge",
+        "items gathered",
+        "borders moved",
+    ];
     let owners = (1..=SHARDS).map(|n| expected(&format!("region owned by n{n}"), 50));
     faults.chain(points).chain(often.iter().map(|name| expected(name, 20))).chain(owners).collect()
 }
@@ -84,7 +90,9 @@ impl Studio for Corner {
     fn player(_number: u64) -> Wayfarer {
         // Not farther from the corner than a few seconds.
         let middle = SIDE_M / 2.0;
-        Wayfarer::going(Duration::from_secs(8), move |_, random| [0, 1].map(|_| middle + random.random_range(-16.0..16.0)))
+        Wayfarer::going(Duration::from_secs(8), move |_, random| {
+            [0, 1].map(|_| middle + random.random_range(-16.0..16.0))
+        })
     }
 }
 
@@ -154,7 +162,8 @@ impl Wayfarer {
         {
             return Some(Action { code: action::DROP, body: Drop { item }.encode_to_vec().into() });
         }
-        (item && random.random_bool(0.3)).then(|| Action { code: action::PICK_UP, body: PickUp {}.encode_to_vec().into() })
+        (item && random.random_bool(0.3))
+            .then(|| Action { code: action::PICK_UP, body: PickUp {}.encode_to_vec().into() })
     }
 }
 

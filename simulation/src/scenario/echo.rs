@@ -11,8 +11,9 @@ use marchland_proto::cluster::admin_client::AdminClient;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply, InspectRequest,
-    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
+    TicketRequest,
 };
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
@@ -48,7 +49,8 @@ const QUIET_MS: u64 = 4_000;
 const LATENCY_MAX_MS: u64 = 20;
 
 fn run(seed: Seed, plan: Plan, outcome: &mut Outcome) -> Result<(), Violation> {
-    let network = NetworkOptions { latency_min: Duration::from_millis(1), latency_max: Duration::from_millis(LATENCY_MAX_MS) };
+    let network =
+        NetworkOptions { latency_min: Duration::from_millis(1), latency_max: Duration::from_millis(LATENCY_MAX_MS) };
     let mut world = World::new(seed, network);
     for node in 1..=2_u32 {
         world.add(&format!("n{node}"), move |boot| serve(node, boot));
@@ -139,7 +141,10 @@ impl Admin for Echo {
         Err(Status::unimplemented("echo"))
     }
 
-    async fn seed_characters(&self, _request: Request<SeedCharactersRequest>) -> Result<Response<SeedCharactersReply>, Status> {
+    async fn seed_characters(
+        &self,
+        _request: Request<SeedCharactersRequest>,
+    ) -> Result<Response<SeedCharactersReply>, Status> {
         Err(Status::unimplemented("echo"))
     }
 
@@ -178,7 +183,12 @@ async fn serve(node: u32, boot: Boot) -> anyhow::Result<()> {
 }
 
 /// Sends back whatever comes, with what the other node says of itself.
-async fn answer(stream: crate::net::SimStream, security: ClusterSecurity, transport: SimTransport, other: u32) -> Option<()> {
+async fn answer(
+    stream: crate::net::SimStream,
+    security: ClusterSecurity,
+    transport: SimTransport,
+    other: u32,
+) -> Option<()> {
     let mut socket = tokio_tungstenite::accept_async(stream).await.ok()?;
     let channel = cluster_channel(&transport, &security, &format!("n{other}:7100"));
     let mut client = AdminClient::over(channel);

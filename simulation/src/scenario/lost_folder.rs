@@ -13,7 +13,9 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "lost-folder",
     purpose: "the whole stack: a node loses its data folder, and others may lose power, stand still or be cut off",
     draw,
-    run: |seed, plan, outcome| run(seed, plan, outcome, &Variation { players_leave: true, verified: true, ..Variation::SMALL }),
+    run: |seed, plan, outcome| {
+        run(seed, plan, outcome, &Variation { players_leave: true, verified: true, ..Variation::SMALL })
+    },
     expects,
 };
 

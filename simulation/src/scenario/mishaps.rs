@@ -69,7 +69,10 @@ fn expects() -> Vec<Expected> {
     let often = ["nodes that said they were not ready", "resumed sessions", "goodbyes"];
     let rare = ["nodes that missed their world", "nodes that were told to rejoin"];
     let kinds = KINDS.iter().map(|kind| expected(kind, 60));
-    kinds.chain(often.iter().map(|name| expected(name, 20))).chain(rare.iter().map(|name| expected(name, 200))).collect()
+    kinds
+        .chain(often.iter().map(|name| expected(name, 20)))
+        .chain(rare.iter().map(|name| expected(name, 200)))
+        .collect()
 }
 
 /// When the last mishap of a plan is over.
@@ -95,14 +98,19 @@ fn mishap(stream: &mut Pcg64Mcg, at_ms: u64, is_quota: bool) -> Vec<Planned> {
     let kind = KINDS[stream.random_range(0..KINDS.len())];
     let (fault, lasts_ms) = match kind {
         FullDisk::NAME => {
-            let full = FullDisk { room_bytes: [0, 80_000][stream.random_range(0..2)], writes_nothing: stream.random(), is_quota };
+            let full = FullDisk {
+                room_bytes: [0, 80_000][stream.random_range(0..2)],
+                writes_nothing: stream.random(),
+                is_quota,
+            };
             // The log goes on in its files, and so the keyed store is the first to be refused.
             let full = if is_quota { FullDisk { room_bytes: 0, writes_nothing: false, ..full } } else { full };
             (Fault::FullDisk(full), lasts_ms)
         }
         HangingDisk::NAME => (Fault::HangingDisk(HangingDisk { for_ms: lasts_ms }), lasts_ms),
         MissingMounts::NAME => {
-            let missing = MissingMounts { back_after_ms: (0..SHARDS).map(|_| stream.random_range(500..lasts_ms)).collect() };
+            let missing =
+                MissingMounts { back_after_ms: (0..SHARDS).map(|_| stream.random_range(500..lasts_ms)).collect() };
             (Fault::MissingMounts(missing), lasts_ms + 1_000)
         }
         // Whoever waits for a dark site sees nothing, and nothing happens there.
@@ -117,9 +125,13 @@ fn mishap(stream: &mut Pcg64Mcg, at_ms: u64, is_quota: bool) -> Vec<Planned> {
     let plan = |target, fault, at_ms, lasts_ms| Planned { when: When::AtMs(at_ms), target, fault, lasts_ms };
     // What comes from a common cause, as a full volume or one limit for all, befalls every node.
     let is_common = matches!(fault, Fault::FullDisk(_) | Fault::NoDescriptors(_)) && stream.random_bool(0.35);
-    let targets: Vec<Target> =
-        if is_common { (1..=SHARDS).map(|node| Target::Machine(format!("n{node}"))).collect() } else { vec![any_node(stream)] };
-    let mut planned: Vec<Planned> = targets.into_iter().map(|target| plan(target, fault.clone(), at_ms, lasts_ms)).collect();
+    let targets: Vec<Target> = if is_common {
+        (1..=SHARDS).map(|node| Target::Machine(format!("n{node}"))).collect()
+    } else {
+        vec![any_node(stream)]
+    };
+    let mut planned: Vec<Planned> =
+        targets.into_iter().map(|target| plan(target, fault.clone(), at_ms, lasts_ms)).collect();
     if stream.random_bool(STUMBLES) {
         let stumbles = [Fault::Kill(Kill), Fault::PowerLoss(PowerLoss), Fault::Isolate(Isolate)];
         let (stumble, at_ms) = (stumbles[stream.random_range(0..3)].clone(), at_ms + stream.random_range(0..lasts_ms));
@@ -149,7 +161,8 @@ mod tests {
         let kinds: BTreeSet<&str> = entries().map(|planned| planned.fault.name()).collect();
         assert!(KINDS.iter().all(|kind| kinds.contains(kind)), "{kinds:?}");
         for kind in KINDS.iter().filter(|kind| **kind != DaysDown::NAME) {
-            let longest = entries().filter(|planned| planned.fault.name() == *kind).map(|planned| planned.lasts_ms).max();
+            let longest =
+                entries().filter(|planned| planned.fault.name() == *kind).map(|planned| planned.lasts_ms).max();
             assert!(longest > Some(60_000), "{kind}: {longest:?}");
         }
         assert!(plans.iter().all(|plan| end_of(plan) < 200_000));

@@ -16,5 +16,7 @@ const VARIATION: Variation =
     Variation { edges: standard::EDGES, strangers: 2, players_leave: true, players_wander: 0.3, ..Variation::SMALL };
 
 fn expects() -> Vec<Expected> {
-    ["strangers refused", "resumed sessions", "goodbyes"].map(|name| Expected { name: name.to_owned(), after_seeds: 20 }).into()
+    ["strangers refused", "resumed sessions", "goodbyes"]
+        .map(|name| Expected { name: name.to_owned(), after_seeds: 20 })
+        .into()
 }

@@ -19,7 +19,8 @@ pub(super) const SCENARIO: Scenario = Scenario {
 };
 
 const GRID: GridConfig = GridConfig { columns: 2, rows: 1 };
-const VARIATION: Variation = Variation { grid: GRID, players: 4, borders_move: 0.0, is_upgraded: true, ..borders::VARIATION };
+const VARIATION: Variation =
+    Variation { grid: GRID, players: 4, borders_move: 0.0, is_upgraded: true, ..borders::VARIATION };
 
 fn expects() -> Vec<Expected> {
     let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };

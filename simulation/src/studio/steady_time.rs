@@ -42,7 +42,9 @@ impl Passed {
         self.short = if step_ms < SHORT_MS && !is_at_once { before.short + 1 } else { 0 };
         match (self.long, self.short) {
             (IN_A_ROW.., _) => Err(format!("region time races: {IN_A_ROW} ticks in a row of more than {LONG_MS} ms")),
-            (_, IN_A_ROW..) => Err(format!("region time stands still: {IN_A_ROW} ticks in a row of less than {SHORT_MS} ms")),
+            (_, IN_A_ROW..) => {
+                Err(format!("region time stands still: {IN_A_ROW} ticks in a row of less than {SHORT_MS} ms"))
+            }
             _ => Ok(()),
         }
     }

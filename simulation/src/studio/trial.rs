@@ -65,7 +65,10 @@ impl Trial {
                 let heard = |report: SeedReport| {
                     simulated_s += report.simulated_s;
                     violations.extend(
-                        report.violation.as_ref().map(|v| format!("seed {}: {v}\n  {}", report.seed, self.repeat(report.seed))),
+                        report
+                            .violation
+                            .as_ref()
+                            .map(|v| format!("seed {}: {v}\n  {}", report.seed, self.repeat(report.seed))),
                     );
                     true
                 };
@@ -84,7 +87,10 @@ impl Trial {
                     return Err("a find without a violation".to_owned());
                 };
                 if violation.invariant != invariant {
-                    return Err(format!("seed {seed} was to violate {invariant}: {violation}\n  {}", self.repeat(seed)));
+                    return Err(format!(
+                        "seed {seed} was to violate {invariant}: {violation}\n  {}",
+                        self.repeat(seed)
+                    ));
                 }
                 Ok(format!("found after {} seeds (seed {seed}): {violation}", found.seeds_needed))
             }
@@ -119,7 +125,8 @@ impl Asked {
         let mut asked = Self::default();
         while let Some(argument) = arguments.next() {
             let mut value = || arguments.next().ok_or_else(|| format!("{argument} needs a value\n{USE}"));
-            let number = |text: String| text.parse::<u64>().map_err(|error| format!("{argument} {text}: {error}\n{USE}"));
+            let number =
+                |text: String| text.parse::<u64>().map_err(|error| format!("{argument} {text}: {error}\n{USE}"));
             match argument.as_str() {
                 "--trial" => asked.trial = Some(value()?),
                 "--seed" => (asked.from, asked.seeds) = (Some(number(value()?)?), Some(1)),

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order, Refusal,
-    Registry, RulesId, Spawn, Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order,
+    Refusal, Registry, RulesId, Spawn, Timer, World,
 };
 
 use super::steady_time::SteadyTime;

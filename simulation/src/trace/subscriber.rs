@@ -31,7 +31,9 @@ impl TraceSubscriber {
     }
 
     fn is_domain(metadata: &Metadata<'_>) -> bool {
-        metadata.is_event() && *metadata.level() <= Level::INFO && OURS.iter().any(|prefix| metadata.target().starts_with(prefix))
+        metadata.is_event()
+            && *metadata.level() <= Level::INFO
+            && OURS.iter().any(|prefix| metadata.target().starts_with(prefix))
     }
 
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
@@ -55,8 +57,11 @@ struct Fields<'a>(&'a mut String);
 
 impl Visit for Fields<'_> {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        let _ =
-            if field.name() == "message" { write!(self.0, " {value:?}") } else { write!(self.0, " {}={value:?}", field.name()) };
+        let _ = if field.name() == "message" {
+            write!(self.0, " {value:?}")
+        } else {
+            write!(self.0, " {}={value:?}", field.name())
+        };
     }
 }
 

@@ -87,7 +87,8 @@ impl TextTrace {
         let gap = entry.at.saturating_sub(flood.last);
         let dark = gap > BLACKOUT && matches!(entry.mark, Mark::Fact(Fact::Shown { .. }));
         if dark || entry.at.saturating_sub(flood.since) >= SUMMARY_EVERY {
-            let summary = std::mem::replace(flood, Flood { since: entry.at, last: entry.at, count: 0, newest: String::new() });
+            let summary =
+                std::mem::replace(flood, Flood { since: entry.at, last: entry.at, count: 0, newest: String::new() });
             self.summary(entry.at, &entry.lane, kind, &summary)?;
         }
         if let Some(flood) = self.floods.get_mut(&key) {
@@ -96,7 +97,12 @@ impl TextTrace {
             flood.newest.clone_from(&entry.text);
         }
         if dark {
-            self.line(entry.at, &entry.lane, "BLACKOUT", &format!("no frame for {:.0} ms, then: {}", ms(gap), entry.text))?;
+            self.line(
+                entry.at,
+                &entry.lane,
+                "BLACKOUT",
+                &format!("no frame for {:.0} ms, then: {}", ms(gap), entry.text),
+            )?;
         }
         Ok(())
     }

@@ -208,7 +208,11 @@ fn the_clock_of_a_machine_that_stood_still_has_jumped() {
         let gaps: Vec<u128> = times.borrow().windows(2).map(|two| (two[1] - two[0]).as_millis()).collect();
         assert_eq!(gaps.iter().filter(|gap| **gap >= 200).count(), 1, "{gaps:?}");
         let last = *times.borrow().last().unwrap();
-        assert!(world.elapsed().abs_diff(last) < Duration::from_millis(12), "{last:?}, the world is at {:?}", world.elapsed());
+        assert!(
+            world.elapsed().abs_diff(last) < Duration::from_millis(12),
+            "{last:?}, the world is at {:?}",
+            world.elapsed()
+        );
     });
 }
 
@@ -285,7 +289,8 @@ fn a_machine_dies_or_stands_still_at_the_very_statement() {
         let (boots, times): (Rc<Cell<u32>>, Rc<RefCell<Vec<Duration>>>) = Default::default();
         let notes = (boots.clone(), times.clone());
         world.add("n1", move |_| pass_a_point(notes.0.clone(), notes.1.clone()));
-        let arm = |hits_left, then| point::arm(Armed { point: "test.passed".to_owned(), machine: None, hits_left, then });
+        let arm =
+            |hits_left, then| point::arm(Armed { point: "test.passed".to_owned(), machine: None, hits_left, then });
 
         arm(3, Then::Pause(Duration::from_millis(200)));
         run(world, 250);

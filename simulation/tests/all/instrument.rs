@@ -85,7 +85,9 @@ fn a_violation_exits_with_one_and_prints_the_command_that_repeats_it() {
     assert_eq!(output.status.code(), Some(1));
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(said.contains("cargo run --release -p simulation -- --scenario thread-leak --seed 7"), "{said}");
-    for wrong in [&["--scenario", "nothing"][..], &["--seed", "1", "--seeds", "2"], &["--plan", "/nowhere", "--seed", "1"]] {
+    for wrong in
+        [&["--scenario", "nothing"][..], &["--seed", "1", "--seeds", "2"], &["--plan", "/nowhere", "--seed", "1"]]
+    {
         assert_eq!(simulate(wrong).status.code(), Some(2), "{wrong:?}");
     }
 }

@@ -10,10 +10,22 @@ const QUICK: [&str; 4] = ["leader-restored", "stale-read", "counters-not-in-chec
 #[test]
 fn the_released_binary_has_neither_planted_bugs_nor_crash_points() {
     let features = |package: &str| {
-        let tree =
-            ["tree", "--offline", "--locked", "--edges", "normal,features", "--package", package, "--invert", "marchland-types"];
-        let output =
-            Command::new(env!("CARGO")).args(tree).current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("cargo starts");
+        let tree = [
+            "tree",
+            "--offline",
+            "--locked",
+            "--edges",
+            "normal,features",
+            "--package",
+            package,
+            "--invert",
+            "marchland-types",
+        ];
+        let output = Command::new(env!("CARGO"))
+            .args(tree)
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .expect("cargo starts");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("UTF-8")
     };

@@ -18,7 +18,8 @@ fn json(arguments: &[&str]) -> Value {
 
 /// How often something of this name happened; of a crash point, in whichever role.
 fn count(report: &Value, table: &str, name: &str) -> u64 {
-    let of_this_name = |found: &str| found == name || found.strip_prefix(name).is_some_and(|rest| rest.starts_with(" ("));
+    let of_this_name =
+        |found: &str| found == name || found.strip_prefix(name).is_some_and(|rest| rest.starts_with(" ("));
     let table = report[table].as_object().expect("a table");
     table.iter().filter(|(found, _)| of_this_name(found)).filter_map(|(_, times)| times.as_u64()).sum()
 }

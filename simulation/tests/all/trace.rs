@@ -37,9 +37,13 @@ fn the_hash_does_not_depend_on_whether_or_how_a_trace_is_written() {
     }
     let text = read(&folder.path().join("5.txt"));
     let (head, lines): (Vec<&str>, Vec<&str>) = text.lines().partition(|line| line.starts_with('#'));
-    for says in
-        ["scenario  echo", "seed      5", "repeat    cargo run", "verdict   every invariant held", silent.as_str().expect("text")]
-    {
+    for says in [
+        "scenario  echo",
+        "seed      5",
+        "repeat    cargo run",
+        "verdict   every invariant held",
+        silent.as_str().expect("text"),
+    ] {
         assert!(head.iter().any(|line| line.contains(says)), "{says} is not in {head:?}");
     }
     let mut before = 0.0;
@@ -47,7 +51,10 @@ fn the_hash_does_not_depend_on_whether_or_how_a_trace_is_written() {
         // Columns: time in milliseconds, lane, kind, text.
         let at: f64 = line[..10].trim().parse().unwrap_or_else(|e| panic!("{e}: {line}"));
         assert!(at >= before, "{line}");
-        assert!(line[10..12].trim().is_empty() && !line[12..13].trim().is_empty() && line[18..19].trim().is_empty(), "{line}");
+        assert!(
+            line[10..12].trim().is_empty() && !line[12..13].trim().is_empty() && line[18..19].trim().is_empty(),
+            "{line}"
+        );
         before = at;
     }
     let run = drawn(&read(&folder.path().join("5.html")));

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 use super::format::{
-    CHECKPOINT_FORMAT_VERSION, CHUNK_MAX_BYTES, CHUNK_PREFIX_BYTES, CheckpointHeader, HEADER_MAX_BYTES, MAGIC, PREFIX_BYTES,
-    chunk_crc,
+    CHECKPOINT_FORMAT_VERSION, CHUNK_MAX_BYTES, CHUNK_PREFIX_BYTES, CheckpointHeader, HEADER_MAX_BYTES, MAGIC,
+    PREFIX_BYTES, chunk_crc,
 };
 use super::{CheckpointError, CheckpointInfo};
 use crate::disk::{Disk, DiskFile};
@@ -86,8 +86,15 @@ impl<F: DiskFile> CheckpointReader<F> {
         if length == 0 {
             let mut end = [0; 8];
             read(&self.file, &self.path, self.size_bytes, &mut end, at, self.offset)?;
-            if chunk_crc(self.chunks, &end) != crc || u64::from_le_bytes(end) != self.body_bytes || at + 8 != self.size_bytes {
-                return Err(CheckpointError::damaged(&self.path, self.offset, "end of the checkpoint fails its checksum"));
+            if chunk_crc(self.chunks, &end) != crc
+                || u64::from_le_bytes(end) != self.body_bytes
+                || at + 8 != self.size_bytes
+            {
+                return Err(CheckpointError::damaged(
+                    &self.path,
+                    self.offset,
+                    "end of the checkpoint fails its checksum",
+                ));
             }
             self.ended = true;
             return Ok(None);

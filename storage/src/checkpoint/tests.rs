@@ -8,12 +8,18 @@ use crate::disk::SimDisk;
 const GROUP: GroupId = GroupId(0x0400_0001_0000_0001);
 
 fn open(disk: &SimDisk, retain_bytes: u64) -> Checkpoints<SimDisk> {
-    Checkpoints::open(disk.clone(), Path::new("/n/checkpoints"), CheckpointOptions { keep_min: 2, retain_bytes }).expect("opens")
+    Checkpoints::open(disk.clone(), Path::new("/n/checkpoints"), CheckpointOptions { keep_min: 2, retain_bytes })
+        .expect("opens")
 }
 
 fn header(group: GroupId, index: u64) -> CheckpointHeader {
     let position = Position { term: Term(3), index: LogIndex(index) };
-    CheckpointHeader { group, position, membership: Bytes::from_static(b"members"), meta: Bytes::from(index.to_string()) }
+    CheckpointHeader {
+        group,
+        position,
+        membership: Bytes::from_static(b"members"),
+        meta: Bytes::from(index.to_string()),
+    }
 }
 
 fn body(index: u64) -> Vec<Bytes> {
@@ -80,7 +86,10 @@ fn a_newer_format_is_told_apart_from_damage() {
     let checkpoints = open(&disk, 0);
     let info = checkpoints.write(&header(GROUP, 1), body(1)).unwrap();
     disk.rot(&info.path, 8, 1 ^ 2).unwrap();
-    assert!(matches!(checkpoints.read(&info).err(), Some(CheckpointError::NewerVersion { found: 2, supported: 1, .. })));
+    assert!(matches!(
+        checkpoints.read(&info).err(),
+        Some(CheckpointError::NewerVersion { found: 2, supported: 1, .. })
+    ));
 }
 
 proptest! {

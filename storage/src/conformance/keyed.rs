@@ -68,7 +68,10 @@ async fn batches_apply_in_order<K: KeyedUnderTest>(t: &mut K) {
 
 async fn ranges_are_half_open<K: KeyedUnderTest>(t: &mut K) {
     let store = t.namespace(2);
-    store.apply(batch([("c", Some("3")), ("a", Some("1")), ("b", Some("2")), ("ab", Some("1b"))])).await.expect("apply");
+    store
+        .apply(batch([("c", Some("3")), ("a", Some("1")), ("b", Some("2")), ("ab", Some("1b"))]))
+        .await
+        .expect("apply");
     assert_eq!(all(&store).await, pairs([("a", "1"), ("ab", "1b"), ("b", "2"), ("c", "3")]));
     assert_eq!(store.range(b"ab", b"c", 10).await.expect("range"), pairs([("ab", "1b"), ("b", "2")]));
     assert_eq!(store.range(b"aa", b"", 2).await.expect("range"), pairs([("ab", "1b"), ("b", "2")]));

@@ -38,7 +38,8 @@ impl Disk for ReadOnlyDisk {
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
-        let mut paths = fs::read_dir(dir)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>()?;
+        let mut paths =
+            fs::read_dir(dir)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>()?;
         paths.sort();
         Ok(paths)
     }
@@ -107,7 +108,9 @@ mod tests {
         let other = dir.path().join("b");
         assert!(file.write_all_at(b"lost", 0).is_err() && file.set_len(0).is_err() && file.sync_data().is_err());
         assert!(disk.create(&other).is_err() && disk.create_dir_all(&other).is_err() && disk.remove(&path).is_err());
-        assert!(disk.rename(&path, &other).is_err() && disk.sync_dir(dir.path()).is_err() && disk.lock(dir.path()).is_err());
+        assert!(
+            disk.rename(&path, &other).is_err() && disk.sync_dir(dir.path()).is_err() && disk.lock(dir.path()).is_err()
+        );
         assert_eq!(disk.list(dir.path()).unwrap(), vec![path.clone()]);
         assert_eq!(fs::read(&path).unwrap(), b"kept");
     }

@@ -130,7 +130,8 @@ impl DiskKeyedNode {
         let (at, of_engine) = (dir.to_owned(), health.clone());
         let engine_thread = start("keyed", Box::new(move || serve(engine, request_queue, &of_engine, &at)))?;
         let (at, commits) = (dir.to_owned(), requests.clone());
-        let sync_thread = start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &health, &at)))?;
+        let sync_thread =
+            start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &health, &at)))?;
         let threads = KeyedThreads(vec![engine_thread, sync_thread]);
         Ok(Opened { node: Self { requests, persists, used: Arc::new(Used(patience)) }, threads, set_aside })
     }

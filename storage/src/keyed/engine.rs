@@ -10,8 +10,8 @@ use bytes::Bytes;
 use marchland_types::{GroupId, point};
 
 use super::layout::{
-    FORMAT_KEY, FORMAT_VERSION, GENERATION_PREFIX, Space, Stored, after_prefix, decode_value, encode_value, generation_key,
-    kinds, parse_generation_key, value_bytes_max,
+    FORMAT_KEY, FORMAT_VERSION, GENERATION_PREFIX, Space, Stored, after_prefix, decode_value, encode_value,
+    generation_key, kinds, parse_generation_key, value_bytes_max,
 };
 use super::map::{Changes, Map, damaged};
 use super::{Batch, KeyedError, Pairs};
@@ -257,7 +257,9 @@ impl Engine {
     pub fn snapshot_next(&mut self, group: GroupId, token: &Arc<()>, max_bytes: usize) -> Result<Pairs, KeyedError> {
         let lost = |reason| KeyedError::SnapshotLost { group, reason };
         let is_it = |snapshot: &Snapshot| snapshot.reader.ptr_eq(&Arc::downgrade(token));
-        let Some(mut snapshot) = self.snapshots.remove(&group).filter(is_it) else { return Err(lost("it was replaced")) };
+        let Some(mut snapshot) = self.snapshots.remove(&group).filter(is_it) else {
+            return Err(lost("it was replaced"));
+        };
         if let Some(reason) = snapshot.lost {
             self.snapshots.insert(group, snapshot);
             return Err(lost(reason));
@@ -274,8 +276,10 @@ impl Engine {
         let mut bytes = 0;
         loop {
             // Strictly after what was read: the smallest key that is larger.
-            let start =
-                snapshot.read_up_to.as_ref().map_or_else(|| space.pair_prefix(), |read| [&space.pair(read)[..], &[0]].concat());
+            let start = snapshot
+                .read_up_to
+                .as_ref()
+                .map_or_else(|| space.pair_prefix(), |read| [&space.pair(read)[..], &[0]].concat());
             // What is there now, and whether that is all.
             let (mut read_bytes, mut is_all) = (0, true);
             let present = self.pairs(space, &start, end.as_deref(), &mut |pair_bytes, count| {

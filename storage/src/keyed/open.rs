@@ -182,9 +182,10 @@ fn engine_of(dir: &Path) -> Result<Option<KeyedEngine>, KeyedError> {
     let has = |name: &str| RealDisk.exists(&dir.join(name)).map_err(fault(dir));
     let is_sled = has(sled_map::DATA_FILE)? || has(sled_map::CONF_FILE)?;
     match (has(redb_map::DATA_FILE)?, is_sled) {
-        (true, true) => {
-            Err(KeyedError::Fault(format!("{} holds a store of redb and one of sled, expected one of them", dir.display())))
-        }
+        (true, true) => Err(KeyedError::Fault(format!(
+            "{} holds a store of redb and one of sled, expected one of them",
+            dir.display()
+        ))),
         (true, false) => Ok(Some(KeyedEngine::Redb)),
         (false, true) => Ok(Some(KeyedEngine::Sled)),
         (false, false) => Ok(None),

@@ -21,8 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use redb::{
-    Builder, CommitError, Database, DatabaseError, ReadableTable, StorageError, TableDefinition, TableError, TableHandle,
-    TransactionError, WriteTransaction,
+    Builder, CommitError, Database, DatabaseError, ReadableTable, StorageError, TableDefinition, TableError,
+    TableHandle, TransactionError, WriteTransaction,
 };
 
 use self::backend::Backend;

@@ -74,7 +74,9 @@ fn is_corruption(error: &sled::Error) -> bool {
 
 fn is_unusable(error: &sled::Error) -> bool {
     match error {
-        sled::Error::Io(error) => matches!(error.kind(), std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof),
+        sled::Error::Io(error) => {
+            matches!(error.kind(), std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof)
+        }
         sled::Error::ReportableBug(_) => true,
         error => is_corruption(error),
     }
@@ -93,7 +95,8 @@ pub(super) fn open(dir: &Path, cache_bytes: u64, patience: &Patience) -> Result<
     wait_released(&dir.join(DATA_FILE)).map_err(failed)?;
     remove_half_written(dir).map_err(failed)?;
     let calls_before = calls();
-    let config = sled::Config::new().path(dir).flush_every_ms(None).cache_capacity(cache_bytes).print_profile_on_drop(false);
+    let config =
+        sled::Config::new().path(dir).flush_every_ms(None).cache_capacity(cache_bytes).print_profile_on_drop(false);
     // sled panics on some damage.
     let db = match catch_unwind(AssertUnwindSafe(|| config.open())) {
         Ok(Ok(db)) => db,
@@ -108,9 +111,9 @@ pub(super) fn open(dir: &Path, cache_bytes: u64, patience: &Patience) -> Result<
         db.flush().map(|_| ())
     }))
     .unwrap_or_else(|_| Err(sled::Error::ReportableBug("the engine panicked".to_owned())))
-    .map_err(
-        |error| if is_unusable(&error) { OpenError::Unusable(error.to_string()) } else { OpenError::Failed(error.into()) },
-    )?;
+    .map_err(|error| {
+        if is_unusable(&error) { OpenError::Unusable(error.to_string()) } else { OpenError::Failed(error.into()) }
+    })?;
     if cfg!(target_os = "linux") && calls() == calls_before {
         let reason = "the engine does not wait for the disk in this build".to_owned();
         return Err(OpenError::Failed(KeyedError::Fault(reason)));

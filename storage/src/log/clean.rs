@@ -77,7 +77,8 @@ impl Cleaning {
         if !live {
             cleaning.retire = Some(oldest);
         }
-        cleaning.more = cleaning.retire.is_some() || !cleaning.carried.is_empty() || cleaning.needs_segment_bytes.is_some();
+        cleaning.more =
+            cleaning.retire.is_some() || !cleaning.carried.is_empty() || cleaning.needs_segment_bytes.is_some();
         cleaning
     }
 }

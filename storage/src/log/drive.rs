@@ -61,7 +61,10 @@ impl<D: Disk> LogWriter<D> {
 
     /// Waits for work and for the rest of its burst. Stays awake for a moment if the last wait was short, which is when operations
     /// follow each other closely; a node with a few ticks a second sleeps at once. Returns how long it waited for the first.
-    #[allow(clippy::disallowed_methods, reason = "decides how the thread waits, and nothing else; not run in the simulator")]
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "decides how the thread waits, and nothing else; not run in the simulator"
+    )]
     fn wait(&self, last_wait: Duration) -> Duration {
         let began = Instant::now();
         if last_wait < SHORT_WAIT {

@@ -130,8 +130,9 @@ impl SegmentHeader {
         let mut out = vec![0; SEGMENT_HEADER_BYTES];
         for (group, marks) in &self.marks {
             out.extend_from_slice(&group.0.to_le_bytes());
-            let flags =
-                u8::from(marks.vote.is_some()) | u8::from(marks.committed.is_some()) << 1 | u8::from(marks.purged.is_some()) << 2;
+            let flags = u8::from(marks.vote.is_some())
+                | u8::from(marks.committed.is_some()) << 1
+                | u8::from(marks.purged.is_some()) << 2;
             out.push(flags);
             if let Some(vote) = &marks.vote {
                 out.extend_from_slice(&(vote.len() as u16).to_le_bytes());
@@ -251,7 +252,8 @@ impl BatchHeader {
         let start = self.place.offset as usize + BATCH_HEADER_BYTES;
         let payload = segment.get(start..start.checked_add(self.payload_bytes as usize)?)?;
         // Planted: a batch whose header is whole counts, torn or not.
-        let whole = planted!("torn-tail-accepted") || checksum(salt, self.place.segment, &[payload]) == self.payload_crc;
+        let whole =
+            planted!("torn-tail-accepted") || checksum(salt, self.place.segment, &[payload]) == self.payload_crc;
         whole.then_some(payload)
     }
 

@@ -118,7 +118,14 @@ impl<D: Disk> History<D> {
     }
 
     /// A segment that is followed by another one, which says where it ended.
-    fn note_finished(&mut self, number: u64, bytes: &[u8], from: u64, stop: Option<u64>, batch_number: &mut Option<u64>) {
+    fn note_finished(
+        &mut self,
+        number: u64,
+        bytes: &[u8],
+        from: u64,
+        stop: Option<u64>,
+        batch_number: &mut Option<u64>,
+    ) {
         let noted = self.note(number, bytes, from, stop.unwrap_or(u64::MAX), batch_number);
         let damage = noted.and_then(|(end, _)| match stop {
             Some(stop) if end < stop => Err((end, "damaged batch in a finished segment")),
@@ -131,7 +138,13 @@ impl<D: Disk> History<D> {
     }
 
     /// The last segment. It may grow meanwhile: what seems damaged is looked at again, for what a batch calls synced is there.
-    fn note_last(&mut self, number: u64, bytes: Vec<u8>, from: u64, batch_number: &mut Option<u64>) -> Result<(), OpenError> {
+    fn note_last(
+        &mut self,
+        number: u64,
+        bytes: Vec<u8>,
+        from: u64,
+        batch_number: &mut Option<u64>,
+    ) -> Result<(), OpenError> {
         let (mut bytes, mut from, mut looked) = (bytes, from, false);
         loop {
             let (end, newest) = match self.note(number, &bytes, from, u64::MAX, batch_number) {
@@ -207,7 +220,9 @@ impl<D: Disk> History<D> {
                 }
                 let _ = self.entries.split_off(&after.map_or(0, |after| after.0.saturating_add(1)));
             }
-            Record::Committed(committed) => self.committed = self.committed.max(committed.map(|position| position.index)),
+            Record::Committed(committed) => {
+                self.committed = self.committed.max(committed.map(|position| position.index))
+            }
             // Whatever replaces the group begins with a state from elsewhere.
             Record::Forget => {
                 self.entries.clear();
@@ -281,7 +296,8 @@ impl<D: Disk> History<D> {
             let size_bytes = usize::try_from(segment.file.len().map_err(io())?).unwrap_or(usize::MAX);
             let mut bytes = vec![0; size_bytes];
             segment.file.read_exact_at(&mut bytes, 0).map_err(io())?;
-            self.loaded = Some(Loaded { segment: noted.batch.segment, bytes, batch: Place::default(), entries: Vec::new() });
+            self.loaded =
+                Some(Loaded { segment: noted.batch.segment, bytes, batch: Place::default(), entries: Vec::new() });
         }
         let Some(loaded) = &mut self.loaded else { return Ok(None) };
         if loaded.batch != noted.batch {
@@ -295,14 +311,20 @@ impl<D: Disk> History<D> {
                 .filter(|(id, _)| *id == self.group)
                 .flat_map(|(_, record)| match record {
                     Record::Append(entries) | Record::Carry(entries) => entries,
-                    Record::Vote(_) | Record::TruncateAfter(_) | Record::Purge(_) | Record::Committed(_) | Record::Forget => {
-                        Vec::new()
-                    }
+                    Record::Vote(_)
+                    | Record::TruncateAfter(_)
+                    | Record::Purge(_)
+                    | Record::Committed(_)
+                    | Record::Forget => Vec::new(),
                 })
                 .collect();
             loaded.batch = noted.batch;
         }
-        let found = loaded.entries.iter().rev().find(|entry| (entry.position.index, entry.position.term) == (index, noted.term));
+        let found = loaded
+            .entries
+            .iter()
+            .rev()
+            .find(|entry| (entry.position.index, entry.position.term) == (index, noted.term));
         Ok(found.cloned())
     }
 

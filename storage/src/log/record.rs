@@ -166,15 +166,14 @@ mod tests {
     }
 
     fn entries() -> impl Strategy<Value = Vec<LogEntry>> {
-        (0..u64::MAX / 2, prop::collection::vec((any::<u64>(), prop::collection::vec(any::<u8>(), 0..40)), 1..5)).prop_map(
-            |(first, entries)| {
+        (0..u64::MAX / 2, prop::collection::vec((any::<u64>(), prop::collection::vec(any::<u8>(), 0..40)), 1..5))
+            .prop_map(|(first, entries)| {
                 let entry = |(at, (term, payload)): (usize, (u64, Vec<u8>))| LogEntry {
                     position: Position { term: Term(term), index: LogIndex(first + at as u64) },
                     payload: payload.into(),
                 };
                 entries.into_iter().enumerate().map(entry).collect()
-            },
-        )
+            })
     }
 
     fn record() -> impl Strategy<Value = Record> {

@@ -56,7 +56,9 @@ pub(super) struct Recovered<F> {
 pub(super) fn segment_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(SegmentHeader, u64), OpenError> {
     let (header, first_offset) = SegmentHeader::decode(bytes).map_err(|fault| match fault {
         HeaderFault::Damaged(what) => OpenError::rot(path, 0, what),
-        HeaderFault::Newer(found) => OpenError::NewerVersion { path: path.to_owned(), found, supported: FORMAT_VERSION },
+        HeaderFault::Newer(found) => {
+            OpenError::NewerVersion { path: path.to_owned(), found, supported: FORMAT_VERSION }
+        }
     })?;
     if header.number != number {
         return Err(OpenError::rot(path, 0, "segment carries another number than its name"));
@@ -203,8 +205,8 @@ fn apply_batches(
         }
         *batch_number = Some(header.batch);
         highest = highest.max(Some(header.synced));
-        let records =
-            records(&header, payload).ok_or_else(|| OpenError::rot(path, place.offset, "batch holds no valid records"))?;
+        let records = records(&header, payload)
+            .ok_or_else(|| OpenError::rot(path, place.offset, "batch holds no valid records"))?;
         for (group, record) in records {
             replay.apply(group, record, place.segment).map_err(|what| OpenError::rot(path, place.offset, what))?;
         }

@@ -148,7 +148,11 @@ mod tests {
     fn append(log: &SharedLog, writer: &mut LogWriter<SimDisk>, indices: std::ops::Range<u64>) {
         for index in indices {
             let position = Position { term: Term(1), index: LogIndex(index) };
-            log.submit(GROUP, LogOp::Append(vec![LogEntry { position, payload: Bytes::from(vec![7; 700]) }]), Box::new(|_| {}));
+            log.submit(
+                GROUP,
+                LogOp::Append(vec![LogEntry { position, payload: Bytes::from(vec![7; 700]) }]),
+                Box::new(|_| {}),
+            );
             writer.turn();
         }
     }
@@ -156,7 +160,8 @@ mod tests {
     /// Reads everything; the first thing that is wrong, and how many segments were sound.
     fn scrub(disk: &SimDisk) -> (usize, Option<String>) {
         let segments = finished_segments(disk, Path::new(DIR)).unwrap();
-        let last = super::super::segment::segment_path(Path::new(DIR), segments.last().map_or(1, |last| last.number + 1));
+        let last =
+            super::super::segment::segment_path(Path::new(DIR), segments.last().map_or(1, |last| last.number + 1));
         let mut sound = 0;
         for at in 0..segments.len() {
             let read = SegmentScrub::begin(disk, &segments, at, &last).and_then(|scrub| {

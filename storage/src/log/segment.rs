@@ -26,7 +26,9 @@ pub(super) enum FileKind {
 
 pub(super) fn kind(path: &Path) -> FileKind {
     let Some(name) = path.file_name().and_then(|name| name.to_str()) else { return FileKind::Foreign };
-    let number = |text: &str| (text.len() >= 12 && text.bytes().all(|b| b.is_ascii_digit())).then(|| text.parse().ok()).flatten();
+    let number = |text: &str| {
+        (text.len() >= 12 && text.bytes().all(|b| b.is_ascii_digit())).then(|| text.parse().ok()).flatten()
+    };
     match name.rsplit_once('.') {
         Some((text, "log")) => number(text).map_or(FileKind::Foreign, FileKind::Segment),
         Some((text, "journal")) => number(text).map_or(FileKind::Foreign, FileKind::Journal),

@@ -11,7 +11,10 @@ use crate::disk::{Disk, Refusal, SimDisk};
 use crate::raft_log::{Done, LogEntry, LogError, LogOp, RaftLog};
 
 pub(super) fn entry(term: u64, index: u64, size: usize) -> LogEntry {
-    LogEntry { position: Position { term: Term(term), index: LogIndex(index) }, payload: Bytes::from(vec![index as u8; size]) }
+    LogEntry {
+        position: Position { term: Term(term), index: LogIndex(index) },
+        payload: Bytes::from(vec![index as u8; size]),
+    }
 }
 
 pub(super) type Outcome = Arc<Mutex<Option<Result<(), LogError>>>>;
@@ -33,7 +36,12 @@ pub(super) fn drive<D: Disk>(writer: &mut LogWriter<D>) -> Turn {
 }
 
 /// Submits, drives, and returns the outcome.
-pub(super) fn submit<D: Disk>(log: &SharedLog, writer: &mut LogWriter<D>, group: GroupId, op: LogOp) -> Result<(), LogError> {
+pub(super) fn submit<D: Disk>(
+    log: &SharedLog,
+    writer: &mut LogWriter<D>,
+    group: GroupId,
+    op: LogOp,
+) -> Result<(), LogError> {
     let (slot, done) = outcome();
     log.submit(group, op, done);
     drive(writer);
@@ -59,7 +67,8 @@ fn refusal(disk: &SimDisk) -> OpenError {
 
 fn append<D: Disk>(log: &SharedLog, writer: &mut LogWriter<D>, group: GroupId, count: u64, size: usize) {
     let from = log.state(group).last.map_or(0, |last| last.index.0 + 1);
-    submit(log, writer, group, LogOp::Append((from..from + count).map(|index| entry(1, index, size)).collect())).unwrap();
+    submit(log, writer, group, LogOp::Append((from..from + count).map(|index| entry(1, index, size)).collect()))
+        .unwrap();
 }
 
 fn indices(log: &SharedLog, group: GroupId) -> Vec<u64> {
@@ -85,7 +94,9 @@ fn damage_below_the_synced_end_is_refused_with_file_and_offset() {
         let disk = three_batches();
         disk.rot(&segment::segment_path(dir(), 1), at, 0x10).unwrap();
         match refusal(&disk) {
-            OpenError::Rot { path, offset, .. } => assert_eq!((path.to_str(), offset), (Some("/n/log/000000000001.log"), batch)),
+            OpenError::Rot { path, offset, .. } => {
+                assert_eq!((path.to_str(), offset), (Some("/n/log/000000000001.log"), batch))
+            }
             error => panic!("{error}"),
         }
     }
@@ -260,7 +271,11 @@ fn what_the_system_refuses_for_a_while_is_written_later_and_acknowledged_then() 
         image.refuse(None);
         image.crash(seed);
         let found = indices(&open(&image).0, GROUP);
-        assert!(found.last() >= Some(&(2 + seed + done())), "{refusal:?}: {found:?} after {} were acknowledged", done());
+        assert!(
+            found.last() >= Some(&(2 + seed + done())),
+            "{refusal:?}: {found:?} after {} were acknowledged",
+            done()
+        );
         disk.refuse(None);
         drive(&mut writer);
         assert_eq!((done(), log.room().is_ok()), (20, true), "{refusal:?}");
@@ -421,7 +436,9 @@ fn what_stood_behind_a_torn_batch_never_comes_back() {
         drop((log, writer));
         disk.crash(seed);
         let (log, mut writer) = open(&disk);
-        if log.state(GROUP) != (crate::raft_log::GroupLogState { last: Some(entry(1, 2, 0).position), ..Default::default() }) {
+        if log.state(GROUP)
+            != (crate::raft_log::GroupLogState { last: Some(entry(1, 2, 0).position), ..Default::default() })
+        {
             continue;
         }
         cases += 1;

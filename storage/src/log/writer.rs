@@ -124,8 +124,9 @@ impl<D: Disk> LogWriter<D> {
             Some(tail) => (tail.file, tail.end, tail.size_bytes, tail.salt, tail.batch),
             None => {
                 let place = Place { segment: 1, offset: 0 };
-                let (file, end, size_bytes) = new_segment(&disk, dir, &options, &mut recovered.spare, place, &BTreeMap::new(), 0)
-                    .map_err(OpenError::io(dir))?;
+                let (file, end, size_bytes) =
+                    new_segment(&disk, dir, &options, &mut recovered.spare, place, &BTreeMap::new(), 0)
+                        .map_err(OpenError::io(dir))?;
                 (file, Place { segment: 1, offset: end }, size_bytes, options.salt, 0)
             }
         };
@@ -245,7 +246,8 @@ impl<D: Disk> LogWriter<D> {
 
     /// Looks at the free space again, if what was known of it may be out of date.
     fn refresh_free(&mut self) {
-        let is_due = self.free_age.turns >= FREE_MAX_TURNS || self.free_age.bytes >= FREE_MAX_BYTES || self.is_short_of_room();
+        let is_due =
+            self.free_age.turns >= FREE_MAX_TURNS || self.free_age.bytes >= FREE_MAX_BYTES || self.is_short_of_room();
         if !is_due {
             self.free_age.turns += 1;
             return;
@@ -415,8 +417,16 @@ impl<D: Disk> LogWriter<D> {
     fn make_segment(&mut self, place: Place, needed_bytes: u64) -> io::Result<(D::File, u64, u64)> {
         self.move_up_second_spare()?;
         let synced = self.synced;
-        let (file, offset, size_bytes) =
-            new_segment_after(&self.disk, &self.dir, &self.options, &mut self.spare, place, synced, &self.marks, needed_bytes)?;
+        let (file, offset, size_bytes) = new_segment_after(
+            &self.disk,
+            &self.dir,
+            &self.options,
+            &mut self.spare,
+            place,
+            synced,
+            &self.marks,
+            needed_bytes,
+        )?;
         Ok((file, offset, size_bytes))
     }
 

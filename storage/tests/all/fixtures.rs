@@ -49,11 +49,20 @@ fn position(term: u64, index: u64) -> Position {
 }
 
 fn entry(term: u64, index: u64) -> LogEntry {
-    LogEntry { position: position(term, index), payload: Bytes::from(format!("entry {index} of term {term}").repeat(8)) }
+    LogEntry {
+        position: position(term, index),
+        payload: Bytes::from(format!("entry {index} of term {term}").repeat(8)),
+    }
 }
 
 fn options() -> LogOptions {
-    LogOptions { segment_bytes: 16 * 1024, retain_bytes: 16 * 1024, reserve_bytes: 0, salt: 0x5a17, ..LogOptions::default() }
+    LogOptions {
+        segment_bytes: 16 * 1024,
+        retain_bytes: 16 * 1024,
+        reserve_bytes: 0,
+        salt: 0x5a17,
+        ..LogOptions::default()
+    }
 }
 
 fn submit<D: Disk>(log: &SharedLog, writer: &mut LogWriter<D>, group: GroupId, op: LogOp) {
@@ -110,7 +119,8 @@ fn checkpoints_of_version_1_are_read() {
     store(&disk, dir, "checkpoint-v1");
 
     let dir = copy("checkpoint-v1");
-    let reader = Checkpoints::open(RealDisk, dir.path(), CheckpointOptions::default()).unwrap().latest(A).unwrap().unwrap();
+    let reader =
+        Checkpoints::open(RealDisk, dir.path(), CheckpointOptions::default()).unwrap().latest(A).unwrap().unwrap();
     assert_eq!(reader.header(), &header);
     assert_eq!(reader.body().unwrap(), body());
 }
@@ -132,5 +142,8 @@ fn data_folders_of_version_1_are_read() {
 
     let dir = copy("folder-v1");
     let folder = DataFolder::open(RealDisk, dir.path(), NodeId(3), 0, &Sevens).unwrap();
-    assert_eq!((folder.id(), folder.incarnation(), folder.was_created()), (FolderId([7; 16]), Some(Incarnation(5)), false));
+    assert_eq!(
+        (folder.id(), folder.incarnation(), folder.was_created()),
+        (FolderId([7; 16]), Some(Incarnation(5)), false)
+    );
 }

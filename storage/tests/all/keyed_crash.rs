@@ -5,7 +5,9 @@ use std::path::Path;
 
 use bytes::Bytes;
 use marchland_storage::disk::{Disk, DiskFile, RealDisk, SimDisk};
-use marchland_storage::keyed::{Batch, DiskKeyedNode, KeyedEngine, KeyedNode, KeyedOptions, KeyedStore, SimKeyed, SimKeyedNode};
+use marchland_storage::keyed::{
+    Batch, DiskKeyedNode, KeyedEngine, KeyedNode, KeyedOptions, KeyedStore, SimKeyed, SimKeyedNode,
+};
 use marchland_types::GroupId;
 use proptest::prelude::*;
 
@@ -123,7 +125,10 @@ fn fill(keyed: &Path, engine: KeyedEngine) -> Option<std::path::PathBuf> {
     let store = opened.node.namespace(GROUP);
     block_on(async {
         for key in 0..200u8 {
-            store.apply(Batch { writes: vec![(Bytes::from(vec![key]), Some(Bytes::from(vec![key; 2000])))] }).await.unwrap();
+            store
+                .apply(Batch { writes: vec![(Bytes::from(vec![key]), Some(Bytes::from(vec![key; 2000])))] })
+                .await
+                .unwrap();
         }
         store.persist().await.unwrap();
         assert_eq!(opened.node.groups().await.unwrap(), vec![GROUP]);
@@ -258,7 +263,10 @@ fn a_group_is_removed_with_everything() {
         let opened = DiskKeyedNode::open(&dir.path().join("keyed"), options(engine)).unwrap();
         block_on(async {
             let store = opened.node.namespace(GROUP);
-            store.apply(Batch { writes: vec![(Bytes::from_static(b"k"), Some(Bytes::from(vec![1; 50_000])))] }).await.unwrap();
+            store
+                .apply(Batch { writes: vec![(Bytes::from_static(b"k"), Some(Bytes::from(vec![1; 50_000])))] })
+                .await
+                .unwrap();
             opened.node.remove(GROUP).await.unwrap();
             assert_eq!(store.get(b"k").await.unwrap(), None);
             assert_eq!(opened.node.groups().await.unwrap(), vec![]);
@@ -266,7 +274,10 @@ fn a_group_is_removed_with_everything() {
         drop(opened.node);
         opened.threads.join();
         if engine == KeyedEngine::Sled {
-            assert_eq!(RealDisk.list(&dir.path().join("keyed").join("blobs")).unwrap(), Vec::<std::path::PathBuf>::new());
+            assert_eq!(
+                RealDisk.list(&dir.path().join("keyed").join("blobs")).unwrap(),
+                Vec::<std::path::PathBuf>::new()
+            );
         }
     }
 }

@@ -148,12 +148,21 @@ fn read(log: &SharedLog) -> Models {
 }
 
 fn normal(models: &Models) -> Models {
-    models.iter().filter(|(_, model)| **model != Model::default()).map(|(group, model)| (*group, model.clone())).collect()
+    models
+        .iter()
+        .filter(|(_, model)| **model != Model::default())
+        .map(|(group, model)| (*group, model.clone()))
+        .collect()
 }
 
 fn open(disk: &SimDisk) -> (SharedLog, LogWriter<SimDisk>) {
-    let options =
-        LogOptions { segment_bytes: 16 * 1024, retain_bytes: 20 * 1024, reserve_bytes: 0, salt: 3, ..LogOptions::default() };
+    let options = LogOptions {
+        segment_bytes: 16 * 1024,
+        retain_bytes: 20 * 1024,
+        reserve_bytes: 0,
+        salt: 3,
+        ..LogOptions::default()
+    };
     SharedLog::open(disk.clone(), Path::new("/n/log"), options).expect("the log opens after every crash")
 }
 

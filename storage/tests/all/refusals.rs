@@ -80,9 +80,11 @@ async fn the_keyed_store_of_a_simulated_node_goes_on_after_minutes() {
 fn a_checkpoint_is_refused_as_such_and_taken_later() {
     for refusal in REFUSALS {
         let disk = SimDisk::new(1);
-        let checkpoints = Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default()).unwrap();
+        let checkpoints =
+            Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default()).unwrap();
         let write = |index| {
-            let header = CheckpointHeader { group: GROUP, position: at(index), membership: Bytes::new(), meta: Bytes::new() };
+            let header =
+                CheckpointHeader { group: GROUP, position: at(index), membership: Bytes::new(), meta: Bytes::new() };
             checkpoints.write(&header, [Bytes::from_static(b"state")])
         };
         write(1).unwrap();

@@ -114,7 +114,8 @@ fn write_keyed(folder: &Path, engine: KeyedEngine) {
         loop {
             count += 1;
             let key = Bytes::from(format!("key {}", count % KEYS));
-            let writes = vec![(Bytes::from_static(b"count"), Some(keyed_value(count))), (key, Some(keyed_value(count)))];
+            let writes =
+                vec![(Bytes::from_static(b"count"), Some(keyed_value(count))), (key, Some(keyed_value(count)))];
             store.apply(Batch { writes }).await.expect("apply");
             // Sometimes often; sometimes seldom, so that the engine writes a lot on its own account in between.
             if count.is_multiple_of(if count / 100 % 2 == 0 { 3 } else { 40 }) {
@@ -232,7 +233,10 @@ pub fn verify(folder: &Path, engine: KeyedEngine, acknowledged: &Acknowledged) {
             assert_eq!(found, entry(group, found.position.index.0));
         }
         if let Some(vote) = state.vote {
-            assert!((0..=last + 1).rev().any(|index| payload(group, index) == vote), "the vote of group {group} was never cast");
+            assert!(
+                (0..=last + 1).rev().any(|index| payload(group, index) == vote),
+                "the vote of group {group} was never cast"
+            );
         }
     }
     drop((log, writer));
@@ -241,7 +245,8 @@ pub fn verify(folder: &Path, engine: KeyedEngine, acknowledged: &Acknowledged) {
     let store = opened.node.namespace(KEYED);
     drop(opened.node);
     block_on(async {
-        let pairs: BTreeMap<Bytes, Bytes> = store.range(b"", b"", usize::MAX).await.expect("range").into_iter().collect();
+        let pairs: BTreeMap<Bytes, Bytes> =
+            store.range(b"", b"", usize::MAX).await.expect("range").into_iter().collect();
         let count = pairs.get(&b"count"[..]).map_or(0, |value| number(value));
         assert!(count >= acknowledged.keyed, "{count} batches, {} were acknowledged", acknowledged.keyed);
         for key in 0..KEYS.min(count) {

@@ -10,8 +10,8 @@ use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPage
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectCode,
-    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    StatusReply, TakeCutReply,
+    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
@@ -80,9 +80,12 @@ pub fn five_regions() -> Vec<Neighbour> {
 /// Why a map cannot come after another one, in the few words that tests need.
 fn bad_map(had: &[Neighbour], new: &[Neighbour]) -> Option<&'static str> {
     let ids = |map: &[Neighbour]| map.iter().map(|n| (n.region, n.group)).collect::<BTreeMap<_, _>>();
-    let overlap = |a: &Neighbour, b: &Neighbour| a.min_x < b.max_x && b.min_x < a.max_x && a.min_z < b.max_z && b.min_z < a.max_z;
+    let overlap =
+        |a: &Neighbour, b: &Neighbour| a.min_x < b.max_x && b.min_x < a.max_x && a.min_z < b.max_z && b.min_z < a.max_z;
     // Without overlaps, and within the old bounds, as much ground is the same ground.
-    let area = |map: &[Neighbour]| map.iter().map(|n| f64::from(n.max_x - n.min_x) * f64::from(n.max_z - n.min_z)).sum::<f64>();
+    let area = |map: &[Neighbour]| {
+        map.iter().map(|n| f64::from(n.max_x - n.min_x) * f64::from(n.max_z - n.min_z)).sum::<f64>()
+    };
     if new.len() != had.len() || ids(new) != ids(had) {
         Some("the new map has other regions than the world")
     } else if new.iter().enumerate().any(|(at, a)| new[at + 1..].iter().any(|b| overlap(a, b))) {
@@ -185,7 +188,11 @@ impl AdminBackend for Node {
                 Some(GroupKind::Realm) => world.realm_hosts.iter().copied().map(replica).collect(),
                 _ => like.voters.clone(),
             };
-            world.more.keys().map(|group| GroupStatus { group: group.0, voters: voters(*group), ..like.clone() }).collect()
+            world
+                .more
+                .keys()
+                .map(|group| GroupStatus { group: group.0, voters: voters(*group), ..like.clone() })
+                .collect()
         };
         let reply = StatusReply {
             node: self.number,

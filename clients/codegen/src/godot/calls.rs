@@ -29,7 +29,11 @@ pub(super) fn write(
     let mut arguments = vec![format!("{}: MarchlandClient", input.local("client"))];
     for (field, argument) in &input.fields {
         let kind = input.type_of(&field.kind())?;
-        arguments.push(if field.is_list() { format!("{argument}: Array[{kind}]") } else { format!("{argument}: {kind}") });
+        arguments.push(if field.is_list() {
+            format!("{argument}: Array[{kind}]")
+        } else {
+            format!("{argument}: {kind}")
+        });
     }
     let function = free_function(&name);
     let has_body = !output.fields.is_empty();

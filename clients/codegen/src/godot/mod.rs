@@ -55,8 +55,11 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
         let ending = if script.message_endings && !joined.ends_with("Message") { "Message" } else { "" };
         types.insert(message.full_name().to_owned(), format!("{joined}{ending}"));
     }
-    let enums: Vec<_> =
-        namespace.enums.iter().map(|values| (free_type(&joined(values.full_name(), values.package_name())), values)).collect();
+    let enums: Vec<_> = namespace
+        .enums
+        .iter()
+        .map(|values| (free_type(&joined(values.full_name(), values.package_name())), values))
+        .collect();
     let mut seen = BTreeSet::from([script.class]);
     for name in types.values().chain(enums.iter().map(|(name, _)| name)) {
         ensure!(seen.insert(name), "{}: two things would be called {name}", namespace.path);
@@ -88,8 +91,11 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
             let _ = writeln!(out, "const {} := {}", free_value(&constant(name, value.name())), value.number());
         }
     }
-    let emitters: Vec<_> =
-        namespace.messages.iter().map(|message| Emitter::new(message, &types, &namespace.comments)).collect::<Result<_>>()?;
+    let emitters: Vec<_> = namespace
+        .messages
+        .iter()
+        .map(|message| Emitter::new(message, &types, &namespace.comments))
+        .collect::<Result<_>>()?;
     for call in &namespace.calls {
         let find = |message: &MessageDescriptor| {
             let found = emitters.iter().find(|emitter| emitter.message == message);
@@ -186,7 +192,11 @@ struct Emitter<'a> {
 }
 
 impl<'a> Emitter<'a> {
-    fn new(message: &'a MessageDescriptor, types: &'a BTreeMap<String, String>, comments: &'a Comments) -> Result<Self> {
+    fn new(
+        message: &'a MessageDescriptor,
+        types: &'a BTreeMap<String, String>,
+        comments: &'a Comments,
+    ) -> Result<Self> {
         let mut fields = Vec::new();
         let mut seen = BTreeSet::new();
         for field in message.fields() {
@@ -195,7 +205,11 @@ impl<'a> Emitter<'a> {
             let name = free_field(&snake(field.name()));
             ensure!(seen.insert(name.clone()), "{}: two fields would be called {name}", field.full_name());
             if is_marked(&field) {
-                ensure!(seen.insert(format!("has_{name}")), "{}: two fields would be called has_{name}", field.full_name());
+                ensure!(
+                    seen.insert(format!("has_{name}")),
+                    "{}: two fields would be called has_{name}",
+                    field.full_name()
+                );
             }
             fields.push((field, name));
         }
@@ -329,7 +343,9 @@ impl<'a> Emitter<'a> {
             }
         }
         let known = match (self.fields.first(), self.fields.last()) {
-            (Some((first, _)), Some((last, _))) if (last.number() - first.number()) as usize + 1 == self.fields.len() => {
+            (Some((first, _)), Some((last, _)))
+                if (last.number() - first.number()) as usize + 1 == self.fields.len() =>
+            {
                 match first.number() {
                     low if low == last.number() => format!("{key} >> 3 == {low}"),
                     1 => format!("{key} >> 3 <= {}", last.number()),

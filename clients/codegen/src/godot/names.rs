@@ -58,9 +58,13 @@ mod tests {
 
     #[test]
     fn names_follow_the_style_of_gdscript() {
-        for (name, expected) in
-            [("tick", "tick"), ("characterName", "character_name"), ("HTTPStatus", "httpstatus"), ("_a__b_", "a_b"), ("x1", "x1")]
-        {
+        for (name, expected) in [
+            ("tick", "tick"),
+            ("characterName", "character_name"),
+            ("HTTPStatus", "httpstatus"),
+            ("_a__b_", "a_b"),
+            ("x1", "x1"),
+        ] {
             assert_eq!(snake(name), expected);
         }
         assert_eq!(constant("Action", "ACTION_PICK_UP"), "PICK_UP");

@@ -299,7 +299,11 @@ fn compare(language: &str, cases: &[Case], answers: &str) {
             (expected, found) => panic!("{name} {}: prost {expected:02x?}, {language} {found:02x?}", hex(bytes)),
         }
     }
-    assert!(refused > cases.len() / 20, "only {refused} of {} cases were refused: the damage does too little", cases.len());
+    assert!(
+        refused > cases.len() / 20,
+        "only {refused} of {} cases were refused: the damage does too little",
+        cases.len()
+    );
 }
 
 #[test]
@@ -318,7 +322,8 @@ fn gdscript_reads_and_writes_like_prost() {
     };
     let project = workspace_root().join("clients/godot");
     let run = |arguments: &[&std::ffi::OsStr]| {
-        let output = Command::new(&godot).arg("--headless").arg("--path").arg(&project).args(arguments).output().unwrap();
+        let output =
+            Command::new(&godot).arg("--headless").arg("--path").arg(&project).args(arguments).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && !text.contains("SCRIPT ERROR"), "godot {arguments:?} failed:\n{text}");
     };
@@ -330,9 +335,17 @@ fn gdscript_reads_and_writes_like_prost() {
     let tests = workspace_root().join("clients/codegen/tests");
     fs::write(&odd, game(&tests.join("odd.proto"), "Odd").unwrap()).unwrap();
     let odd_messages = samples_of(&[schema::load_file(&tests, "odd.proto").unwrap()], 5, 200);
-    let odd_cases = odd_messages.into_iter().map(|(name, message)| Case { name, bytes: message.encode_to_vec(), damaged: false });
+    let odd_cases =
+        odd_messages.into_iter().map(|(name, message)| Case { name, bytes: message.encode_to_vec(), damaged: false });
     let cases: Vec<_> = cases().into_iter().chain(odd_cases).collect();
     fs::write(&input, lines(&cases)).unwrap();
-    run(&["-s".as_ref(), "test/echo.gd".as_ref(), "--".as_ref(), input.as_os_str(), output.as_os_str(), odd.as_os_str()]);
+    run(&[
+        "-s".as_ref(),
+        "test/echo.gd".as_ref(),
+        "--".as_ref(),
+        input.as_os_str(),
+        output.as_os_str(),
+        odd.as_os_str(),
+    ]);
     compare("GDScript", &cases, &fs::read_to_string(&output).unwrap());
 }

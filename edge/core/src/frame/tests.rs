@@ -24,7 +24,8 @@ struct Scene {
     me: u32,
 }
 
-const CONFIG: InterestConfig = InterestConfig { radius_m: 50.0, visible_max: 8, repick_every_ticks: 3, hysteresis_m: 2.0 };
+const CONFIG: InterestConfig =
+    InterestConfig { radius_m: 50.0, visible_max: 8, repick_every_ticks: 3, hysteresis_m: 2.0 };
 
 impl Scene {
     fn new() -> Self {
@@ -80,7 +81,8 @@ impl Scene {
     fn check_truth(&self) {
         let truth = self.owner.by_entity();
         for (alias, shown) in &self.client.others {
-            let real = truth.get(&shown.entity).unwrap_or_else(|| panic!("alias {alias} shows {shown:?}, which is gone"));
+            let real =
+                truth.get(&shown.entity).unwrap_or_else(|| panic!("alias {alias} shows {shown:?}, which is gone"));
             assert_eq!((shown.at, shown.look), (real.at, real.look), "alias {alias}, entity {}", shown.entity);
         }
     }

@@ -52,7 +52,8 @@ impl Viewer {
             let view = &views[other.view];
             // Of two with the same number the first counts, as in `find`.
             let least = if i < part { move_number } else { move_number.saturating_add(1) };
-            i != part && view.find(entity, least).is_some() || view.handed(entity).is_some_and(|handed| handed > move_number)
+            i != part && view.find(entity, least).is_some()
+                || view.handed(entity).is_some_and(|handed| handed > move_number)
         })
     }
 

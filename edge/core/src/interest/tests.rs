@@ -87,13 +87,18 @@ fn cells_of_neighbours_are_held_only_near_them() {
     let mut held = |viewer: &mut Viewer, x: f32, z: f32| {
         viewer.hold_cells(&mut views, &map, &config, x, z);
         assert_eq!(viewer.parts[0].view, own);
-        let mut held: Vec<_> = viewer.parts.iter().map(|part| (views[part.view].group().serial(), part.cells.len())).collect();
+        let mut held: Vec<_> =
+            viewer.parts.iter().map(|part| (views[part.view].group().serial(), part.cells.len())).collect();
         held.sort_unstable();
         held
     };
     let serials = |held: &[(u32, usize)]| held.iter().map(|(serial, _)| *serial).collect::<Vec<_>>();
     assert_eq!(serials(&held(&mut viewer, -500.0, -500.0)), [1]);
-    assert_eq!(serials(&held(&mut viewer, -120.0, -500.0)), [1], "what region 2 holds stands at least 30 m east of what is seen");
+    assert_eq!(
+        serials(&held(&mut viewer, -120.0, -500.0)),
+        [1],
+        "what region 2 holds stands at least 30 m east of what is seen"
+    );
     let near = held(&mut viewer, -60.0, -500.0);
     assert_eq!(serials(&near), [1, 2]);
     assert!(near[1].1 < near[0].1, "not all around: {near:?}");

@@ -32,7 +32,8 @@ impl Session {
 
     /// This edge stops; `other_edge` is where the client may go, or empty.
     pub fn handle_shutdown(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
-        let refusal = Refusal { other_edge: other_edge.to_owned(), ..Refusal::new(Code::GoingAway, "this edge is stopping") };
+        let refusal =
+            Refusal { other_edge: other_edge.to_owned(), ..Refusal::new(Code::GoingAway, "this edge is stopping") };
         self.refuse(refusal, out);
     }
 

@@ -12,7 +12,9 @@ use marchland_types::{AttachNumber, CharacterId, GroupId, RegionId, SecretTag, S
 
 use super::commands::Unacked;
 use super::pace::Pace;
-use super::{Effect, PROTOCOL_VERSION, Playing, Refusal, Session, SessionConfig, SessionKey, State, is_region, refusal_of};
+use super::{
+    Effect, PROTOCOL_VERSION, Playing, Refusal, Session, SessionConfig, SessionKey, State, is_region, refusal_of,
+};
 use crate::replies::Replies;
 use crate::secret_hash;
 
@@ -211,7 +213,14 @@ impl Session {
     }
 
     /// Others are signed in before this client. One that can wait is told, and stays.
-    pub fn handle_waiting(&mut self, now: Duration, config: &SessionConfig, ahead: u64, wait: Duration, out: &mut Vec<Effect>) {
+    pub fn handle_waiting(
+        &mut self,
+        now: Duration,
+        config: &SessionConfig,
+        ahead: u64,
+        wait: Duration,
+        out: &mut Vec<Effect>,
+    ) {
         let State::Joining { joining, until } = &mut self.state else { return };
         if !matches!(joining.stage, Stage::SigningIn) {
             return;
@@ -219,12 +228,20 @@ impl Session {
         joining.wait = wait;
         if joining.can_wait {
             *until = now + config.join_deadline;
-            out.push(Effect::Waiting(Waiting { ahead: u32::try_from(ahead).unwrap_or(u32::MAX), wait_ms: millis(wait) }));
+            out.push(Effect::Waiting(Waiting {
+                ahead: u32::try_from(ahead).unwrap_or(u32::MAX),
+                wait_ms: millis(wait),
+            }));
         }
     }
 
     /// The directory's answer to [`Effect::SignIn`].
-    pub fn handle_signed_in(&mut self, now: Duration, answer: Result<&SignInAnswer, SignInRefused>, out: &mut Vec<Effect>) {
+    pub fn handle_signed_in(
+        &mut self,
+        now: Duration,
+        answer: Result<&SignInAnswer, SignInRefused>,
+        out: &mut Vec<Effect>,
+    ) {
         let State::Joining { joining, .. } = &mut self.state else { return };
         if !matches!(joining.stage, Stage::SigningIn) {
             return;
@@ -299,7 +316,13 @@ impl Session {
     }
 
     /// The region's answer while joining.
-    pub(super) fn joined(&mut self, now: Duration, config: &SessionConfig, answer: &AttachAnswer, out: &mut Vec<Effect>) {
+    pub(super) fn joined(
+        &mut self,
+        now: Duration,
+        config: &SessionConfig,
+        answer: &AttachAnswer,
+        out: &mut Vec<Effect>,
+    ) {
         let State::Joining { joining, .. } = &mut self.state else { return };
         let (resumes, missed_since) = (joining.resumes, joining.missed_since);
         let Stage::Attaching { who, at, again_at } = &mut joining.stage else { return };

@@ -12,7 +12,13 @@ use crate::replies::Offered;
 
 impl Session {
     /// Its answer to an attach.
-    pub fn handle_attached(&mut self, now: Duration, config: &SessionConfig, answer: &AttachAnswer, out: &mut Vec<Effect>) {
+    pub fn handle_attached(
+        &mut self,
+        now: Duration,
+        config: &SessionConfig,
+        answer: &AttachAnswer,
+        out: &mut Vec<Effect>,
+    ) {
         match &mut self.state {
             State::Joining { .. } => self.joined(now, config, answer, out),
             State::Playing(playing) | State::Leaving { playing, .. } => {
@@ -49,12 +55,15 @@ impl Session {
     /// The character of a session that plays is said to have gone.
     fn went(&mut self, now: Duration, moved: &SessionMoved, out: &mut Vec<Effect>) {
         match &mut self.state {
-            State::Playing(playing) | State::Leaving { playing, .. } if is_region(moved) => playing.moved(now, moved, out),
+            State::Playing(playing) | State::Leaving { playing, .. } if is_region(moved) => {
+                playing.moved(now, moved, out)
+            }
             // To a vault: the session is over. One who says goodbye is told so by the region.
             State::Playing(playing) if moved.move_number > playing.move_number => {
                 self.refuse(Refusal::new(Code::BadResume, "the character left the world"), out);
             }
-            State::Playing(_) | State::Leaving { .. } | State::Fresh { .. } | State::Joining { .. } | State::Closed => {}
+            State::Playing(_) | State::Leaving { .. } | State::Fresh { .. } | State::Joining { .. } | State::Closed => {
+            }
         }
     }
 

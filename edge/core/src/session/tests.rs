@@ -1,7 +1,8 @@
 //! The machine against every kind of client, region and clock.
 
 use marchland_proto::client::{
-    Action, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, Waiting, client_message, hello::How, input::What,
+    Action, Commands, Goodbye, Hello, Input, Move, Ping, Resume, SignIn, Waiting, client_message, hello::How,
+    input::What,
 };
 use marchland_proto::cluster::{AttachAnswer, SessionBatch, SessionEnd, StoredReply};
 use marchland_proto::records::OwnState;
@@ -110,7 +111,8 @@ impl Driven {
     }
 
     fn signed_in(&mut self) -> Vec<Effect> {
-        let answer = SignInAnswer { code: 0, character: 5, epoch: 3, group: group().0, region: 1, ..SignInAnswer::default() };
+        let answer =
+            SignInAnswer { code: 0, character: 5, epoch: 3, group: group().0, region: 1, ..SignInAnswer::default() };
         self.effects(|s, now, _, out| s.handle_signed_in(now, Ok(&answer), out))
     }
 
@@ -160,8 +162,12 @@ fn given(effects: &[Effect]) -> Vec<u64> {
 fn the_table_of_legal_messages() {
     use Code::WrongState;
     type Make = fn() -> Driven;
-    let states: [(&str, Make); 4] =
-        [("fresh", Driven::fresh), ("joining", Driven::joining), ("playing", Driven::playing), ("closing", Driven::closing)];
+    let states: [(&str, Make); 4] = [
+        ("fresh", Driven::fresh),
+        ("joining", Driven::joining),
+        ("playing", Driven::playing),
+        ("closing", Driven::closing),
+    ];
     let hello = sign_in("eve");
     let messages: [(Bytes, [Option<Code>; 4]); 4] = [
         (hello, [None, Some(WrongState), Some(WrongState), None]),
@@ -188,7 +194,8 @@ fn a_sign_in_from_hello_to_welcome() {
     let mut driven = Driven::fresh();
     let hash = secret_hash(&SECRET);
     let asked = driven.say(sign_in("ada"));
-    let expected = Effect::SignIn { token: "t".into(), character_name: "ada".into(), secret_hash: hash, request_id: 77 };
+    let expected =
+        Effect::SignIn { token: "t".into(), character_name: "ada".into(), secret_hash: hash, request_id: 77 };
     assert_eq!(asked, [expected]);
     let attach = driven.signed_in();
     let order = AttachOrder { character: 5, epoch: 3, attach: 1, secret_hash: hash.to_vec().into(), last_reply_seq: 0 };
@@ -201,7 +208,8 @@ fn a_sign_in_from_hello_to_welcome() {
     assert_eq!(driven.at(20), []);
     let other = AttachAnswer { epoch: 2, attach: 1, ..AttachAnswer::default() };
     assert_eq!(driven.attached(other), [], "an answer to another epoch");
-    let answer = AttachAnswer { epoch: 3, attach: 1, next_seq: 1, entity: 8, max_speed: 5.0, ..AttachAnswer::default() };
+    let answer =
+        AttachAnswer { epoch: 3, attach: 1, next_seq: 1, entity: 8, max_speed: 5.0, ..AttachAnswer::default() };
     let effects = driven.attached(answer);
     let [Effect::Welcome(welcome)] = &effects[..] else { panic!("{effects:?}") };
     assert_eq!(welcome.resume_secret, &SECRET[..]);
@@ -288,8 +296,13 @@ fn what_a_region_says_of_the_same_numbers_with_another_secret_is_not_for_this_cl
     driven.say(resume(4));
     let found = Whereabouts::At(Located { group: group(), region: RegionId(1), move_number: 0, is_only: true });
     driven.effects(|s, now, _, out| s.handle_located(now, found, out));
-    let answer =
-        |secret_tag, code: Code| AttachAnswer { epoch: 3, attach: 4, code: code as u32, secret_tag, ..Default::default() };
+    let answer = |secret_tag, code: Code| AttachAnswer {
+        epoch: 3,
+        attach: 4,
+        code: code as u32,
+        secret_tag,
+        ..Default::default()
+    };
     assert_eq!(driven.attached(answer(other, Code::Ok)), []);
     assert_eq!(driven.attached(answer(other, Code::Superseded)), []);
     assert!(matches!(driven.attached(answer(own, Code::Ok))[..], [Effect::Welcome(_)]));
@@ -327,8 +340,13 @@ fn a_refused_resume_does_not_say_what_was_wrong_with_it() {
     ] {
         assert_eq!(refused(found, code), expected, "{found:?}, {code:?}");
     }
-    let never =
-        Resume { character_id: 5, session_epoch: 0, resume_secret: SECRET.to_vec().into(), attach_number: 1, last_reply_seq: 0 };
+    let never = Resume {
+        character_id: 5,
+        session_epoch: 0,
+        resume_secret: SECRET.to_vec().into(),
+        attach_number: 1,
+        last_reply_seq: 0,
+    };
     let effects = Driven::fresh().say(hello(How::Resume(never)));
     assert_eq!(effects, [Effect::Close(expected.unwrap())]);
 }
@@ -404,8 +422,10 @@ fn numbers_have_no_gaps_and_old_ones_are_ignored() {
 #[test]
 fn inputs_beyond_their_limits_go_on_empty_and_end_the_connection() {
     let big = |bytes| Some(What::Action(Action { code: 1, body: vec![0; bytes].into() }));
-    let cases =
-        [Input { seq: 1, duration_ms: 251, ..step(1) }, Input { seq: 1, what: big(ACTION_MAX_BYTES + 1), ..Input::default() }];
+    let cases = [
+        Input { seq: 1, duration_ms: 251, ..step(1) },
+        Input { seq: 1, what: big(ACTION_MAX_BYTES + 1), ..Input::default() },
+    ];
     for input in cases {
         let inputs = vec![input, step(2)];
         let effects = Driven::playing().say(bytes(Body::Commands(Commands { inputs, acked_reply_seq: 0 })));
@@ -467,7 +487,10 @@ fn inputs_that_nobody_applies_go_again_after_a_second() {
     driven.say(commands(1..=2));
     assert_eq!(driven.at(999), []);
     let effects = driven.at(1_000);
-    assert!(matches!(effects[0], Effect::Attach { .. }), "and it is asked whether this attach is in force: {effects:?}");
+    assert!(
+        matches!(effects[0], Effect::Attach { .. }),
+        "and it is asked whether this attach is in force: {effects:?}"
+    );
     assert_eq!(given(&effects), [1, 2]);
     assert_eq!(driven.at(1_500), []);
     driven.applied(1);
@@ -492,7 +515,8 @@ fn goodbye_waits_for_what_came_before_it() {
 
 #[test]
 fn an_end_that_the_region_decided() {
-    let end = |attach| SessionEnd { character: 5, epoch: 3, attach, code: Code::Superseded as u32, ..SessionEnd::default() };
+    let end =
+        |attach| SessionEnd { character: 5, epoch: 3, attach, code: Code::Superseded as u32, ..SessionEnd::default() };
     let mut driven = Driven::playing();
     assert_eq!(driven.effects(|s, _, _, out| s.handle_ended(&end(2), out)), [], "another attach");
     assert_eq!(closed_with(&driven.effects(|s, _, _, out| s.handle_ended(&end(1), out))), Some(Code::Superseded));
@@ -525,7 +549,11 @@ fn rates_are_limited() {
 fn missing_replies_are_asked_for_once() {
     let mut driven = Driven::playing();
     let reply = |reply_seq| StoredReply { reply_seq, ..StoredReply::default() };
-    let batch = |seqs: &[u64]| SessionBatch { epoch: 3, replies: seqs.iter().map(|s| reply(*s)).collect(), ..Default::default() };
+    let batch = |seqs: &[u64]| SessionBatch {
+        epoch: 3,
+        replies: seqs.iter().map(|s| reply(*s)).collect(),
+        ..Default::default()
+    };
     assert_eq!(driven.effects(|s, now, _, out| s.handle_batch(now, group(), &batch(&[1]), out)), []);
     let effects = driven.effects(|s, now, _, out| s.handle_batch(now, group(), &batch(&[4]), out));
     let [Effect::Attach { order, .. }] = &effects[..] else { panic!("{effects:?}") };

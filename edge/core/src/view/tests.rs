@@ -41,7 +41,10 @@ fn what_is_not_newer_changes_nothing() {
 fn a_slot_that_changes_hands_within_one_tick_is_another_entity() {
     let mut view = view();
     let cell = view.retain(5).unwrap();
-    view.apply(&batch(1, vec![CellPart { cell: 5, full: true, entities: vec![record(0, 10, 0)], ..CellPart::default() }]));
+    view.apply(&batch(
+        1,
+        vec![CellPart { cell: 5, full: true, entities: vec![record(0, 10, 0)], ..CellPart::default() }],
+    ));
     let before = view.hot[0].generation;
     let part = CellPart { cell: 5, entities: vec![record(0, 11, 3)], left: vec![0], ..CellPart::default() };
     view.apply(&batch(2, vec![part]));
@@ -55,7 +58,8 @@ fn a_slot_that_changes_hands_within_one_tick_is_another_entity() {
 fn parts_of_cells_that_are_not_known_in_full_or_not_wanted_are_ignored() {
     let mut view = view();
     view.retain(5);
-    let part = |cell, full| CellPart { cell, full, entities: vec![record(cell, u64::from(cell), 0)], ..CellPart::default() };
+    let part =
+        |cell, full| CellPart { cell, full, entities: vec![record(cell, u64::from(cell), 0)], ..CellPart::default() };
     view.apply(&batch(1, vec![part(5, false), part(6, true)]));
     assert_eq!(view.entities(), 0);
     view.apply(&batch(2, vec![part(5, true)]));
@@ -97,7 +101,10 @@ fn cells_linger_and_are_then_forgotten_with_their_entities() {
     let mut view = view();
     let cell = view.retain(5).unwrap();
     assert_eq!(view.take_changes(), (vec![5], vec![]));
-    view.apply(&batch(1, vec![CellPart { cell: 5, full: true, entities: vec![record(0, 10, 0)], ..CellPart::default() }]));
+    view.apply(&batch(
+        1,
+        vec![CellPart { cell: 5, full: true, entities: vec![record(0, 10, 0)], ..CellPart::default() }],
+    ));
     view.release(cell);
     assert_eq!(view.take_changes(), (vec![], vec![]));
     assert_eq!(view.retain(5), Some(cell), "it is still there");
@@ -148,7 +155,11 @@ fn where_entities_went_is_known_for_a_while() {
 fn an_owner_can_not_make_the_tables_large() {
     let mut view = view();
     view.retain(5);
-    let long = EntityRecord { look: vec![0; LOOK_MAX_BYTES + 1].into(), name: "x".repeat(NAME_MAX_BYTES + 1), ..record(3, 1, 0) };
+    let long = EntityRecord {
+        look: vec![0; LOOK_MAX_BYTES + 1].into(),
+        name: "x".repeat(NAME_MAX_BYTES + 1),
+        ..record(3, 1, 0)
+    };
     let entities = vec![record(u32::MAX, 2, 0), record(SLOTS_MAX as u32, 3, 0), long];
     view.apply(&batch(1, vec![CellPart { cell: 5, full: true, entities, ..CellPart::default() }]));
     assert_eq!((view.entities(), view.hot.len()), (1, 4));
@@ -161,8 +172,12 @@ fn any_part() -> impl Strategy<Value = CellPart> {
     let entities = proptest::collection::vec(entity, 0..4);
     let motion = proptest::collection::vec((0..7u32, -2000..2000i32), 0..4);
     let left = proptest::collection::vec(0..7u32, 0..4);
-    let handed =
-        (0..7u32, 1..8u64, 0..4u64).prop_map(|(slot, entity, move_number)| HandedOff { slot, entity, move_number, to_group: 2 });
+    let handed = (0..7u32, 1..8u64, 0..4u64).prop_map(|(slot, entity, move_number)| HandedOff {
+        slot,
+        entity,
+        move_number,
+        to_group: 2,
+    });
     let handed = proptest::collection::vec(handed, 0..3);
     (0..4u32, any::<bool>(), entities, motion, left, 0..20usize, handed).prop_map(
         |(cell, full, entities, motion, left, cut, handed)| {

@@ -341,7 +341,8 @@ impl World {
     pub fn move_owner_of(&self, region: u32, node: u32) {
         let mut inner = self.region(region);
         let group = group_of(region).0;
-        let announcement = RegionBatch { group, region, tick: inner.tick, index: inner.index + 5, ..Default::default() };
+        let announcement =
+            RegionBatch { group, region, tick: inner.tick, index: inner.index + 5, ..Default::default() };
         inner.owner = node;
         inner.queue = Queue::default();
         inner.index += 5;
@@ -380,7 +381,8 @@ impl Inner {
             ent.move_number += 1;
             let to = 3 - self.region;
             let to_group = group_of(to).0;
-            let character = self.sessions.iter().find(|(_, session)| session.slot == slot).map(|(character, _)| *character);
+            let character =
+                self.sessions.iter().find(|(_, session)| session.slot == slot).map(|(character, _)| *character);
             let session = character.and_then(|character| Some((character, self.sessions.remove(&character)?)));
             if let Some((character, session)) = &session {
                 let (character, epoch, move_number) = (*character, session.epoch, ent.move_number);
@@ -475,7 +477,9 @@ impl Inner {
         for order in detaches {
             let Some(session) = self.sessions.get_mut(&order.character) else { continue };
             let secret_tag = SecretTag::of_hash(&session.secret_hash).0;
-            if (session.epoch, session.attach, secret_tag) == (order.epoch, order.attach, order.secret_tag) && session.attached {
+            if (session.epoch, session.attach, secret_tag) == (order.epoch, order.attach, order.secret_tag)
+                && session.attached
+            {
                 session.attached = false;
                 self.detached.push(order.character);
                 if order.goodbye {
@@ -507,8 +511,12 @@ impl Inner {
                     Some(stored_input::What::Action(action)) => {
                         self.applied_actions.push((batch.character, input.seq));
                         session.last_reply += 1;
-                        let reply =
-                            StoredReply { reply_seq: session.last_reply, command_seq: input.seq, code: 0, body: action.body };
+                        let reply = StoredReply {
+                            reply_seq: session.last_reply,
+                            command_seq: input.seq,
+                            code: 0,
+                            body: action.body,
+                        };
                         session.replies.push(reply.clone());
                         new_replies.entry(batch.character).or_default().push(reply);
                     }
@@ -623,7 +631,12 @@ impl Inner {
                 cells: parts
                     .into_iter()
                     .filter(|(cell, _)| edge.cells.contains(cell))
-                    .map(|(cell, (motion, part))| CellPart { cell, full: fresh.contains(&cell), motion: motion.into(), ..part })
+                    .map(|(cell, (motion, part))| CellPart {
+                        cell,
+                        full: fresh.contains(&cell),
+                        motion: motion.into(),
+                        ..part
+                    })
                     .collect(),
                 own: own.into(),
                 sessions: edge.watched.iter().filter_map(session_of).collect(),

@@ -9,7 +9,8 @@ use crate::{Frontier, REACH_M, kind};
 
 pub(crate) fn pick_up(ctx: &mut Context<'_, Frontier>, who: EntityId) -> Result<Bytes, Refusal> {
     let place = ctx.position(who).ok_or(Refusal::because("you are not here"))?;
-    let lying = ctx.nearest(place, REACH_M, |entity| ctx.own(entity).is_some_and(|view| view.identity.kind == kind::ITEM));
+    let lying =
+        ctx.nearest(place, REACH_M, |entity| ctx.own(entity).is_some_and(|view| view.identity.kind == kind::ITEM));
     let lying = lying.ok_or(Refusal::because("there is nothing within reach"))?;
     let items = ctx.pick_up(who, lying).map_err(|_| Refusal::because("you cannot carry more"))?;
     let item = items.first().ok_or(Refusal::because("there is nothing within reach"))?;

@@ -193,13 +193,20 @@ fn animals_near_a_border_are_seen_beyond_it_and_keep_nobody_awake() {
     assert!(near > 10, "{near} moved within sight of the neighbour");
     let mut ghosts = 0;
     let beyond = country.region(2).world();
-    beyond.each_near([SIDE_M - 10.0, 0.0, 30.0], 20.0, |near| ghosts += usize::from(beyond.ghost_of(near.entity).is_some()));
+    beyond.each_near([SIDE_M - 10.0, 0.0, 30.0], 20.0, |near| {
+        ghosts += usize::from(beyond.ghost_of(near.entity).is_some())
+    });
     assert!(ghosts > 0, "the neighbour sees none of them");
     for number in [1, 2] {
-        assert!(!country.region(number).sees_life() && !country.region(number).is_busy(), "region {number} is kept awake");
+        assert!(
+            !country.region(number).sees_life() && !country.region(number).is_busy(),
+            "region {number} is kept awake"
+        );
         let world = country.region(number).world();
         assert!(
-            world.with::<Animal>().all(|(entity, _)| world.position(entity).is_some_and(|at| (at[0] < SIDE_M) == (number == 1)))
+            world
+                .with::<Animal>()
+                .all(|(entity, _)| world.position(entity).is_some_and(|at| (at[0] < SIDE_M) == (number == 1)))
         );
     }
 }
@@ -212,7 +219,11 @@ fn they_are_as_fast_in_a_region_that_ticks_four_times_a_second() {
         for _ in 0..60_000 / tick_ms {
             pasture.tick_after(tick_ms);
             let now = pasture.animals();
-            sum_m += before.iter().zip(&now).map(|((_, was, _), (_, at, _))| (at[0] - was[0]).hypot(at[1] - was[1])).sum::<f32>();
+            sum_m += before
+                .iter()
+                .zip(&now)
+                .map(|((_, was, _), (_, at, _))| (at[0] - was[0]).hypot(at[1] - was[1]))
+                .sum::<f32>();
             before = now;
         }
         sum_m

@@ -101,7 +101,9 @@ fn the_log_of_the_test_does_what_players_do() {
             3 | 4 => Event::Walk(1 + at % 3, (at * 11 % 256) as u8, 50),
             5 => Event::Act(1 + at % 3, action::GATHER, 0),
             6 => Event::Act(1 + at % 3, action::DROP, at % 20),
-            _ => Event::Act(1 + at % 3, [action::PICK_UP, action::SAY, action::INVENTORY][at as usize % 5 % 3], at % 20),
+            _ => {
+                Event::Act(1 + at % 3, [action::PICK_UP, action::SAY, action::INVENTORY][at as usize % 5 % 3], at % 20)
+            }
         })
         .collect();
     let log = log(open_parameters(12.0, 8), &events);

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use frontier::components::Vein;
 use frontier::{
-    Drop, EVENT_SAID, Frontier, GATHER_REST_MS, Gather, Gathered, Inventory, Items, Parameters, PickUp, Said, Say, action, kind,
-    map_parameters, open_parameters,
+    Drop, EVENT_SAID, Frontier, GATHER_REST_MS, Gather, Gathered, Inventory, Items, Parameters, PickUp, Said, Say,
+    action, kind, map_parameters, open_parameters,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Neighbour, RegionEntry, region_entry};

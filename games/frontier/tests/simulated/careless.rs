@@ -4,7 +4,8 @@ use bytes::Bytes;
 use frontier::map::ContentError;
 use frontier::{Drop, Frontier, FrontierGround, action};
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Ground, ItemId, Refusal, Registry, Spawn, Timer,
+    Action, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Ground, ItemId, Refusal, Registry, Spawn,
+    Timer,
 };
 use prost::Message;
 

@@ -23,8 +23,10 @@ pub(crate) struct Wanderer {
 impl Player for Wanderer {
     fn act(&mut self, moment: &mut Moment<'_>) -> Deeds {
         let own = moment.view.own();
-        let veins = moment.view.others().filter(|(_, other)| other.kind == kind::ORE).map(|(_, other)| other.position());
-        let ore = veins.map(|[x, _, z]| (x - own.x, z - own.z)).min_by(|a, b| a.0.hypot(a.1).total_cmp(&b.0.hypot(b.1)));
+        let veins =
+            moment.view.others().filter(|(_, other)| other.kind == kind::ORE).map(|(_, other)| other.position());
+        let ore =
+            veins.map(|[x, _, z]| (x - own.x, z - own.z)).min_by(|a, b| a.0.hypot(a.1).total_cmp(&b.0.hypot(b.1)));
         if moment.now >= self.until {
             // A run lasts some seconds. Who walks at random finds no ore in that time, and tries none of the rules about it.
             self.heading = match ore {

@@ -6,7 +6,12 @@ use super::super::{Authority, Lifetime, make_authority, make_node_certificate, m
 use super::*;
 
 fn identity(cluster: &str, node: u32) -> PeerIdentity {
-    PeerIdentity { cluster: cluster.into(), node: NodeId(node), roles: [Role::Shard].into(), worlds: Some([WorldId(1)].into()) }
+    PeerIdentity {
+        cluster: cluster.into(),
+        node: NodeId(node),
+        roles: [Role::Shard].into(),
+        worlds: Some([WorldId(1)].into()),
+    }
 }
 
 fn security(authority: &Authority, identity: &PeerIdentity) -> ClusterSecurity {
@@ -67,7 +72,8 @@ async fn another_authority_another_cluster_and_no_certificate_are_refused() {
     let stranger = security(&make_authority("dev").unwrap(), &identity("dev", 2));
     let (a, b) = shake(&stranger, &ours).await;
     assert!(a.is_err() && b.is_err());
-    let (a, b) = shake(&ClusterSecurity::simulated(identity("other", 1)), &ClusterSecurity::simulated(identity("dev", 2))).await;
+    let (a, b) =
+        shake(&ClusterSecurity::simulated(identity("other", 1)), &ClusterSecurity::simulated(identity("dev", 2))).await;
     assert!(a.is_err());
     assert!(matches!(b, Err(SecurityError::OtherCluster { .. })), "{:?}", b.err());
     // Whoever only looks whether the port is open.
@@ -204,7 +210,10 @@ async fn an_authority_is_replaced_by_trusting_two_for_a_while() {
     let mut last = meet().await;
     give(&one, &[&new], &new, 1);
     meet().await;
-    assert!(ended(&mut first.0).await.is_some_and(|why| why.contains("no authority that is trusted")), "made by the old one");
+    assert!(
+        ended(&mut first.0).await.is_some_and(|why| why.contains("no authority that is trusted")),
+        "made by the old one"
+    );
     assert_eq!(ended(&mut last.0).await, None, "made by the new one");
 }
 
@@ -235,7 +244,8 @@ async fn a_certificate_that_has_ended_is_refused_however_often_it_was_good() {
     let authority = make_authority("dev").unwrap();
     let lifetime = Lifetime { not_before: Duration::from_secs(86_400), not_after: Duration::from_secs(2 * 86_400) };
     let (certificate, key) = make_node_certificate_for(&authority, &identity("dev", 2), Some(lifetime)).unwrap();
-    let ended = ClusterSecurity::from_pem(authority.certificate_pem.as_bytes(), certificate.as_bytes(), key.as_bytes()).unwrap();
+    let ended = ClusterSecurity::from_pem(authority.certificate_pem.as_bytes(), certificate.as_bytes(), key.as_bytes())
+        .unwrap();
     let ours = security(&authority, &identity("dev", 1));
     let (refused, by) = connection(&ended, &ours, Callee::AnyNode).await;
     assert!(refused.is_err() && by.err().unwrap().to_string().contains("certificate expired"));

@@ -11,7 +11,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role as PeerRole, TokioTransport, Transport, Tune};
+use marchland_proto::net::{
+    ClusterSecurity, Listener, PeerIdentity, Role as PeerRole, TokioTransport, Transport, Tune,
+};
 use marchland_raft::testkit::{Book, Counted, LocalNode, Tally, leader_of};
 use marchland_raft::{Group, NodeOptions, ProposeError, Role};
 use marchland_storage::disk::SimDisk;
@@ -229,7 +231,8 @@ impl Cluster {
         }
         let security = ClusterSecurity::simulated(self.identity(node));
         let transport = self.transport(node);
-        let local = LocalNode::start(options, &self.book, &transport, &security, log.clone(), "127.0.0.1:0").await.unwrap();
+        let local =
+            LocalNode::start(options, &self.book, &transport, &security, log.clone(), "127.0.0.1:0").await.unwrap();
         self.running.insert(node, Running { local, machines: BTreeMap::new(), log, writer });
     }
 
@@ -316,7 +319,8 @@ impl Cluster {
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        let all: Vec<_> = self.running.keys().map(|node| (*node, self.tally(*node).count, self.group(*node).status())).collect();
+        let all: Vec<_> =
+            self.running.keys().map(|node| (*node, self.tally(*node).count, self.group(*node).status())).collect();
         panic!("no agreement on {count} commands: {all:#?}");
     }
 }

@@ -44,7 +44,11 @@ impl<G: Game> Context<'_, G> {
 
     fn remove_item(&mut self, holder: EntityId, item: ItemId) -> Result<Item, InventoryError> {
         let (slot, mut inventory) = self.take_inventory(holder)?;
-        let at = inventory.items.iter().position(|held| held.item == item).ok_or(InventoryError::NotHeld { holder, item })?;
+        let at = inventory
+            .items
+            .iter()
+            .position(|held| held.item == item)
+            .ok_or(InventoryError::NotHeld { holder, item })?;
         let item = inventory.items.remove(at);
         self.world.put_inventory(slot, Some(inventory));
         Ok(item)
@@ -52,7 +56,11 @@ impl<G: Game> Context<'_, G> {
 
     fn room(&self, holder: EntityId) -> Result<(u32, Inventory), InventoryError> {
         let (slot, inventory) = self.take_inventory(holder)?;
-        if inventory.items.len() < INVENTORY_MAX_ITEMS { Ok((slot, inventory)) } else { Err(InventoryError::Full(holder)) }
+        if inventory.items.len() < INVENTORY_MAX_ITEMS {
+            Ok((slot, inventory))
+        } else {
+            Err(InventoryError::Full(holder))
+        }
     }
 
     /// Makes a new item in the hands of `holder`.

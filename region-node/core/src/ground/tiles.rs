@@ -34,8 +34,15 @@ impl TileGround {
     #[must_use]
     pub fn new(width: u32, tile_m: f32, solid: Vec<bool>) -> Option<Self> {
         let depth = u32::try_from(solid.len()).ok()?.checked_div(width)?;
-        let fits = depth > 0 && width <= SIDE_MAX && depth <= SIDE_MAX && solid.len() == width as usize * depth as usize;
-        (fits && (0.7..=64.0).contains(&tile_m)).then(|| Self { width, depth, tile_m, solid: solid.into(), copies: [1, 1] })
+        let fits =
+            depth > 0 && width <= SIDE_MAX && depth <= SIDE_MAX && solid.len() == width as usize * depth as usize;
+        (fits && (0.7..=64.0).contains(&tile_m)).then(|| Self {
+            width,
+            depth,
+            tile_m,
+            solid: solid.into(),
+            copies: [1, 1],
+        })
     }
 
     /// The same grid `columns` times to the east and `rows` times to the south, without a copy of its tiles. Where two copies meet, their
@@ -138,7 +145,8 @@ impl Ground for TileGround {
 
     fn is_free(&self, at: [f32; 2]) -> bool {
         let lanes = [self.tile(at[1] - WALKER_RADIUS_M), self.tile(at[1] + WALKER_RADIUS_M)];
-        (self.tile(at[0] - WALKER_RADIUS_M)..=self.tile(at[0] + WALKER_RADIUS_M)).all(|x| !self.line_is_solid(x, lanes, false))
+        (self.tile(at[0] - WALKER_RADIUS_M)..=self.tile(at[0] + WALKER_RADIUS_M))
+            .all(|x| !self.line_is_solid(x, lanes, false))
     }
 
     fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32 {
@@ -147,7 +155,8 @@ impl Ground for TileGround {
         let mut tile = [self.tile(from[0]), self.tile(from[1])];
         let goal = [self.tile(to[0]), self.tile(to[1])];
         let [wide, deep] = self.whole();
-        let steps = (goal[0].abs_diff(tile[0]).saturating_add(goal[1].abs_diff(tile[1]))).min(4 * SIDE_MAX.max(wide).max(deep));
+        let steps =
+            (goal[0].abs_diff(tile[0]).saturating_add(goal[1].abs_diff(tile[1]))).min(4 * SIDE_MAX.max(wide).max(deep));
         let border = |axis: usize, tile: i32| {
             let at = if way[axis] > 0.0 { tile + 1 } else { tile } as f32 * self.tile_m;
             if way[axis] == 0.0 { f32::INFINITY } else { (at - from[axis]) / way[axis] }
@@ -221,7 +230,8 @@ mod tests {
         let one = draw(&["####", "#..#", "#.##", "####"]);
         let whole = one.repeated(2, 3).unwrap();
         assert_eq!((whole.size(), whole.copies(), whole.bounds()), ([4, 4], [2, 3], [[0.0, 0.0], [16.0, 24.0]]));
-        let rows: Vec<String> = (0..12).map(|z| (0..8).map(|x| if whole.is_solid(x, z) { '#' } else { '.' }).collect()).collect();
+        let rows: Vec<String> =
+            (0..12).map(|z| (0..8).map(|x| if whole.is_solid(x, z) { '#' } else { '.' }).collect()).collect();
         let joined = ["#......#"; 2];
         let expected = [
             &["########", "#......#", "#.#...##"][..],
@@ -237,7 +247,11 @@ mod tests {
         assert_eq!(whole.sight([5.0, 3.0], [11.0, 3.0]), 1.0);
         assert!(whole.walk([13.0, 3.0], [9.0, 0.0])[0] < 13.7, "the wall around all of it");
         assert_eq!(one.repeated(1, 1).as_ref(), Some(&one));
-        assert!(one.repeated(0, 1).is_none() && one.repeated(1, 2049).is_none() && one.repeated(u32::MAX, u32::MAX).is_none());
+        assert!(
+            one.repeated(0, 1).is_none()
+                && one.repeated(1, 2049).is_none()
+                && one.repeated(u32::MAX, u32::MAX).is_none()
+        );
     }
 
     proptest! {

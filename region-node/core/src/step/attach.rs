@@ -23,7 +23,11 @@ impl<G: Game> Region<G> {
         let answer = match self.try_attach(order, effects) {
             Ok(slot) => self.welcome(slot),
             Err(code) => AttachAnswer {
-                moved: if code == Code::Moved { self.where_to(CharacterId(order.character), order.epoch) } else { None },
+                moved: if code == Code::Moved {
+                    self.where_to(CharacterId(order.character), order.epoch)
+                } else {
+                    None
+                },
                 character: order.character,
                 epoch: order.epoch,
                 attach: order.attach,

@@ -100,7 +100,9 @@ impl<G: Game> Region<G> {
         all.sort_unstable();
         for (_, entity) in all.into_iter().take(HANDOFFS_PER_TICK_MAX) {
             // It may have gone with its carrier.
-            let (Some(slot), Some(position)) = (self.world.slot_of(entity), self.world.position(entity)) else { continue };
+            let (Some(slot), Some(position)) = (self.world.slot_of(entity), self.world.position(entity)) else {
+                continue;
+            };
             let has_room = |to: &Neighbour| self.world.state.channels.waiting(GroupId(to.group)) < BORDER_MESSAGES_MAX;
             if let Some(to) = self.next_stop(position).filter(has_room) {
                 self.hand_off(slot, &to, effects);
@@ -163,12 +165,15 @@ impl<G: Game> Region<G> {
     pub fn ghosts_for(&self, neighbour: &Neighbour) -> Option<GhostBatch> {
         let near = |position: [f32; 3]| {
             let by = |low: f32, high: f32, at: f32| (low - at).max(at - high).max(0.0);
-            let (x, z) = (by(neighbour.min_x, neighbour.max_x, position[0]), by(neighbour.min_z, neighbour.max_z, position[2]));
+            let (x, z) =
+                (by(neighbour.min_x, neighbour.max_x, position[0]), by(neighbour.min_z, neighbour.max_z, position[2]));
             x * x + z * z <= GHOST_BAND_M * GHOST_BAND_M
         };
         // A border opens when the neighbour answers, so it is also shown what only passes through it.
-        let passes = |body: &Body| self.world.reach().is_far_out(body) && self.next_stop(body.position) == Some(*neighbour);
-        let mut found: Vec<_> = self.world.entities().filter(|view| near(view.body.position) || passes(view.body)).collect();
+        let passes =
+            |body: &Body| self.world.reach().is_far_out(body) && self.next_stop(body.position) == Some(*neighbour);
+        let mut found: Vec<_> =
+            self.world.entities().filter(|view| near(view.body.position) || passes(view.body)).collect();
         if found.is_empty() && !self.world.state.borders.ghosts.shows(GroupId(neighbour.group)) {
             return None;
         }
@@ -177,6 +182,11 @@ impl<G: Game> Region<G> {
         let lively = found.iter().any(|view| is_lively(view.identity, view.body) || comes(view));
         let mut out = crate::codec::Writer::new();
         found.iter().take(GHOSTS_MAX).for_each(|view| Ghost::put(view.identity, view.body, &mut out));
-        Some(GhostBatch { from_group: self.world.group().0, tick: self.tick().0, ghosts: out.into_vec().into(), lively })
+        Some(GhostBatch {
+            from_group: self.world.group().0,
+            tick: self.tick().0,
+            ghosts: out.into_vec().into(),
+            lively,
+        })
     }
 }

@@ -53,7 +53,10 @@ impl<G: Game> Region<G> {
                 self.note_deed(which, DeedOutcome::Panicked);
                 self.world.roll_back();
                 self.world.state.core.counters.panics += 1;
-                let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+                let text = panic
+                    .downcast_ref::<&str>()
+                    .copied()
+                    .or_else(|| panic.downcast_ref::<String>().map(String::as_str));
                 self.last_panic = Some((which, text.unwrap_or("no text").to_owned()));
                 Err(Failure::Panicked)
             }

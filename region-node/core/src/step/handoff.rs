@@ -38,7 +38,8 @@ impl<G: Game> Region<G> {
             Ok::<_, std::convert::Infallible>(())
         });
         let slots = self.travellers(entity);
-        let records: Vec<Bytes> = slots.iter().filter_map(|slot| self.departing(*slot)).map(|record| record.put()).collect();
+        let records: Vec<Bytes> =
+            slots.iter().filter_map(|slot| self.departing(*slot)).map(|record| record.put()).collect();
         let (Some(first), Some(number)) = (records.first().cloned(), self.next_move(slot)) else { return false };
         let handoff = EntityHandoff {
             entity: entity.0,
@@ -163,7 +164,11 @@ impl<G: Game> Region<G> {
     }
 
     /// Puts all of a handoff into the world, or nothing of it.
-    fn try_take(&mut self, handoff: &EntityHandoff, effects: &mut Effects<G>) -> Result<Vec<EntityId>, Option<CharacterId>> {
+    fn try_take(
+        &mut self,
+        handoff: &EntityHandoff,
+        effects: &mut Effects<G>,
+    ) -> Result<Vec<EntityId>, Option<CharacterId>> {
         let mut records = Vec::new();
         for bytes in std::iter::once(&handoff.record).chain(&handoff.attached) {
             records.push(self.arriving(bytes, handoff).ok_or(None)?);
@@ -215,8 +220,9 @@ impl<G: Game> Region<G> {
     /// Whether any of it is here already.
     fn has(&self, record: &Record) -> bool {
         let character = record.identity.character;
-        let known =
-            |character| self.world.slot_of_character(character).is_some() || self.world.state.dormants.get(character).is_some();
+        let known = |character| {
+            self.world.slot_of_character(character).is_some() || self.world.state.dormants.get(character).is_some()
+        };
         self.world.slot_of(record.entity()).is_some() || character.is_some_and(known)
     }
 
@@ -233,7 +239,13 @@ impl<G: Game> Region<G> {
     }
 
     /// There is no room: it goes back to where it came from, under the next number.
-    fn send_back(&mut self, from: GroupId, handoff: &EntityHandoff, character: Option<CharacterId>, effects: &mut Effects<G>) {
+    fn send_back(
+        &mut self,
+        from: GroupId,
+        handoff: &EntityHandoff,
+        character: Option<CharacterId>,
+        effects: &mut Effects<G>,
+    ) {
         let back = EntityHandoff { returned: handoff.returned + 1, ..handoff.clone() };
         if !self.post(from, MessageBody::Handoff(back)) {
             self.keep_aside(handoff);

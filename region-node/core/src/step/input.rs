@@ -114,11 +114,14 @@ impl<G: Game> Region<G> {
         // An answer that is too long is the handler's failure, so it must have no effect either.
         let too_long = Refusal { code: Code::Internal, body: Bytes::new() };
         let result = self.handle(effects, Handler::Command(who, action.code), |game, ctx| {
-            game.command(ctx, who, action).and_then(|body| if body.len() <= REPLY_MAX_BYTES { Ok(body) } else { Err(too_long) })
+            game.command(ctx, who, action)
+                .and_then(|body| if body.len() <= REPLY_MAX_BYTES { Ok(body) } else { Err(too_long) })
         });
         match result {
             Ok(body) => (Code::Ok as u32, body),
-            Err(Failure::Refused(refusal)) if refusal.body.len() <= REPLY_MAX_BYTES => (refusal.code as u32, refusal.body),
+            Err(Failure::Refused(refusal)) if refusal.body.len() <= REPLY_MAX_BYTES => {
+                (refusal.code as u32, refusal.body)
+            }
             Err(Failure::Refused(refusal)) => (refusal.code as u32, Bytes::new()),
             Err(Failure::Panicked) => (Code::Internal as u32, Bytes::new()),
         }

@@ -39,7 +39,12 @@ use crate::region::{ApplyFault, Region};
 use crate::timer::TimerId;
 
 impl<G: Game> Region<G> {
-    pub(crate) fn tick_entry(&mut self, index: LogIndex, entry: &TickEntry, effects: &mut Effects<G>) -> Result<(), ApplyFault> {
+    pub(crate) fn tick_entry(
+        &mut self,
+        index: LogIndex,
+        entry: &TickEntry,
+        effects: &mut Effects<G>,
+    ) -> Result<(), ApplyFault> {
         let core = &mut self.world.state.core;
         if core.barrier.is_some() {
             core.counters.barred_ticks += 1;

@@ -57,7 +57,10 @@ impl<G: Game> Region<G> {
         }
         if admit.carried.is_empty() && self.has_gone(character, MoveNumber(admit.move_number)) {
             let message = ChannelMessage { body: Some(MessageBody::Admit(admit.clone())), ..ChannelMessage::default() };
-            self.post(from, MessageBody::Moved(Box::new(Moved { character: character.0, message: Some(Box::new(message)) })));
+            self.post(
+                from,
+                MessageBody::Moved(Box::new(Moved { character: character.0, message: Some(Box::new(message)) })),
+            );
             return;
         }
         if self.world.session_count() >= SESSIONS_PER_REGION_MAX {
@@ -130,7 +133,8 @@ impl<G: Game> Region<G> {
     }
 
     fn keep_unreadable(&mut self, admit: &Admit) {
-        let kept = EntityHandoff { record: admit.carried.clone(), move_number: admit.move_number, ..EntityHandoff::default() };
+        let kept =
+            EntityHandoff { record: admit.carried.clone(), move_number: admit.move_number, ..EntityHandoff::default() };
         self.keep_aside(&kept);
     }
 
@@ -144,7 +148,8 @@ impl<G: Game> Region<G> {
     fn take_over(&mut self, slot: u32, admit: &Admit, effects: &mut Effects<G>) {
         self.end_attach(slot, Code::Superseded, effects);
         let now_ms = self.world.now_ms();
-        let session = Session::new(CharacterId(admit.character), SessionEpoch(admit.epoch), admit.secret_hash.clone(), now_ms);
+        let session =
+            Session::new(CharacterId(admit.character), SessionEpoch(admit.epoch), admit.secret_hash.clone(), now_ms);
         self.world.put_session(slot, Some(session));
         let mover = Mover { credit_tick: self.world.tick(), ..Mover::default() };
         self.world.put_mover(slot, Some(mover));
@@ -182,7 +187,12 @@ impl<G: Game> Region<G> {
             spawn.position = free_place(ctx.ground(), spawn.position);
             let entity = ctx.world.spawn(spawn, Some(character), move_number).ok_or(())?;
             let slot = ctx.world.slot_of(entity).ok_or(())?;
-            begin_session(ctx, slot, Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()), Mover::default());
+            begin_session(
+                ctx,
+                slot,
+                Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()),
+                Mover::default(),
+            );
             game.entered(ctx, entity, Entrance::First);
             Ok::<_, ()>(slot)
         });
@@ -211,7 +221,9 @@ impl<G: Game> Region<G> {
             let body = Body { position, velocity: [0.0; 3], discontinuity, ..*view.body };
             ctx.world.put_body(slot, Some(body));
             let (session, mover) = match fresh {
-                Some(fresh) => (Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()), Mover::default()),
+                Some(fresh) => {
+                    (Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()), Mover::default())
+                }
                 None => record.session.ok_or(())?,
             };
             begin_session(ctx, slot, session, mover);
@@ -270,8 +282,13 @@ impl<G: Game> Region<G> {
         if bytes.len() + 10 * items.len() > CARRIED_MAX_BYTES {
             return false;
         }
-        let deposit =
-            Deposit { character: character.0, epoch: epoch.0, move_number: move_number.0, record: bytes, items: items.clone() };
+        let deposit = Deposit {
+            character: character.0,
+            epoch: epoch.0,
+            move_number: move_number.0,
+            record: bytes,
+            items: items.clone(),
+        };
         if !self.post(vault, MessageBody::Deposit(deposit)) {
             return false;
         }

@@ -7,8 +7,8 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{
-    ChannelMessage, DeadLetter, RegionEntry, SessionInputs, SkipEntry, SkippedEntry, StoredInput, TickEntry, region_entry,
-    stored_input,
+    ChannelMessage, DeadLetter, RegionEntry, SessionInputs, SkipEntry, SkippedEntry, StoredInput, TickEntry,
+    region_entry, stored_input,
 };
 use marchland_types::limits::INPUTS_PER_TICK_MAX;
 use marchland_types::{GroupId, LogIndex};
@@ -70,8 +70,11 @@ impl<G: Game> Region<G> {
             effects.tick = Some(core.tick);
         }
         let mut skipped = SkippedEntry { index: index.0, tick: self.world.tick().0, ..SkippedEntry::default() };
-        let body = RegionEntry::decode(entry).ok().filter(|entry| entry.format == ENTRY_FORMAT).and_then(|entry| entry.body);
-        if let (Some(region_entry::Body::Tick(tick)), true, None) = (body, self.ground.is_some(), self.world.state.core.barrier) {
+        let body =
+            RegionEntry::decode(entry).ok().filter(|entry| entry.format == ENTRY_FORMAT).and_then(|entry| entry.body);
+        if let (Some(region_entry::Body::Tick(tick)), true, None) =
+            (body, self.ground.is_some(), self.world.state.core.barrier)
+        {
             self.skip_tick(index, &tick, &mut skipped, effects);
         }
         self.world.state.dead_letters.skipped(skipped);
@@ -105,7 +108,13 @@ impl<G: Game> Region<G> {
         }
     }
 
-    fn skip_message(&mut self, index: LogIndex, message: &ChannelMessage, skipped: &mut SkippedEntry, effects: &mut Effects<G>) {
+    fn skip_message(
+        &mut self,
+        index: LogIndex,
+        message: &ChannelMessage,
+        skipped: &mut SkippedEntry,
+        effects: &mut Effects<G>,
+    ) {
         if !self.knows_map_of(message) {
             return;
         }
@@ -132,13 +141,20 @@ impl<G: Game> Region<G> {
                 }
             }
             // None of these runs a rule.
-            None | Some(Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_)) => {
+            None
+            | Some(Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_)) => {
                 self.take_message(index, message, effects)
             }
         }
     }
 
-    fn skip_inputs(&mut self, inputs: &SessionInputs, left: &mut usize, skipped: &mut SkippedEntry, effects: &mut Effects<G>) {
+    fn skip_inputs(
+        &mut self,
+        inputs: &SessionInputs,
+        left: &mut usize,
+        skipped: &mut SkippedEntry,
+        effects: &mut Effects<G>,
+    ) {
         let Some(slot) = self.begin_inputs(inputs) else { return };
         for input in &inputs.inputs {
             let Some(fewer) = left.checked_sub(1) else { return };

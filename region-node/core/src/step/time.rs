@@ -47,9 +47,11 @@ impl<G: Game> Region<G> {
         state.core.now_ms = state.core.now_ms.saturating_add(leap_ms);
         state.timers.shift(leap_ms);
         state.borders.shift(leap_ms);
-        let away: Vec<u32> = state.sessions.iter().filter(|(_, session)| !session.is_attached()).map(|(slot, _)| slot).collect();
+        let away: Vec<u32> =
+            state.sessions.iter().filter(|(_, session)| !session.is_attached()).map(|(slot, _)| slot).collect();
         for slot in away {
-            if let Some(Presence::Away { since_ms }) = state.sessions.get_mut(slot).map(|session| &mut session.presence) {
+            if let Some(Presence::Away { since_ms }) = state.sessions.get_mut(slot).map(|session| &mut session.presence)
+            {
                 *since_ms = since_ms.saturating_add(leap_ms);
             }
         }

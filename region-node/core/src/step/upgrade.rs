@@ -20,7 +20,12 @@ use crate::upgrade::RulesId;
 
 impl<G: Game> Region<G> {
     /// Lifts the barrier. The region may have kept its rules: then nothing else happens.
-    pub(super) fn activate(&mut self, index: LogIndex, to: RulesId, effects: &mut Effects<G>) -> Result<(), ApplyFault> {
+    pub(super) fn activate(
+        &mut self,
+        index: LogIndex,
+        to: RulesId,
+        effects: &mut Effects<G>,
+    ) -> Result<(), ApplyFault> {
         let core = &mut self.world.state.core;
         let from = core.rules();
         core.barrier = None;

@@ -18,15 +18,27 @@ impl<G: Game> Region<G> {
         if (rules_version, content_hash) == (found_rules, found_content) {
             return Ok(());
         }
-        Err(ApplyFault::Rules { index, wanted_rules: rules_version, wanted_content: content_hash, found_rules, found_content })
+        Err(ApplyFault::Rules {
+            index,
+            wanted_rules: rules_version,
+            wanted_content: content_hash,
+            found_rules,
+            found_content,
+        })
     }
 
-    pub(crate) fn genesis(&mut self, index: LogIndex, mut genesis: Genesis, effects: &mut Effects<G>) -> Result<(), ApplyFault> {
+    pub(crate) fn genesis(
+        &mut self,
+        index: LogIndex,
+        mut genesis: Genesis,
+        effects: &mut Effects<G>,
+    ) -> Result<(), ApplyFault> {
         if self.ground.is_some() {
             return Err(ApplyFault::SecondGenesis { index });
         }
         self.check_rules(index, genesis.rules_version, genesis.content_hash)?;
-        let ground = self.game.ground(&genesis.parameters).map_err(|reason| ApplyFault::Parameters { index, reason })?;
+        let ground =
+            self.game.ground(&genesis.parameters).map_err(|reason| ApplyFault::Parameters { index, reason })?;
         self.ground = Some(Arc::new(ground));
         let core = &mut self.world.state.core;
         core.rules_version = genesis.rules_version;
@@ -80,7 +92,12 @@ impl<G: Game> Region<G> {
         }
     }
 
-    pub(crate) fn barrier(&mut self, index: LogIndex, barrier: &Barrier, effects: &mut Effects<G>) -> Result<(), ApplyFault> {
+    pub(crate) fn barrier(
+        &mut self,
+        index: LogIndex,
+        barrier: &Barrier,
+        effects: &mut Effects<G>,
+    ) -> Result<(), ApplyFault> {
         let to = RulesId { rules_version: barrier.rules_version, content_hash: barrier.content_hash };
         if barrier.activate {
             self.check_rules(index, to.rules_version, to.content_hash)?;

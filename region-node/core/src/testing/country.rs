@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, Neighbour, RegionEntry, SessionInputs, StoredAction,
-    StoredInput, StoredMove, TickEntry, channel_message, region_entry, stored_input,
+    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, Neighbour, RegionEntry, SessionInputs,
+    StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry, stored_input,
 };
 use marchland_types::limits::TICK_MS;
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
@@ -63,11 +63,22 @@ impl<G: Game> Country<G> {
             let group = GroupId::region(WORLD, region).0;
             map.push(Neighbour { region: region.0, group, min_x, min_z, max_x: min_x + side_m, max_z: min_z + side_m });
         }
-        let mut country =
-            Self { parts: BTreeMap::new(), clients: BTreeMap::new(), now_ms: BEGIN_MS, effects: BTreeMap::new(), map, game };
+        let mut country = Self {
+            parts: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            now_ms: BEGIN_MS,
+            effects: BTreeMap::new(),
+            map,
+            game,
+        };
         for number in 1..=columns * rows {
-            let mut part =
-                Part { region: Region::new(country.game.clone()), index: 1, told: 0, next: TickEntry::default(), stopped: false };
+            let mut part = Part {
+                region: Region::new(country.game.clone()),
+                index: 1,
+                told: 0,
+                next: TickEntry::default(),
+                stopped: false,
+            };
             let genesis = Genesis {
                 world: WORLD.0,
                 region: number,
@@ -235,7 +246,9 @@ impl<G: Game> Country<G> {
             let from = GroupId::region(WORLD, number);
             let posted: Vec<(GroupId, Vec<ChannelMessage>)> = {
                 let part = &self.parts[&number];
-                let copy = |messages: &mut dyn Iterator<Item = &Arc<ChannelMessage>>| messages.map(|m| (**m).clone()).collect();
+                let copy = |messages: &mut dyn Iterator<Item = &Arc<ChannelMessage>>| {
+                    messages.map(|m| (**m).clone()).collect()
+                };
                 part.region.outbox().map(|(to, mut messages)| (to, copy(&mut messages))).collect()
             };
             for (to, messages) in posted {
@@ -247,7 +260,8 @@ impl<G: Game> Country<G> {
                 }
                 let Some(receiver) = self.parts.get_mut(&RegionId(to.serial())) else { continue };
                 let taken = receiver.region.taken_from(from);
-                let waits: BTreeSet<(u64, u64)> = receiver.next.messages.iter().map(|m| (m.from_group, m.seq)).collect();
+                let waits: BTreeSet<(u64, u64)> =
+                    receiver.next.messages.iter().map(|m| (m.from_group, m.seq)).collect();
                 let new = messages.into_iter().filter(|m| m.seq > taken && !waits.contains(&(from.0, m.seq)));
                 receiver.next.messages.extend(new);
                 self.ack(number, to, taken);
@@ -264,7 +278,9 @@ impl<G: Game> Country<G> {
 
     fn show(&mut self) {
         let mut shown: Vec<(RegionId, GhostBatch)> = Vec::new();
-        for (number, part) in self.parts.iter().filter(|(_, part)| !part.stopped && part.region.tick().0.is_multiple_of(2)) {
+        for (number, part) in
+            self.parts.iter().filter(|(_, part)| !part.stopped && part.region.tick().0.is_multiple_of(2))
+        {
             for neighbour in self.map.iter().filter(|neighbour| neighbour.region != number.0) {
                 shown.extend(part.region.ghosts_for(neighbour).map(|batch| (RegionId(neighbour.region), batch)));
             }
@@ -281,7 +297,11 @@ impl<G: Game> Country<G> {
         let mut seen = BTreeSet::new();
         for (number, part) in &self.parts {
             for view in part.region.world().entities() {
-                assert!(seen.insert(view.identity.entity), "entity {} is in region {number} and elsewhere", view.identity.entity);
+                assert!(
+                    seen.insert(view.identity.entity),
+                    "entity {} is in region {number} and elsewhere",
+                    view.identity.entity
+                );
             }
         }
     }

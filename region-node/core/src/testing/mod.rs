@@ -129,7 +129,8 @@ pub fn restore_midway_with<G: Game>(
 }
 
 fn back<G: Game>(index: LogIndex, view: &RegionView<G>, game: &impl Fn() -> G) -> Result<Region<G>, Difference> {
-    Region::decode(Arc::new(game()), &view.encode()).map_err(|error| Difference::Restore { index, reason: error.to_string() })
+    Region::decode(Arc::new(game()), &view.encode())
+        .map_err(|error| Difference::Restore { index, reason: error.to_string() })
 }
 
 fn restore<G: Game>(index: LogIndex, region: &Region<G>, game: &impl Fn() -> G) -> Result<Region<G>, Difference> {

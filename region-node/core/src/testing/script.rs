@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    Admit, AttachOrder, ChannelMessage, DetachOrder, Genesis, RegionEntry, SessionInputs, StoredAction, StoredInput, StoredMove,
-    TickEntry, channel_message, region_entry, stored_input,
+    Admit, AttachOrder, ChannelMessage, DetachOrder, Genesis, RegionEntry, SessionInputs, StoredAction, StoredInput,
+    StoredMove, TickEntry, channel_message, region_entry, stored_input,
 };
 use marchland_types::limits::TICK_MS;
 use marchland_types::{GroupId, SecretTag, WorldId};

@@ -122,7 +122,8 @@ impl Row for Core {
             core.asleep_until_ms = Some(until_ms).filter(|_| !planted!("sleep-not-in-checkpoint"));
         }
         (core.next_entity, core.next_item, core.next_timer) = (input.u64()?, input.u64()?, input.u64()?);
-        core.ledger = Ledger { minted: input.u64()?, destroyed: input.u64()?, arrived: input.u64()?, left: input.u64()? };
+        core.ledger =
+            Ledger { minted: input.u64()?, destroyed: input.u64()?, arrived: input.u64()?, left: input.u64()? };
         core.counters = Counters {
             skipped_entries: input.u64()?,
             barred_ticks: input.u64()?,

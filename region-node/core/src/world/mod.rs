@@ -17,7 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_proto::cluster;
 use marchland_proto::records::{OwnState, quantize};
 use marchland_proto::storage::Neighbour;
-use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId};
+use marchland_types::{
+    CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId,
+};
 
 use self::core::Core;
 pub use self::core::Counters;
@@ -213,7 +215,8 @@ impl World {
     /// `None` before its genesis. A spare region answers with a neighbour's, so that a character can enter there.
     #[must_use]
     pub fn own_ground(&self) -> Option<[[f32; 2]; 2]> {
-        self.mapped_ground().or_else(|| self.state.map.first().map(|near| [[near.min_x, near.min_z], [near.max_x, near.max_z]]))
+        self.mapped_ground()
+            .or_else(|| self.state.map.first().map(|near| [[near.min_x, near.min_z], [near.max_x, near.max_z]]))
     }
 
     /// `None` while the region is spare, too.
@@ -323,7 +326,11 @@ impl World {
     /// The group of the neighbour whose ghost an entity is; `None` for one of this region and for what is not there.
     #[must_use]
     pub fn ghost_of(&self, entity: EntityId) -> Option<GroupId> {
-        if self.slot_of(entity).is_some() { None } else { self.state.borders.ghosts.find(entity).map(|(group, _)| group) }
+        if self.slot_of(entity).is_some() {
+            None
+        } else {
+            self.state.borders.ghosts.find(entity).map(|(group, _)| group)
+        }
     }
 
     /// Where a character went that left this region, until the directory knows of it.
@@ -343,7 +350,12 @@ impl World {
     /// Ids of all entities of a kind, by slot: for rules that change the world while they go through them.
     #[must_use]
     pub fn of_kind(&self, kind: u32) -> Vec<EntityId> {
-        self.state.identities.iter().filter(|(_, identity)| identity.kind == kind).map(|(_, identity)| identity.entity).collect()
+        self.state
+            .identities
+            .iter()
+            .filter(|(_, identity)| identity.kind == kind)
+            .map(|(_, identity)| identity.entity)
+            .collect()
     }
 
     /// Where an entity is: east, up, south, in metres.
@@ -372,11 +384,9 @@ impl World {
 
     /// All entities that have a component, by slot.
     pub fn with<C: Component>(&self) -> impl Iterator<Item = (EntityId, &C)> {
-        self.state
-            .components
-            .typed::<C>()
-            .into_iter()
-            .flat_map(|table| table.iter().filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0))))
+        self.state.components.typed::<C>().into_iter().flat_map(|table| {
+            table.iter().filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0)))
+        })
     }
 
     /// All entities that have a component which is wanted, by slot. The others cost a look at their component and no more.

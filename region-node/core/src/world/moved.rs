@@ -34,12 +34,14 @@ impl World {
             }
         }
         let mut moves: BTreeMap<ItemId, ItemMove> = BTreeMap::new();
-        let nobody = |item: &Item| ItemMove { item: item.item, kind: item.kind, from: Holder::Nobody, to: Holder::Nobody };
+        let nobody =
+            |item: &Item| ItemMove { item: item.item, kind: item.kind, from: Holder::Nobody, to: Holder::Nobody };
         for (slot, before) in inventories {
             let now = self.state.identities.get(slot).map(|identity| identity.entity);
             let then = entities.get(&slot).copied().unwrap_or(now);
             for item in before {
-                moves.entry(item.item).or_insert_with(|| nobody(item)).from = then.map_or(Holder::Nobody, Holder::Entity);
+                moves.entry(item.item).or_insert_with(|| nobody(item)).from =
+                    then.map_or(Holder::Nobody, Holder::Entity);
             }
             for item in self.state.inventories.get(slot).map_or(&[][..], |inventory| &inventory.items) {
                 moves.entry(item.item).or_insert_with(|| nobody(item)).to = now.map_or(Holder::Nobody, Holder::Entity);
@@ -48,7 +50,8 @@ impl World {
         if let Handler::Enter(character) = handler {
             // Whatever was made before, the character brings along.
             let region = u64::from(self.region().0);
-            let is_new = |item: ItemId| item.0 >> 32 == region && item.0 & u64::from(u32::MAX) > self.core_before.next_item;
+            let is_new =
+                |item: ItemId| item.0 >> 32 == region && item.0 & u64::from(u32::MAX) > self.core_before.next_item;
             for moved in moves.values_mut().filter(|moved| moved.from == Holder::Nobody && !is_new(moved.item)) {
                 moved.from = Holder::Dormant(character);
             }

@@ -32,7 +32,9 @@ impl World {
         let low = CellId::of(center[0] - radius_m, center[2] - radius_m);
         let high = CellId::of(center[0] + radius_m, center[2] + radius_m);
         self.index.in_rectangle(low, high, |slot| {
-            let (Some(body), Some(identity)) = (self.state.bodies.get(slot), self.state.identities.get(slot)) else { return };
+            let (Some(body), Some(identity)) = (self.state.bodies.get(slot), self.state.identities.get(slot)) else {
+                return;
+            };
             let (dx, dz) = (body.position[0] - center[0], body.position[2] - center[2]);
             let distance_sq = dx * dx + dz * dz;
             if distance_sq <= radius_m * radius_m {
@@ -56,7 +58,12 @@ impl World {
 
     /// The nearest entity within `radius_m` of `center` that `wanted` accepts; of two equally near ones, the lower slot.
     #[must_use]
-    pub fn nearest(&self, center: [f32; 3], radius_m: f32, mut wanted: impl FnMut(EntityId) -> bool) -> Option<EntityId> {
+    pub fn nearest(
+        &self,
+        center: [f32; 3],
+        radius_m: f32,
+        mut wanted: impl FnMut(EntityId) -> bool,
+    ) -> Option<EntityId> {
         let mut best: Option<Near> = None;
         self.each_near(center, radius_m, |near| {
             let key = |near: &Near| (near.distance_sq, near.slot, near.entity);

@@ -157,7 +157,8 @@ impl World {
 
     /// Replaces a session, or takes it out, and keeps the count of those that are away.
     pub(crate) fn put_session(&mut self, slot: u32, session: Option<Session>) -> bool {
-        let away = |session: &Option<Session>| usize::from(session.as_ref().is_some_and(|session| !session.is_attached()));
+        let away =
+            |session: &Option<Session>| usize::from(session.as_ref().is_some_and(|session| !session.is_attached()));
         self.away += away(&session);
         let old = self.state.sessions.replace(slot, session);
         self.away -= away(&old);
@@ -228,7 +229,12 @@ impl World {
     }
 
     /// Puts a new entity into the world, or `None` when it is full. What is out of bounds is cut to them.
-    pub(crate) fn spawn(&mut self, spawn: Spawn, character: Option<CharacterId>, move_number: MoveNumber) -> Option<EntityId> {
+    pub(crate) fn spawn(
+        &mut self,
+        spawn: Spawn,
+        character: Option<CharacterId>,
+        move_number: MoveNumber,
+    ) -> Option<EntityId> {
         let entity = self.new_entity_id()?;
         let slot = self.take_slot()?;
         let identity = Identity {
@@ -251,7 +257,8 @@ impl World {
     pub(crate) fn despawn(&mut self, slot: u32) {
         let Some(identity) = self.state.identities.get(slot) else { return };
         let entity = identity.entity;
-        self.state.core.ledger.destroyed += self.state.inventories.get(slot).map_or(0, |inventory| inventory.items.len() as u64);
+        self.state.core.ledger.destroyed +=
+            self.state.inventories.get(slot).map_or(0, |inventory| inventory.items.len() as u64);
         for (id, _) in self.state.timers.of(entity) {
             self.put_timer(id, None);
         }

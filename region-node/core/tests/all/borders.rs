@@ -44,7 +44,8 @@ fn a_character_goes_over_whole_four_metres_behind_the_border() {
     country.act(ADA, WAIT, &b""[..]);
     country.tick();
     let ada = entity_of(&country, ADA);
-    let before = country.region(1).session(CharacterId(ADA)).map(|s| (s.epoch, s.attach, s.session.last_reply_seq)).unwrap();
+    let before =
+        country.region(1).session(CharacterId(ADA)).map(|s| (s.epoch, s.attach, s.session.last_reply_seq)).unwrap();
     let items = country.region(1).world().items(ada).to_vec();
     let mut west_of_it = 0.0f32;
     for _ in 0..80 {
@@ -127,7 +128,8 @@ fn a_wolf_chases_over_a_border_and_bites() {
     let mut country = pair(6.0);
     country.act(ADA, CALL_WOLF, &b""[..]);
     country.tick();
-    let wolf = country.region(1).world().entities().find(|view| view.identity.kind == KIND_WOLF).unwrap().identity.entity;
+    let wolf =
+        country.region(1).world().entities().find(|view| view.identity.kind == KIND_WOLF).unwrap().identity.entity;
     walk_to(&mut country, ADA, EAST, 2);
     let ada = entity_of(&country, ADA);
     assert_eq!(country.region_of(wolf), Some(1), "the wolf is behind, and still on its own ground");
@@ -163,7 +165,8 @@ fn an_arrow_flies_across_and_hits_what_stands_there() {
     let wolf = world.entities().find(|view| view.identity.kind == KIND_WOLF).unwrap().identity.entity;
     country.act(ADA, SHOOT, &b""[..]);
     country.tick();
-    let arrow = country.region(1).world().entities().find(|view| view.identity.kind == KIND_ARROW).unwrap().identity.entity;
+    let arrow =
+        country.region(1).world().entities().find(|view| view.identity.kind == KIND_ARROW).unwrap().identity.entity;
     let mut crossed = false;
     for _ in 0..60 {
         country.tick();
@@ -210,7 +213,9 @@ fn at_a_corner_the_ghosts_of_all_neighbours_are_seen() {
     for number in 1..=4 {
         let world = country.region(number).world();
         let mut near = Vec::new();
-        world.each_near([SIDE_M, 0.0, SIDE_M], 20.0, |found| near.push((found.entity, world.ghost_of(found.entity).is_some())));
+        world.each_near([SIDE_M, 0.0, SIDE_M], 20.0, |found| {
+            near.push((found.entity, world.ghost_of(found.entity).is_some()))
+        });
         assert_eq!((near.len(), near.iter().filter(|(_, ghost)| *ghost).count()), (4, 3), "region {number}");
     }
     // Diagonally over the corner.

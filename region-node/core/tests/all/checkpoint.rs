@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marchland_proto::storage::{ChannelMessage, DetachOrder, EntityHandoff, channel_message};
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, DecodeError, EntityId, Game, LogIndex, Refusal, Region, Registry, Spawn,
-    TileGround,
+    Action, BadParameters, CharacterId, Context, DecodeError, EntityId, Game, LogIndex, Refusal, Region, Registry,
+    Spawn, TileGround,
 };
 use proptest::prelude::*;
 
@@ -173,7 +173,10 @@ fn other_rules_are_refused() {
         }
     }
     let bytes = rich().view().encode();
-    assert!(matches!(Region::decode(Arc::new(Newer), &bytes), Err(DecodeError::Rules { wanted: (3, 0xfeed), found: (4, 0) })));
+    assert!(matches!(
+        Region::decode(Arc::new(Newer), &bytes),
+        Err(DecodeError::Rules { wanted: (3, 0xfeed), found: (4, 0) })
+    ));
 }
 
 fn rich_bytes() -> Vec<u8> {

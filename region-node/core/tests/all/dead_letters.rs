@@ -6,7 +6,8 @@ use crate::arena::{self, Arena};
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{
-    AdminOrder, ChannelMessage, GameMessage, RegionEntry, TickEntry, channel_message::Body, dead_letter::What, region_entry,
+    AdminOrder, ChannelMessage, GameMessage, RegionEntry, TickEntry, channel_message::Body, dead_letter::What,
+    region_entry,
 };
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
@@ -56,8 +57,10 @@ impl Play {
     }
 
     fn letter(&mut self, seq: u64, code: u32) {
-        let body = Some(Body::Game(GameMessage { code, body: Bytes::from_static(b"dear region"), ..GameMessage::default() }));
-        let message = ChannelMessage { from_group: arena::ELSEWHERE.0, seq, map_epoch: 1, body, ..ChannelMessage::default() };
+        let body =
+            Some(Body::Game(GameMessage { code, body: Bytes::from_static(b"dear region"), ..GameMessage::default() }));
+        let message =
+            ChannelMessage { from_group: arena::ELSEWHERE.0, seq, map_epoch: 1, body, ..ChannelMessage::default() };
         self.script.pending().messages.push(message);
     }
 }
@@ -82,7 +85,9 @@ fn a_letter_that_panics_is_set_aside_and_kept() {
         let [dead] = &region.dead_letters().collect::<Vec<_>>()[..] else { panic!("not one") };
         assert_eq!((dead.index, dead.cause, dead.tick), (play.applied as u64, CAUSE_PANIC, region.tick().0));
         let Some(What::Message(message)) = &dead.what else { panic!("{dead:?}") };
-        assert!(matches!(&message.body, Some(Body::Game(letter)) if letter.code == 13 && &letter.body[..] == b"dear region"));
+        assert!(
+            matches!(&message.body, Some(Body::Game(letter)) if letter.code == 13 && &letter.body[..] == b"dear region")
+        );
     }
     // Without trouble, a state has the sections that it always had.
     let sections = |bytes: &[u8]| u32::from_le_bytes(bytes[6..10].try_into().unwrap());
@@ -163,8 +168,13 @@ fn an_order_to_skip_what_was_applied_is_a_fault() {
 #[test]
 fn goodbyes_count_and_attaches_wait() {
     let mut play = Play::new();
-    let goodbye =
-        marchland_proto::storage::DetachOrder { character: 1, epoch: 1, attach: 1, goodbye: true, ..Default::default() };
+    let goodbye = marchland_proto::storage::DetachOrder {
+        character: 1,
+        epoch: 1,
+        attach: 1,
+        goodbye: true,
+        ..Default::default()
+    };
     let tick = TickEntry { now_ms: play.region.now_ms() + 50, detaches: vec![goodbye], ..TickEntry::default() };
     let entry = RegionEntry { format: 1, body: Some(region_entry::Body::Tick(tick)) }.encode_to_vec();
     let at = LogIndex(play.applied as u64 + 1);

@@ -48,7 +48,8 @@ fn whoever_stands_beyond_goes_over_when_both_sides_know_of_it() {
     country.act(ADA, FIGHT, &b""[..]);
     country.tick();
     let (ada, bob) = (entity_of(&country, ADA), entity_of(&country, BOB));
-    let horse = country.region(1).world().entities().find(|view| view.identity.kind == KIND_HORSE).unwrap().identity.entity;
+    let horse =
+        country.region(1).world().entities().find(|view| view.identity.kind == KIND_HORSE).unwrap().identity.entity;
     let own = |country: &Country<Marches>, number: u32, entity: EntityId| {
         let view = country.region(number).world().own(entity).unwrap();
         (view.identity.move_number.0, view.body.discontinuity, view.body.position)
@@ -65,7 +66,11 @@ fn whoever_stands_beyond_goes_over_when_both_sides_know_of_it() {
     country.ticks(2);
     assert_eq!((country.place_of(ADA), country.place_of(BOB)), (Some(2), Some(2)));
     for (entity, (moves, jumps, place)) in [ada, bob, horse].into_iter().zip(before) {
-        assert_eq!(own(&country, 2, entity), (moves + 1, jumps, place), "one move, no jump, and it stands where it stood");
+        assert_eq!(
+            own(&country, 2, entity),
+            (moves + 1, jumps, place),
+            "one move, no jump, and it stands where it stood"
+        );
     }
     country.ticks(40);
     assert_eq!((country.place_of(ADA), country.place_of(BOB)), (Some(2), Some(2)), "and there they stay");

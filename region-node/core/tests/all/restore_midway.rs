@@ -94,10 +94,15 @@ fn a_log_in_which_much_happens() {
     for tick in 0..400u64 {
         for character in 1..=20u64 {
             let angle = (tick * 7 + character * 31) % 8;
-            let direction = [[1.0, 0.0], [0.0, 1.0], [-1.0, 0.0], [0.0, -1.0], [0.7, 0.7], [-0.7, 0.7], [0.7, -0.7], [0.0, 0.0]];
+            let direction =
+                [[1.0, 0.0], [0.0, 1.0], [-1.0, 0.0], [0.0, -1.0], [0.7, 0.7], [-0.7, 0.7], [0.7, -0.7], [0.0, 0.0]];
             script.walk(character, direction[angle as usize]);
             if (tick + character) % 3 == 0 {
-                script.act(character, ((tick + character) % u64::from(ACTIONS_END)) as u32, vec![1; (tick % 9) as usize]);
+                script.act(
+                    character,
+                    ((tick + character) % u64::from(ACTIONS_END)) as u32,
+                    vec![1; (tick % 9) as usize],
+                );
             }
             script.acknowledge(character, u64::MAX);
         }

@@ -24,7 +24,8 @@ const ONE: CharacterId = CharacterId(1);
 impl Play {
     fn new() -> Self {
         arena::quiet();
-        let mut play = Self { script: Script::new(&Arena, Vec::new()), region: Region::new(Arc::new(Arena)), applied: 0 };
+        let mut play =
+            Self { script: Script::new(&Arena, Vec::new()), region: Region::new(Arc::new(Arena)), applied: 0 };
         play.catch_up();
         play
     }
@@ -164,7 +165,8 @@ fn the_higher_attach_number_wins() {
 fn strangers(epoch: u64, attach: u32) -> Vec<AttachOrder> {
     let guesses = [Bytes::new(), Bytes::from_static(b"guess"), secret_of(1, epoch + 1), secret_of(2, epoch)];
     let attaches = [attach - 1, attach, attach + 1, u32::MAX];
-    let order = |(secret_hash, attach)| AttachOrder { character: 1, epoch, attach, secret_hash, last_reply_seq: u64::MAX };
+    let order =
+        |(secret_hash, attach)| AttachOrder { character: 1, epoch, attach, secret_hash, last_reply_seq: u64::MAX };
     guesses.into_iter().flat_map(|guess| attaches.map(|attach| order((guess.clone(), attach)))).collect()
 }
 
@@ -205,7 +207,8 @@ fn who_does_not_know_the_secret_changes_nothing_and_is_told_nothing() {
 #[test]
 fn a_session_without_a_secret_is_nobodys() {
     let mut play = Play::new();
-    let admit = Admit { character: 1, epoch: 1, name: "one".into(), account: "one".into(), move_number: 1, ..Admit::default() };
+    let admit =
+        Admit { character: 1, epoch: 1, name: "one".into(), account: "one".into(), move_number: 1, ..Admit::default() };
     play.script.tell(channel_message::Body::Admit(admit));
     let order = AttachOrder { character: 1, epoch: 1, attach: 1, ..AttachOrder::default() };
     play.script.pending().attaches.push(order);
@@ -229,7 +232,8 @@ fn a_connection_that_was_taken_for_gone_comes_back_under_its_own_number() {
     play.tick();
     assert!(!play.region.session(ONE).unwrap().attached);
     let (epoch, attach) = play.region.session(ONE).map(|s| (s.epoch.0, s.attach.0)).unwrap();
-    let again = |attach| AttachOrder { character: 1, epoch, attach, secret_hash: secret_of(1, epoch), last_reply_seq: 0 };
+    let again =
+        |attach| AttachOrder { character: 1, epoch, attach, secret_hash: secret_of(1, epoch), last_reply_seq: 0 };
     play.script.pending().attaches.push(again(attach));
     let effects = play.tick();
     let codes: Vec<u32> = effects.attached.iter().map(|answer| answer.code).collect();
@@ -306,9 +310,11 @@ fn a_newer_sign_in_takes_over() {
 
 #[test]
 fn handlers_that_fail_leave_nothing_but_their_answer() {
-    for (action, code) in
-        [(arena::WRECK_AND_PANIC, Code::Internal), (arena::WRECK_AND_REFUSE, Code::Refused), (arena::LONG_ANSWER, Code::Internal)]
-    {
+    for (action, code) in [
+        (arena::WRECK_AND_PANIC, Code::Internal),
+        (arena::WRECK_AND_REFUSE, Code::Refused),
+        (arena::LONG_ANSWER, Code::Internal),
+    ] {
         let mut play = Play::with_one();
         play.script.enter(2, "two");
         play.tick();
@@ -398,8 +404,13 @@ fn a_region_sleeps_only_when_nobody_needs_it() {
     play.tick();
     assert!(matches!(sleep(&mut play, u64::MAX), Applied::StaysAwake(marchland_region_core::Awake::Messages)));
     let directory = marchland_types::GroupId::directory(marchland_region_core::testing::WORLD);
-    let last = play.region.outbox().map(|(_, messages)| messages.map(|message| message.seq).max().unwrap()).max().unwrap();
-    play.script.pending().acks.push(marchland_proto::storage::ChannelAck { from_group: directory.0, seq: last, cut: 0 });
+    let last =
+        play.region.outbox().map(|(_, messages)| messages.map(|message| message.seq).max().unwrap()).max().unwrap();
+    play.script.pending().acks.push(marchland_proto::storage::ChannelAck {
+        from_group: directory.0,
+        seq: last,
+        cut: 0,
+    });
     let effects = play.tick();
     assert!(effects.outbox_changed);
     for _ in 0..40 {

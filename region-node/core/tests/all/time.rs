@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_region_core::testing::{BEGIN_MS, Script};
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, CodecError, Component, Context, Effects, EntityId, Game, LogIndex, OpenGround, Reader,
-    Refusal, Region, Registry, Spawn, Timer, Writer, skip_entry,
+    Action, BadParameters, CharacterId, CodecError, Component, Context, Effects, EntityId, Game, LogIndex, OpenGround,
+    Reader, Refusal, Region, Registry, Spawn, Timer, Writer, skip_entry,
 };
 
 const DAY_MS: u64 = 24 * 3_600_000;

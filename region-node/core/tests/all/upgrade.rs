@@ -6,9 +6,9 @@ use bytes::Bytes;
 use marchland_proto::storage::{DetachOrder, RegionEntry, TickEntry, region_entry};
 use marchland_region_core::testing::{BEGIN_MS, Script, WORLD};
 use marchland_region_core::{
-    Action, Applied, ApplyFault, BadParameters, CharacterId, CodecError, Component, Context, DecodeError, EntityId, Entrance,
-    Game, Ground, GroupId, LogIndex, Reader, Refusal, Region, Registry, RulesId, Spawn, TileGround, World, Writer,
-    asks_for_rules, order_rules, state_facts, try_rules,
+    Action, Applied, ApplyFault, BadParameters, CharacterId, CodecError, Component, Context, DecodeError, EntityId,
+    Entrance, Game, Ground, GroupId, LogIndex, Reader, Refusal, Region, Registry, RulesId, Spawn, TileGround, World,
+    Writer, asks_for_rules, order_rules, state_facts, try_rules,
 };
 use prost::Message as _;
 
@@ -135,7 +135,13 @@ fn town() -> Region<Town<1>> {
     script.enter(1, "Ada");
     script.enter(2, "Bob");
     script.tick();
-    script.pending().detaches.push(DetachOrder { character: 2, epoch: 1, attach: 1, goodbye: true, ..DetachOrder::default() });
+    script.pending().detaches.push(DetachOrder {
+        character: 2,
+        epoch: 1,
+        attach: 1,
+        goodbye: true,
+        ..DetachOrder::default()
+    });
     script.tick();
     let mut region = Region::new(Arc::new(game));
     for (at, entry) in (1..).zip(script.log()) {
@@ -178,7 +184,10 @@ fn new_rules_take_a_world_over_and_nothing_is_lost() {
     let ada = world.entity_of(ADA).unwrap();
     assert_eq!(world.get::<Skill<2>>(ada), Some(&Skill { level: 3, craft: 7 }));
     let [x, _, z] = world.position(ada).unwrap();
-    assert!(region.ground().unwrap().is_free([x, z]) && (x - 17.0).abs() < 3.0, "she stands in the new wall, at {x} {z}");
+    assert!(
+        region.ground().unwrap().is_free([x, z]) && (x - 17.0).abs() < 3.0,
+        "she stands in the new wall, at {x} {z}"
+    );
     assert_eq!(next(&mut region, &tick()), Ok(Applied::Tick));
     assert!(matches!(next(&mut old, &order_rules(rules(2), true)), Err(ApplyFault::Rules { wanted_rules: 2, .. })));
 

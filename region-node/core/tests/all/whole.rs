@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    AdminOrder, Barrier, ChannelMessage, Cut, EntityHandoff, Fin, GameMessage, Genesis, MapChange, Neighbour, RegionEntry,
-    TickEntry, channel_message::Body, region_entry,
+    AdminOrder, Barrier, ChannelMessage, Cut, EntityHandoff, Fin, GameMessage, Genesis, MapChange, Neighbour,
+    RegionEntry, TickEntry, channel_message::Body, region_entry,
 };
 use marchland_region_core::testing::{Script, WORLD};
 use marchland_region_core::{Applied, ApplyFault, Effects, GroupId, LogIndex, Region, Tick};
@@ -77,8 +77,14 @@ fn entries_that_can_not_be_applied_change_nothing() {
         RegionEntry { format: 1, body: Some(region_entry::Body::Genesis(genesis)) }.encode_to_vec()
     };
     assert!(matches!(play.bytes(b"\xff\xff"), Err(ApplyFault::Malformed { .. })));
-    assert!(matches!(play.bytes(&RegionEntry { format: 2, body: None }.encode_to_vec()), Err(ApplyFault::UnknownFormat { .. })));
-    assert!(matches!(play.bytes(&RegionEntry { format: 1, body: None }.encode_to_vec()), Err(ApplyFault::UnknownBody { .. })));
+    assert!(matches!(
+        play.bytes(&RegionEntry { format: 2, body: None }.encode_to_vec()),
+        Err(ApplyFault::UnknownFormat { .. })
+    ));
+    assert!(matches!(
+        play.bytes(&RegionEntry { format: 1, body: None }.encode_to_vec()),
+        Err(ApplyFault::UnknownBody { .. })
+    ));
     assert!(matches!(play.bytes(&genesis(3)), Err(ApplyFault::SecondGenesis { .. })));
     play.index = 0;
     assert!(matches!(play.bytes(&genesis(3)), Err(ApplyFault::OutOfOrder { .. })));
@@ -87,8 +93,16 @@ fn entries_that_can_not_be_applied_change_nothing() {
     let mut fresh = Region::new(Arc::new(Arena));
     let tick = RegionEntry { format: 1, body: Some(region_entry::Body::Tick(TickEntry::default())) }.encode_to_vec();
     assert!(matches!(fresh.apply(LogIndex(1), &tick), Err(ApplyFault::NoGenesis { .. })));
-    assert!(matches!(fresh.apply(LogIndex(2), &genesis(4)), Err(ApplyFault::Rules { wanted_rules: 4, found_rules: 3, .. })));
-    let bad = Genesis { rules_version: 3, content_hash: 0xfeed, parameters: Bytes::from_static(b"bad"), ..Genesis::default() };
+    assert!(matches!(
+        fresh.apply(LogIndex(2), &genesis(4)),
+        Err(ApplyFault::Rules { wanted_rules: 4, found_rules: 3, .. })
+    ));
+    let bad = Genesis {
+        rules_version: 3,
+        content_hash: 0xfeed,
+        parameters: Bytes::from_static(b"bad"),
+        ..Genesis::default()
+    };
     let bad = RegionEntry { format: 1, body: Some(region_entry::Body::Genesis(bad)) }.encode_to_vec();
     assert!(matches!(fresh.apply(LogIndex(3), &bad), Err(ApplyFault::Parameters { .. })));
     assert_eq!(fresh.state_hash(), Region::new(Arc::new(Arena)).state_hash());
@@ -177,7 +191,10 @@ fn a_cut_is_taken_before_the_message_that_carries_it() {
     // By entry: a newer number takes a cut, an older one does not. What is posted carries the number.
     assert!(play.entry(region_entry::Body::Cut(Cut { number: 5, now_ms: 0 })).cuts.is_empty());
     let effects = play.entry(region_entry::Body::Cut(Cut { number: 6, now_ms: 0 }));
-    assert_eq!((effects.applied, effects.cuts[0].view.applied(), effects.tick), (Applied::Cut, LogIndex(play.index), None));
+    assert_eq!(
+        (effects.applied, effects.cuts[0].view.applied(), effects.tick),
+        (Applied::Cut, LogIndex(play.index), None)
+    );
     play.messages(vec![message(2, letter(0, 99))]);
     assert_eq!(play.posted(ELSEWHERE)[0].cut, 6);
 }
@@ -243,7 +260,13 @@ fn the_directory_is_told_who_is_here() {
         located.collect()
     };
     assert_eq!(told(&play), [(1, true)]);
-    let gone = marchland_proto::storage::DetachOrder { character: 1, epoch: 1, attach: 1, goodbye: true, ..Default::default() };
+    let gone = marchland_proto::storage::DetachOrder {
+        character: 1,
+        epoch: 1,
+        attach: 1,
+        goodbye: true,
+        ..Default::default()
+    };
     play.tick(TickEntry { detaches: vec![gone], ..TickEntry::default() });
     assert_eq!(told(&play), [(1, true), (1, false)]);
 }

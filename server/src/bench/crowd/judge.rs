@@ -37,7 +37,11 @@ pub fn judge_all(
     tokio::spawn(judge(shown, world, regions))
 }
 
-async fn judge(mut shown: mpsc::Receiver<Shown>, world: Arc<Mutex<World>>, regions: usize) -> (u64, BTreeMap<Wrong, u64>) {
+async fn judge(
+    mut shown: mpsc::Receiver<Shown>,
+    world: Arc<Mutex<World>>,
+    regions: usize,
+) -> (u64, BTreeMap<Wrong, u64>) {
     let rule = rule(regions);
     let (mut right, mut wrong) = (0, BTreeMap::new());
     let (mut waiting, mut distances) = (Vec::new(), Vec::new());

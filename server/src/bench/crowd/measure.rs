@@ -223,7 +223,8 @@ async fn walk(scene: &Scene, servers: &mut LocalCluster, talk: bool) -> anyhow::
     let judged = judge_all(shown, world, owners.len());
     let mut edges: Vec<&ReadyNode> = ready.nodes.iter().collect();
     edges.sort_by_key(|node| owner_nodes.contains(&node.id));
-    let targets: Vec<Target> = edges.into_iter().take(scene.edges).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+    let targets: Vec<Target> =
+        edges.into_iter().take(scene.edges).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
     let tls = scene.tls.then(|| player_tls(&ready.authority)).transpose()?;
     let mut walkers = join(scene, &targets, tls, &counts, &times, judge).await?;
 

@@ -36,7 +36,8 @@ pub async fn follow(
         // Kept, so that the stream stays open.
         let _send = send;
         loop {
-            let message = stream.message().await.context("observer")?.context("the owner closed the observer's stream")?;
+            let message =
+                stream.message().await.context("observer")?.context("the owner closed the observer's stream")?;
             for batch in message.regions {
                 take(&world, &batch)?;
             }

@@ -154,9 +154,12 @@ impl World {
                 return Err(Wrong::Extra);
             }
             under_way += usize::from(!there);
-            let was_there = around.iter().any(|region| region.before.is_some_and(|before| before.position(*entity).is_some()));
+            let was_there =
+                around.iter().any(|region| region.before.is_some_and(|before| before.position(*entity).is_some()));
             let waits = (!there || !was_there) && left_at.is_some_and(near);
-            if !waits && !around.iter().any(|region| is_in(Some(region.now)) || is_in(region.before) || is_in(region.after)) {
+            if !waits
+                && !around.iter().any(|region| is_in(Some(region.now)) || is_in(region.before) || is_in(region.after))
+            {
                 return Err(Wrong::Place);
             }
         }
@@ -174,10 +177,15 @@ mod tests {
     /// Players on a line, ten metres apart, in two ticks; the last one moves by a metre.
     fn world() -> World {
         let mut world = World::default();
-        let record =
-            |i: u32, x: f32| EntityRecord { slot: i, entity: u64::from(i) + 1, x: quantize(x), ..EntityRecord::default() };
+        let record = |i: u32, x: f32| EntityRecord {
+            slot: i,
+            entity: u64::from(i) + 1,
+            x: quantize(x),
+            ..EntityRecord::default()
+        };
         for tick in 1..=2 {
-            let entities = (0..5).map(|i| record(i, i as f32 * 10.0 + if i == 4 { tick as f32 } else { 0.0 })).collect();
+            let entities =
+                (0..5).map(|i| record(i, i as f32 * 10.0 + if i == 4 { tick as f32 } else { 0.0 })).collect();
             let part = CellPart { full: tick == 1, entities, ..CellPart::default() };
             world.take(&RegionBatch { tick, cells: vec![part], ..RegionBatch::default() }).unwrap();
         }
@@ -251,7 +259,11 @@ mod tests {
     fn who_goes_to_another_region_is_shown_throughout_and_where_it_was() {
         let judge = |tick, others: &[(u64, f32)]| {
             let others = others.iter().map(|(e, x)| (*e, [quantize(*x), 0])).collect();
-            two_regions().judge(&Shown { region: 1, tick, own: 1, others }, Rule { visible_max: 8, ..RULE }, &mut Vec::new())
+            two_regions().judge(
+                &Shown { region: 1, tick, own: 1, others },
+                Rule { visible_max: 8, ..RULE },
+                &mut Vec::new(),
+            )
         };
         assert_eq!(judge(3, &[(2, 10.0), (3, 20.0)]), Ok(()), "on the way");
         assert_eq!(judge(3, &[(2, 11.0), (3, 20.0)]), Err(Wrong::Place), "nobody walks on the way");

@@ -171,7 +171,13 @@ fn come_back_after(error: &ClientError) -> Option<Duration> {
     let ClientError::Refused(refused) = error else { return None };
     let passes = matches!(
         error.code()?,
-        Code::Full | Code::TooMany | Code::Unavailable | Code::NotAdmitted | Code::Unborn | Code::GoingAway | Code::IdleTimeout
+        Code::Full
+            | Code::TooMany
+            | Code::Unavailable
+            | Code::NotAdmitted
+            | Code::Unborn
+            | Code::GoingAway
+            | Code::IdleTimeout
     );
     passes.then(|| Duration::from_millis(u64::from(refused.retry_after_ms)).max(RETRY_PAUSE))
 }

@@ -75,7 +75,8 @@ fn every_world_has_nodes_of_its_own() {
         ..plan(&data)
     };
     let layout = Layout::open(&worlds(6, &["a", "b"]), &SystemEntropy).unwrap();
-    let of: Vec<_> = layout.nodes.iter().map(|(_, config)| (config.node, config.world.id, config.world.name.as_str())).collect();
+    let of: Vec<_> =
+        layout.nodes.iter().map(|(_, config)| (config.node, config.world.id, config.world.name.as_str())).collect();
     assert_eq!(of, [(1, 1, "a"), (2, 1, "a"), (3, 1, "a"), (4, 2, "b"), (5, 2, "b"), (6, 2, "b")]);
     let members: Vec<_> = layout.nodes[4].1.members.iter().map(|member| member.node).collect();
     assert_eq!(members, [4, 5, 6]);
@@ -165,7 +166,8 @@ fn players_reach_this_machine_by_tls_under_each_of_its_names() {
     for (_, config) in &layout.nodes {
         let certificate = CertificateDer::from_pem_file(&config.edge.tls.as_ref().unwrap().certificate).unwrap();
         let certificate = ParsedCertificate::try_from(&certificate).unwrap();
-        let is_for = |name: &str| verify_server_name(&certificate, &ServerName::try_from(name.to_owned()).unwrap()).is_ok();
+        let is_for =
+            |name: &str| verify_server_name(&certificate, &ServerName::try_from(name.to_owned()).unwrap()).is_ok();
         assert!(["localhost", "127.0.0.1", "::1", "marchland.cluster"].into_iter().all(is_for));
         assert!(!is_for("play.example") && !is_for("127.0.0.2"));
     }
@@ -276,12 +278,16 @@ fn a_world_goes_on_only_with_the_map_that_it_was_made_with() {
         let map = Some(OwnMap { file: file.into(), content: content.into() });
         Layout::open(&ClusterPlan { map, ..plan(&data) }, &SystemEntropy)
     };
-    let named =
-        |layout: Layout, file: &str| layout.nodes.iter().all(|(_, node)| node.world.map.as_deref() == Some(Path::new(file)));
+    let named = |layout: Layout, file: &str| {
+        layout.nodes.iter().all(|(_, node)| node.world.map.as_deref() == Some(Path::new(file)))
+    };
     assert!(named(on("/maps/town.tmx", "0x1").unwrap(), "/maps/town.tmx"));
     assert!(named(on("/elsewhere/town.tmx", "0x1").unwrap(), "/elsewhere/town.tmx"), "the file was moved");
     let error = on("/maps/town.tmx", "0x2").unwrap_err().to_string();
-    assert!(error.contains("map /elsewhere/town.tmx with content 0x1; asked for /maps/town.tmx with content 0x2"), "{error}");
+    assert!(
+        error.contains("map /elsewhere/town.tmx with content 0x1; asked for /maps/town.tmx with content 0x2"),
+        "{error}"
+    );
     // What was refused has changed nothing, and who names no map gets the world's.
     assert!(named(Layout::open(&plan(&data), &SystemEntropy).unwrap(), "/elsewhere/town.tmx"));
 }

@@ -92,7 +92,8 @@ proptest! {
 
 #[test]
 fn a_wide_crowd_is_split_and_spread_and_a_tight_one_is_explained() {
-    let square = |apart_m: f32| (0..144_u8).map(|n| [n % 12, n / 12].map(|at| f32::from(at) * apart_m)).collect::<Vec<_>>();
+    let square =
+        |apart_m: f32| (0..144_u8).map(|n| [n % 12, n / 12].map(|at| f32::from(at) * apart_m)).collect::<Vec<_>>();
     let mut model = Model::new();
     assert!(model.settle(&square(2.0), &NODES).starts_with("region 1 is at 288 %, but no line"));
     assert_eq!(model.settle(&square(20.0), &NODES), "the busiest region is at 72 %, and no move helps");
@@ -101,5 +102,8 @@ fn a_wide_crowd_is_split_and_spread_and_a_tight_one_is_explained() {
 
 #[test]
 fn the_highest_measure_is_the_load() {
-    assert_eq!([load_percent(250, 500, 0, 0), load_percent(1, 500, 50_000, 0), load_percent(1, 500, 1, 65_536)], [50, 200, 25]);
+    assert_eq!(
+        [load_percent(250, 500, 0, 0), load_percent(1, 500, 50_000, 0), load_percent(1, 500, 1, 65_536)],
+        [50, 200, 25]
+    );
 }

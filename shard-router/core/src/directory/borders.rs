@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis, DirectoryOperations, MapChange, MapOrder, Neighbour};
+use marchland_proto::storage::{
+    DirectoryAnswer, DirectoryGenesis, DirectoryOperations, MapChange, MapOrder, Neighbour,
+};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{GroupId, MapEpoch, WorldId};
 
@@ -26,7 +28,8 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: MapOrder) -> Result<DirectoryAnsw
     };
     let in_force = place::map_of(&world)?;
     let answer = |map_epoch| DirectoryAnswer { map_epoch, ..DirectoryAnswer::default() };
-    let refused = |reason: String| Ok(DirectoryAnswer { code: Code::Refused as u32, reason, ..answer(in_force.epoch().0) });
+    let refused =
+        |reason: String| Ok(DirectoryAnswer { code: Code::Refused as u32, reason, ..answer(in_force.epoch().0) });
     let next = match RegionMap::parse(WorldId(world.world), MapEpoch(order.map_epoch), &order.map) {
         Ok(next) => next,
         Err(bad) => return refused(bad.to_string()),

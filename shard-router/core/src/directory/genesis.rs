@@ -43,7 +43,10 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
         let began = DirectoryGenesis { map_epoch: existing.map_epoch, map: existing.map.clone(), ..genesis.clone() };
         let has_moved = existing.map_epoch > genesis.map_epoch;
         if existing != genesis && !(has_moved && existing == began) {
-            return refuse(Code::Refused, format!("world {:?} has begun already, with other parameters", existing.name));
+            return refuse(
+                Code::Refused,
+                format!("world {:?} has begun already, with other parameters", existing.name),
+            );
         }
     } else {
         txn.put(&Key::World, &genesis);

@@ -40,9 +40,10 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
         _ => &[Key::World],
     };
     let handle = |txn: &mut Txn<'_>| {
-        txn.sender = txn
-            .world()?
-            .map(|world| Sender { group: GroupId::directory(WorldId(world.world)), map_epoch: MapEpoch(world.map_epoch) });
+        txn.sender = txn.world()?.map(|world| Sender {
+            group: GroupId::directory(WorldId(world.world)),
+            map_epoch: MapEpoch(world.map_epoch),
+        });
         handle(txn, entry.body)
     };
     run((view, index, entry.now_ms), wanted, handle, refused)

@@ -98,7 +98,9 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
 pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAnswer, Abort> {
     let mut desk = Desk::open(txn)?;
     let Some(mut operation) = desk.running(step.id) else { return answer(None) };
-    let (Some(change), Some(step)) = (change_of(&operation), step.step) else { return refuse(Code::Malformed, "no step") };
+    let (Some(change), Some(step)) = (change_of(&operation), step.step) else {
+        return refuse(Code::Malformed, "no step");
+    };
     let prepares = operation.state() == OperationState::Preparing;
     let lacks_spare = matches!(change, Change::Split(_)) && operation.spare == 0;
     let is_move = matches!(change, Change::Relocate(_));
@@ -194,7 +196,8 @@ impl<'t, 'a> Desk<'t, 'a> {
     }
 
     fn is_free_spare(&self, region: u32) -> bool {
-        self.all.spares.iter().any(|spare| spare.region == region) && !self.all.running.iter().any(|other| holds(other, region))
+        self.all.spares.iter().any(|spare| spare.region == region)
+            && !self.all.running.iter().any(|other| holds(other, region))
     }
 
     /// Records the group of a new spare region. Nodes open and initialise it when they see the record.
@@ -216,8 +219,10 @@ impl<'t, 'a> Desk<'t, 'a> {
     /// Changes the map. Borders may have moved since the order, so the grounds are worked out again.
     fn redraw(&mut self, operation: &mut Operation, change: Change) -> Result<(), Abort> {
         let [before, after] = grounds(&self.map, change, operation.spare).map_err(refused)?;
-        let list: Vec<_> = self.world.map.iter().filter(|ground| !before.contains(ground)).chain(&after).copied().collect();
-        let next = RegionMap::parse(WorldId(self.world.world), MapEpoch(self.map.epoch().0 + 1), &list).map_err(refused)?;
+        let list: Vec<_> =
+            self.world.map.iter().filter(|ground| !before.contains(ground)).chain(&after).copied().collect();
+        let next =
+            RegionMap::parse(WorldId(self.world.world), MapEpoch(self.map.epoch().0 + 1), &list).map_err(refused)?;
         let has_ground = |region: u32| next.region(RegionId(region)).is_some();
         self.all.spares.extend(&before);
         self.all.spares.retain(|spare| !has_ground(spare.region));

@@ -14,7 +14,9 @@
 //! ```
 
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{Admit, DirectoryCharacter, DirectoryGenesis, DropStub, LocationUpdate, Moved, Withdraw};
+use marchland_proto::storage::{
+    Admit, DirectoryCharacter, DirectoryGenesis, DropStub, LocationUpdate, Moved, Withdraw,
+};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId, level, planted};
 
@@ -71,13 +73,19 @@ pub(super) fn admit(
     let to = admission(txn, map, character)?.group;
     admit.move_number = character.move_number;
     character.admitted_group = to.0;
-    let body = if place == to { Body::Admit(admit) } else { Body::Withdraw(Withdraw { to_group: to.0, admit: Some(admit) }) };
+    let body =
+        if place == to { Body::Admit(admit) } else { Body::Withdraw(Withdraw { to_group: to.0, admit: Some(admit) }) };
     post(txn, place, limit, body)
 }
 
 /// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older one,
 /// and whoever had it before, may drop what it keeps of the character.
-pub(super) fn located(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, update: LocationUpdate) -> Result<bool, Abort> {
+pub(super) fn located(
+    txn: &mut Txn<'_>,
+    from: GroupId,
+    map: &RegionMap,
+    update: LocationUpdate,
+) -> Result<bool, Abort> {
     let region = match from.kind() {
         Some(GroupKind::Vault) => 0,
         _ => match map.of_group(from) {

@@ -40,14 +40,17 @@ pub(super) fn handle(txn: &mut Txn<'_>, seed: &CharacterSeed) -> Result<Director
         // Made by this very order before: its names stand, the last of them too.
         let last = txn.character(CharacterId(ids.end - 1))?;
         let first = txn.character(CharacterId(seed.first))?;
-        let same = |found: Option<DirectoryCharacter>, id| found.is_some_and(|found| found.name == name(&seed.prefix, id));
+        let same =
+            |found: Option<DirectoryCharacter>, id| found.is_some_and(|found| found.name == name(&seed.prefix, id));
         if same(first, seed.first) && same(last, ids.end - 1) {
             return Ok(answer(next));
         }
         return other(format!("the next character is {next}, the order begins with {}", seed.first));
     }
     let (shown, folded) = (|id| name(&seed.prefix, id), |id| name(&seed.prefix, id).to_ascii_lowercase());
-    txn.want(ids.clone().flat_map(|id| [Key::Name(folded(id)), Key::Account(folded(id)), Key::Character(CharacterId(id))]))?;
+    txn.want(
+        ids.clone().flat_map(|id| [Key::Name(folded(id)), Key::Account(folded(id)), Key::Character(CharacterId(id))]),
+    )?;
     for id in ids.clone() {
         if txn.name_holder(&folded(id))?.is_some() {
             return refuse(Code::NameTaken, format!("the name {:?} is taken", shown(id)));

@@ -6,7 +6,9 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{Admit, DirectoryAnswer, DirectoryCharacter, DirectoryRequest, Expel, SignInAnswer, SignInOrder};
+use marchland_proto::storage::{
+    Admit, DirectoryAnswer, DirectoryCharacter, DirectoryRequest, Expel, SignInAnswer, SignInOrder,
+};
 use marchland_types::limits::{CHANNEL_MESSAGES_MAX, NAME_MAX_BYTES};
 use marchland_types::{CharacterId, GroupId};
 
@@ -38,7 +40,10 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: SignInOrder) -> Result<DirectoryA
 /// Decides one after the other, as entries of their own would: what is refused leaves no trace, and the others stand.
 pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<DirectoryAnswer, Abort> {
     if orders.len() > SIGN_INS_PER_ENTRY_MAX {
-        return refuse(Code::TooLarge, format!("{} sign-ins in an entry, at most {SIGN_INS_PER_ENTRY_MAX}", orders.len()));
+        return refuse(
+            Code::TooLarge,
+            format!("{} sign-ins in an entry, at most {SIGN_INS_PER_ENTRY_MAX}", orders.len()),
+        );
     }
     want_all(txn, &orders)?;
     let map = known_map(txn)?;
@@ -59,8 +64,9 @@ pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<
 
 /// Asks for what all of them will read at once: else each would cost the caller rounds of its own.
 fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
-    let kept = (0..orders.len() as u64)
-        .flat_map(|at| [Key::RequestOrder(txn.counters.requests_end + at), Key::RequestOrder(txn.counters.requests_begin + at)]);
+    let kept = (0..orders.len() as u64).flat_map(|at| {
+        [Key::RequestOrder(txn.counters.requests_end + at), Key::RequestOrder(txn.counters.requests_begin + at)]
+    });
     let own = orders.iter().flat_map(|order| {
         [Key::Request(request_digest(order)), Key::Name(order.folded_name.clone()), Key::Account(order.account.clone())]
     });
@@ -104,7 +110,12 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
             let character = txn.character(id)?.ok_or_else(damaged)?;
             if character.account != order.account {
                 let reason = format!("the name {:?} belongs to another account", character.name);
-                return decided(txn, digest, SignInAnswer { code: Code::NameTaken as u32, ..SignInAnswer::default() }, reason);
+                return decided(
+                    txn,
+                    digest,
+                    SignInAnswer { code: Code::NameTaken as u32, ..SignInAnswer::default() },
+                    reason,
+                );
             }
             character
         }
@@ -112,7 +123,12 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
             Some(character) => character,
             None => {
                 let reason = format!("the account has {CHARACTERS_PER_ACCOUNT_MAX} characters");
-                return decided(txn, digest, SignInAnswer { code: Code::Full as u32, ..SignInAnswer::default() }, reason);
+                return decided(
+                    txn,
+                    digest,
+                    SignInAnswer { code: Code::Full as u32, ..SignInAnswer::default() },
+                    reason,
+                );
             }
         },
     };
@@ -191,7 +207,12 @@ fn create(txn: &mut Txn<'_>, order: &SignInOrder, map: &RegionMap) -> Result<Opt
 }
 
 /// Remembers the answer, forgets the oldest one beyond the bound, and gives it.
-fn decided(txn: &mut Txn<'_>, digest: RequestDigest, given: SignInAnswer, reason: String) -> Result<DirectoryAnswer, Abort> {
+fn decided(
+    txn: &mut Txn<'_>,
+    digest: RequestDigest,
+    given: SignInAnswer,
+    reason: String,
+) -> Result<DirectoryAnswer, Abort> {
     let order = txn.counters.requests_end;
     txn.counters.requests_end += 1;
     txn.put(&Key::Request(digest), &DirectoryRequest { order, answer: Some(given), reason: reason.clone() });

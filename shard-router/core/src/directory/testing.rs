@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    ChannelAck, ChannelMessage, DirectoryAnswer, DirectoryChannel, DirectoryCharacter, DirectoryCounters, DirectoryGenesis,
-    GroupPlan, LocationUpdate, Neighbour, NodeRegistration, SignInAnswer, SignInOrder,
+    ChannelAck, ChannelMessage, DirectoryAnswer, DirectoryChannel, DirectoryCharacter, DirectoryCounters,
+    DirectoryGenesis, GroupPlan, LocationUpdate, Neighbour, NodeRegistration, SignInAnswer, SignInOrder,
 };
 use marchland_types::{CharacterId, GroupId, LogIndex, NodeId, RegionId, ReplicaId, WorldId};
 use prost::Message as _;

@@ -5,8 +5,8 @@ use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
     Admit, ChannelMessage, ChannelMessages, CharacterSeed, Cut, DirectoryAnswer, DirectoryCharacter, DirectoryCut,
-    DirectoryEntry, DirectoryGenesis, EntityHandoff, Fin, GroupPlan, LocationUpdate, MapOrder, Moved, Neighbour, SignInOrder,
-    SignIns,
+    DirectoryEntry, DirectoryGenesis, EntityHandoff, Fin, GroupPlan, LocationUpdate, MapOrder, Moved, Neighbour,
+    SignInOrder, SignIns,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, ReplicaId, vault_of};
@@ -177,8 +177,10 @@ fn sign_ins_that_share_an_entry_are_decided_as_if_each_had_its_own() {
         sign_in("anna", "ann", 3),
         sign_in("carl", "car", 1),
     ];
-    let expected: Vec<_> =
-        orders.iter().map(|order| apart.apply_bytes(&encode_entry(1_000, Body::SignIn(order.clone()))).unwrap()).collect();
+    let expected: Vec<_> = orders
+        .iter()
+        .map(|order| apart.apply_bytes(&encode_entry(1_000, Body::SignIn(order.clone()))).unwrap())
+        .collect();
     let codes = [Code::Ok, Code::Ok, Code::NameTaken, Code::Malformed, Code::Ok, Code::Ok, Code::Ok];
     assert_eq!(expected.iter().map(code).collect::<Vec<_>>(), codes);
     let answer = shared.apply_bytes(&encode_entry(1_000, Body::SignIns(SignIns { orders }))).unwrap();
@@ -245,7 +247,8 @@ fn the_highest_move_number_wins_whatever_the_order() {
     assert_eq!(d.located(region(2), 1, c, 2).taken_seq, 1);
     assert_eq!(d.character(c).region, 3);
     let stubs = |d: &Directory, r| {
-        let is_stub = |m: &ChannelMessage| matches!(m.body, Some(Message::DropStub(s)) if s.character == c && s.move_number == 3);
+        let is_stub =
+            |m: &ChannelMessage| matches!(m.body, Some(Message::DropStub(s)) if s.character == c && s.move_number == 3);
         d.posted(r).iter().filter(|m| is_stub(m)).count()
     };
     assert_eq!((stubs(&d, region(1)), stubs(&d, region(2)), stubs(&d, region(3))), (1, 1, 0));
@@ -253,7 +256,9 @@ fn the_highest_move_number_wins_whatever_the_order() {
     let next = d.sign_in("anna", "ann", 2);
     assert_eq!((next.region, next.move_number), (3, 3));
     assert!(matches!(d.posted(region(1)).last().unwrap().body, Some(Message::Expel(e)) if e.epoch == 2));
-    assert!(matches!(&d.posted(region(3)).last().unwrap().body, Some(Message::Admit(a)) if a.epoch == 2 && a.move_number == 3));
+    assert!(
+        matches!(&d.posted(region(3)).last().unwrap().body, Some(Message::Admit(a)) if a.epoch == 2 && a.move_number == 3)
+    );
     d.check();
 }
 
@@ -261,8 +266,9 @@ fn the_highest_move_number_wins_whatever_the_order() {
 fn an_admit_that_missed_its_character_follows_it() {
     let mut d = Directory::begun(2);
     let c = d.sign_in("anna", "ann", 1).character;
-    let moved =
-        |message: &ChannelMessage| Message::Moved(Box::new(Moved { character: c, message: Some(Box::new(message.clone())) }));
+    let moved = |message: &ChannelMessage| {
+        Message::Moved(Box::new(Moved { character: c, message: Some(Box::new(message.clone())) }))
+    };
     // The region says "moved" before the directory has heard where to.
     let body = moved(&d.posted(region(1))[0]);
     d.deliver(region(1), 1, body.clone());
@@ -295,10 +301,20 @@ fn messages_are_taken_once_and_in_order() {
     assert_eq!(d.located(region(2), 1, c, 99).taken_seq, 1, "a duplicate, with other content");
     assert_eq!(d.counters().state_hash, hash);
     assert_eq!(code(&d.located(region(9), 1, c, 2)), Code::Forbidden, "no such group");
-    let message =
-        |from: GroupId, seq| ChannelMessage { from_group: from.0, seq, cut: 0, map_epoch: 1, body: Some(Message::Fin(Fin {})) };
+    let message = |from: GroupId, seq| ChannelMessage {
+        from_group: from.0,
+        seq,
+        cut: 0,
+        map_epoch: 1,
+        body: Some(Message::Fin(Fin {})),
+    };
     let batch = |list: Vec<ChannelMessage>| Body::Messages(ChannelMessages { messages: list });
-    let answer = d.apply(batch(vec![message(region(2), 1), message(region(2), 2), message(region(2), 3), message(region(2), 5)]));
+    let answer = d.apply(batch(vec![
+        message(region(2), 1),
+        message(region(2), 2),
+        message(region(2), 3),
+        message(region(2), 5),
+    ]));
     assert_eq!((code(&answer), answer.taken_seq), (Code::Gap, 3), "what is in order is taken");
     assert!(d.channel(region(2)).finished);
     assert_eq!(code(&d.apply(batch(vec![message(region(1), 1), message(region(2), 4)]))), Code::Malformed);
@@ -345,12 +361,15 @@ fn a_message_whose_answer_has_no_room_comes_again() {
 fn a_message_with_a_higher_cut_takes_the_cut_first() {
     let mut d = Directory::begun(2);
     let c = d.sign_in("anna", "ann", 1).character;
-    let update = marchland_proto::storage::LocationUpdate { character: c, move_number: 2, group: region(2).0, present: true };
-    let message = ChannelMessage { from_group: region(2).0, seq: 1, cut: 5, map_epoch: 1, body: Some(Message::Location(update)) };
+    let update =
+        marchland_proto::storage::LocationUpdate { character: c, move_number: 2, group: region(2).0, present: true };
+    let message =
+        ChannelMessage { from_group: region(2).0, seq: 1, cut: 5, map_epoch: 1, body: Some(Message::Location(update)) };
     d.apply(Body::Message(message));
     assert_eq!(d.counters().cut, 5);
-    let cut =
-        |d: &Directory, n| d.records.get(&Key::Cut(CutNumber(n)).encode()).map(|b| DirectoryCut::decode(b.clone()).unwrap());
+    let cut = |d: &Directory, n| {
+        d.records.get(&Key::Cut(CutNumber(n)).encode()).map(|b| DirectoryCut::decode(b.clone()).unwrap())
+    };
     let taken = cut(&d, 5).unwrap();
     let seen: Vec<_> = taken.channels.iter().map(|c| (c.group, c.posted_seq, c.taken_seq)).collect();
     assert_eq!(seen, [(region(1).0, 1, 0)], "before the message counted");
@@ -467,12 +486,18 @@ fn who_logs_in_comes_out_of_the_vault_where_it_left() {
     located_in_vault(&mut d, 2, 1, c, 3);
     let known = d.character(c);
     assert_eq!((known.group, known.region, known.last_region, known.present), (vault(2).0, 0, 3, false));
-    assert!(matches!(d.posted(region(3))[0].body, Some(Message::DropStub(s)) if s.move_number == 3), "the region may forget");
+    assert!(
+        matches!(d.posted(region(3))[0].body, Some(Message::DropStub(s)) if s.move_number == 3),
+        "the region may forget"
+    );
     let answer = d.sign_in("anna", "ann", 2);
     assert_eq!((answer.group, answer.region, answer.move_number), (region(3).0, 3, 4));
     let (to, admit) = withdraw_in(&d.posted(vault(2))[0]);
     assert_eq!((to, admit.epoch, admit.move_number, admit.carried.len()), (region(3), 2, 3, 0));
-    assert!(matches!(d.posted(region(1)).last().unwrap().body, Some(Message::Expel(_))), "admitted there the first time");
+    assert!(
+        matches!(d.posted(region(1)).last().unwrap().body, Some(Message::Expel(_))),
+        "admitted there the first time"
+    );
     // Had that region gone from the map, it would enter where newcomers do.
     let mut without = d.clone();
     let gone = DirectoryCharacter { last_region: 9, ..d.character(c) };
@@ -598,7 +623,8 @@ fn seeded_characters_are_in_their_vaults_and_a_repeated_seed_changes_nothing() {
     // Somebody has a name of the next ones.
     d.sign_in("anna", "bot1005", 4);
     assert_eq!(code(&d.apply(seed(1004, 10))), Code::NameTaken);
-    for (first, count, prefix) in [(1004, 0, "x"), (1004, 5000, "x"), (0, 1, "x"), (1004, 1, "é"), (1004, 1, ""), (1004, 1, "x1")]
+    for (first, count, prefix) in
+        [(1004, 0, "x"), (1004, 5000, "x"), (0, 1, "x"), (1004, 1, "é"), (1004, 1, ""), (1004, 1, "x1")]
     {
         let bad = CharacterSeed { first, count, prefix: prefix.into() };
         assert_ne!(code(&d.apply(Body::Seed(bad))), Code::Ok);

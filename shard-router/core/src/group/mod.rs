@@ -125,6 +125,8 @@ pub(crate) fn run<A>(
         Abort::Missing(keys) => NotApplied::Missing(keys),
         Abort::Fault(fault) => NotApplied::Fault(fault),
         // Handlers' refusals are answered above; one that comes from elsewhere would have no state to belong to.
-        Abort::Refused(code, reason) => NotApplied::Fault(ApplyFault::Malformed { index, reason: format!("{code:?}: {reason}") }),
+        Abort::Refused(code, reason) => {
+            NotApplied::Fault(ApplyFault::Malformed { index, reason: format!("{code:?}: {reason}") })
+        }
     })
 }

@@ -25,12 +25,17 @@ pub(crate) fn record(txn: &mut Txn<'_>, world: WorldId, plan: GroupPlan) -> Resu
         return refuse(Code::Malformed, format!("plan of {group} does not name distinct replicas"));
     }
     if replicas.len() > REPLICAS_MAX {
-        return refuse(Code::TooLarge, format!("plan of {group} names {} replicas, at most {REPLICAS_MAX}", replicas.len()));
+        return refuse(
+            Code::TooLarge,
+            format!("plan of {group} names {} replicas, at most {REPLICAS_MAX}", replicas.len()),
+        );
     }
     match txn.plan(group)? {
         None => txn.put(&Key::Plan(group), &plan),
         Some(existing) if existing.replicas.iter().copied().collect::<BTreeSet<_>>() == replicas => {}
-        Some(_) => return refuse(Code::Refused, format!("{group} has another plan: a changed plan takes a new group id")),
+        Some(_) => {
+            return refuse(Code::Refused, format!("{group} has another plan: a changed plan takes a new group id"));
+        }
     }
     Ok(())
 }

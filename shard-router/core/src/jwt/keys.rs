@@ -2,7 +2,9 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::signature::{ECDSA_P256_SHA256_FIXED, ED25519, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents, UnparsedPublicKey};
+use ring::signature::{
+    ECDSA_P256_SHA256_FIXED, ED25519, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents, UnparsedPublicKey,
+};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use x509_parser::oid_registry::{OID_EC_P256, OID_SIG_ED25519};
@@ -107,8 +109,12 @@ impl Material {
     fn has_signed(&self, text: &[u8], signature: &[u8]) -> bool {
         match self {
             Self::Ed25519(key) => UnparsedPublicKey::new(&ED25519, key).verify(text, signature).is_ok(),
-            Self::P256(point) => UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point).verify(text, signature).is_ok(),
-            Self::Rsa { n, e } => RsaPublicKeyComponents { n, e }.verify(&RSA_PKCS1_2048_8192_SHA256, text, signature).is_ok(),
+            Self::P256(point) => {
+                UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point).verify(text, signature).is_ok()
+            }
+            Self::Rsa { n, e } => {
+                RsaPublicKeyComponents { n, e }.verify(&RSA_PKCS1_2048_8192_SHA256, text, signature).is_ok()
+            }
         }
     }
 
@@ -188,7 +194,8 @@ impl Jwk {
             _ => None,
         }?;
         let is_for_signatures = self.purpose.as_deref().is_none_or(|purpose| purpose == "sig");
-        let is_of_algorithm = self.alg.as_deref().is_none_or(|name| Algorithm::named(name) == Some(material.algorithm()));
+        let is_of_algorithm =
+            self.alg.as_deref().is_none_or(|name| Algorithm::named(name) == Some(material.algorithm()));
         (is_for_signatures && is_of_algorithm).then_some(material)
     }
 }

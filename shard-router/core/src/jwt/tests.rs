@@ -109,7 +109,9 @@ fn each_algorithm_verifies_the_example_of_its_standard() {
         let by = |algorithm, text: &str| keys.verify(algorithm, None, text.as_bytes(), &signature);
         assert_eq!(by(algorithm, &text), SignedBy::Issuer, "{algorithm:?}");
         assert_eq!(by(algorithm, &format!("{text}A")), SignedBy::Unknown, "{algorithm:?}");
-        for other in [Algorithm::EdDsa, Algorithm::Es256, Algorithm::Rs256].into_iter().filter(|other| *other != algorithm) {
+        for other in
+            [Algorithm::EdDsa, Algorithm::Es256, Algorithm::Rs256].into_iter().filter(|other| *other != algorithm)
+        {
             assert_eq!(by(other, &text), SignedBy::Unknown, "a key of {algorithm:?} verifies nothing by {other:?}");
         }
     }
@@ -118,8 +120,7 @@ fn each_algorithm_verifies_the_example_of_its_standard() {
 #[test]
 fn a_set_keeps_what_signs_and_never_a_private_key() {
     let set = |keys: &str| KeySet::parse(format!(r#"{{"keys":[{keys}]}}"#).as_bytes());
-    let others =
-        r#"{"kty":"RSA","use":"enc","alg":"RSA-OAEP","n":"AQ","e":"AQAB"},{"kty":"EC","crv":"P-521","x":"AA","y":"AA"},{}"#;
+    let others = r#"{"kty":"RSA","use":"enc","alg":"RSA-OAEP","n":"AQ","e":"AQAB"},{"kty":"EC","crv":"P-521","x":"AA","y":"AA"},{}"#;
     assert_eq!(set(&format!("{others},{ED}")), set(ED), "keys for other purposes are passed over");
     assert_eq!(set(others), Err(BadKeys::None { found: 3 }));
     assert_eq!(set(""), Err(BadKeys::None { found: 0 }));

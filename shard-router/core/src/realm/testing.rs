@@ -46,7 +46,8 @@ impl Realm {
 
     pub(super) fn apply(&mut self, body: Body) -> RealmAnswer {
         let entry = encode_realm_entry(self.index * 50, body);
-        let (answer, rounds) = apply_to(&mut self.records, |view| apply_realm(view, LogIndex(self.index), &entry)).unwrap();
+        let (answer, rounds) =
+            apply_to(&mut self.records, |view| apply_realm(view, LogIndex(self.index), &entry)).unwrap();
         assert!(rounds <= 5, "{rounds} rounds of reads");
         self.index += 1;
         answer

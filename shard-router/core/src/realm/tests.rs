@@ -148,7 +148,10 @@ fn entries_of_another_format_stop_the_replica() {
     let mut newer = marchland_proto::storage::RealmEntry::decode(encode_realm_entry(1, Body::World(world(2)))).unwrap();
     newer.format += 1;
     let found = newer.format;
-    assert_eq!(apply(&newer.encode_to_vec()), Err(NotApplied::Fault(ApplyFault::NewerFormat { index: LogIndex(9), found })));
+    assert_eq!(
+        apply(&newer.encode_to_vec()),
+        Err(NotApplied::Fault(ApplyFault::NewerFormat { index: LogIndex(9), found }))
+    );
     assert!(matches!(apply(&[]), Err(NotApplied::Fault(ApplyFault::Malformed { .. }))));
 }
 

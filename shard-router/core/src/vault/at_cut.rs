@@ -82,7 +82,8 @@ impl VaultAtCut {
     pub fn held(&self) -> (Vec<u64>, Vec<u64>) {
         let mut all = self.kept.clone();
         all.extend(self.undone.clone());
-        let held = all.into_iter().filter_map(|(character, items)| Some((character, items?))).chain(self.set_aside.clone());
+        let held =
+            all.into_iter().filter_map(|(character, items)| Some((character, items?))).chain(self.set_aside.clone());
         let (mut characters, mut items) = (Vec::new(), Vec::new());
         for (character, own) in held {
             characters.push(character);

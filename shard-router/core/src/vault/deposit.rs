@@ -23,7 +23,12 @@ const _: () = assert!(
 /// Longest encoding of a number.
 const ITEM_MAX_BYTES: usize = 10;
 
-pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, deposit: &Deposit) -> Result<Verdict, Abort> {
+pub(super) fn take(
+    txn: &mut Txn<'_>,
+    own: GroupId,
+    message: &ChannelMessage,
+    deposit: &Deposit,
+) -> Result<Verdict, Abort> {
     let id = CharacterId(deposit.character);
     let size = deposit.record.len() + deposit.items.len() * ITEM_MAX_BYTES;
     let gone = txn.stub(id)?.is_some_and(|stub| deposit.move_number <= stub.move_number);
@@ -57,16 +62,26 @@ pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, de
 
 /// A region gave a character back that was on its way there. Regions keep what comes with its record; should one not, the
 /// character is here again, as after a deposit.
-pub(super) fn take_back(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, moved: &Moved) -> Result<Verdict, Abort> {
+pub(super) fn take_back(
+    txn: &mut Txn<'_>,
+    own: GroupId,
+    message: &ChannelMessage,
+    moved: &Moved,
+) -> Result<Verdict, Abort> {
     let returned = moved.message.as_ref().and_then(|returned| returned.body.as_ref());
     let Some(Body::Admit(admit)) = returned else { return Ok(Verdict::SetAside(message.clone())) };
     let id = CharacterId(admit.character);
-    let sent = txn.stub(id)?.is_some_and(|stub| stub.group == message.from_group && stub.move_number == admit.move_number);
+    let sent =
+        txn.stub(id)?.is_some_and(|stub| stub.group == message.from_group && stub.move_number == admit.move_number);
     let Some(raised) = admit.move_number.checked_add(1).filter(|_| sent && !admit.carried.is_empty()) else {
         return Ok(Verdict::SetAside(message.clone()));
     };
-    let again =
-        VaultCharacter { epoch: admit.epoch, move_number: raised, record: admit.carried.clone(), items: admit.items.clone() };
+    let again = VaultCharacter {
+        epoch: admit.epoch,
+        move_number: raised,
+        record: admit.carried.clone(),
+        items: admit.items.clone(),
+    };
     keep(txn, own, id, &again)?;
     Ok(Verdict::Used)
 }

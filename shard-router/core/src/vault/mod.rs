@@ -44,7 +44,12 @@ pub use undo::UNDO_MAX;
 /// Applies one committed entry of the vault `own`.
 ///
 /// The result is a function of the entry and of the records that were read; `index` is only recorded.
-pub fn apply_vault(view: &dyn Read, own: GroupId, index: LogIndex, entry: &[u8]) -> Result<Transition<VaultAnswer>, NotApplied> {
+pub fn apply_vault(
+    view: &dyn Read,
+    own: GroupId,
+    index: LogIndex,
+    entry: &[u8],
+) -> Result<Transition<VaultAnswer>, NotApplied> {
     let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| VaultAnswer { code: code as u32, reason, ..VaultAnswer::default() };
     let handle = |txn: &mut Txn<'_>| {

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::vault_entry::Body;
 use marchland_proto::storage::{
-    Admit, ChannelAck, ChannelMessage, ChannelMessages, Cut, Deposit, DirectoryChannel, DirectoryCounters, DirectoryCut,
-    VaultAnswer, VaultCharacter, VaultStub, VaultUndo, Withdraw,
+    Admit, ChannelAck, ChannelMessage, ChannelMessages, Cut, Deposit, DirectoryChannel, DirectoryCounters,
+    DirectoryCut, VaultAnswer, VaultCharacter, VaultStub, VaultUndo, Withdraw,
 };
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex};
 
@@ -96,7 +96,10 @@ impl Vault {
 
     pub(crate) fn posted(&self, to: GroupId) -> Vec<ChannelMessage> {
         let all: Vec<(Key, ChannelMessage)> = self.all(&Key::Posted(to, 0));
-        all.into_iter().filter(|(key, _)| matches!(key, Key::Posted(group, _) if *group == to)).map(|(_, m)| m).collect()
+        all.into_iter()
+            .filter(|(key, _)| matches!(key, Key::Posted(group, _) if *group == to))
+            .map(|(_, m)| m)
+            .collect()
     }
 
     /// Characters that are kept.

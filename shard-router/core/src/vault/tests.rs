@@ -3,8 +3,8 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::vault_entry::Body;
 use marchland_proto::storage::{
-    Admit, ChannelMessage, DirectoryCut, DropStub, EntityHandoff, Expel, Fin, LocationUpdate, Moved, VaultAnswer, VaultEntry,
-    VaultSeed,
+    Admit, ChannelMessage, DirectoryCut, DropStub, EntityHandoff, Expel, Fin, LocationUpdate, Moved, VaultAnswer,
+    VaultEntry, VaultSeed,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, WorldId, vault_of};
@@ -106,7 +106,9 @@ fn nothing_that_comes_in_is_lost() {
         assert_eq!(aside(&v, region(2), seq), Some(message));
     }
     let to_a_vault = withdraw(GroupId::vault(WORLD, 2), 7, 9);
-    for (seq, message) in [(2, deposit(9, 1, 1)), (3, to_a_vault), (4, withdraw(GroupId::region(WorldId(2), 1.into()), 7, 9))] {
+    for (seq, message) in
+        [(2, deposit(9, 1, 1)), (3, to_a_vault), (4, withdraw(GroupId::region(WorldId(2), 1.into()), 7, 9))]
+    {
         v.deliver(directory(), seq, message.clone());
         assert_eq!(aside(&v, directory(), seq), Some(message));
     }
@@ -139,7 +141,9 @@ fn a_region_may_give_back_what_it_can_not_take() {
 #[test]
 fn only_its_world_speaks_to_a_vault_and_in_order() {
     let mut v = Vault::new(1);
-    for stranger in [region(1).0, directory().0].map(|g| GroupId(g + (1 << 32))).into_iter().chain([GroupId::vault(WORLD, 2)]) {
+    for stranger in
+        [region(1).0, directory().0].map(|g| GroupId(g + (1 << 32))).into_iter().chain([GroupId::vault(WORLD, 2)])
+    {
         assert_eq!(code(&v.deliver(stranger, 1, deposit(7, 1, 1))), Code::Forbidden);
     }
     assert_eq!(code(&v.deliver(region(1), 2, deposit(7, 1, 1))), Code::Gap);

@@ -23,7 +23,8 @@ pub(super) fn character(txn: &mut Txn<'_>, id: CharacterId) -> Result<(), Abort>
         return Ok(());
     }
     let kept = txn.kept(id)?;
-    let before = VaultBefore { character: id.0, held: kept.is_some(), items: kept.map(|kept| kept.items).unwrap_or_default() };
+    let before =
+        VaultBefore { character: id.0, held: kept.is_some(), items: kept.map(|kept| kept.items).unwrap_or_default() };
     push(txn, What::Character(before))
 }
 

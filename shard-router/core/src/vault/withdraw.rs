@@ -12,7 +12,12 @@ use crate::group::post::post;
 use crate::keys::Key;
 use crate::txn::Txn;
 
-pub(super) fn take(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage, withdraw: &Withdraw) -> Result<Verdict, Abort> {
+pub(super) fn take(
+    txn: &mut Txn<'_>,
+    own: GroupId,
+    message: &ChannelMessage,
+    withdraw: &Withdraw,
+) -> Result<Verdict, Abort> {
     let to = GroupId(withdraw.to_group);
     let Some(admit) = withdraw.admit.as_ref().filter(|_| is_region_of(own, to)) else {
         return Ok(Verdict::SetAside(message.clone()));

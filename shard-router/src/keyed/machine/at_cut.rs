@@ -87,7 +87,8 @@ impl<K: KeyedStore> Reader<K> {
             Undo::Lost(why) => return Err(machine.fault(why)),
             Undo::Keeps(old, _) => {
                 self.from = page.last().map(|(last, _)| [&last[..], &[0]].concat().into());
-                let of_page = old.range(from..).take_while(|(key, _)| self.from.as_ref().is_none_or(|next| *key < next));
+                let of_page =
+                    old.range(from..).take_while(|(key, _)| self.from.as_ref().is_none_or(|next| *key < next));
                 of_page.map(|(key, value)| (key.clone(), value.clone())).collect::<Vec<_>>()
             }
         };
@@ -103,7 +104,9 @@ impl<K: KeyedStore> Reader<K> {
 
     async fn next(&mut self) -> Result<Piece, MachineFault> {
         let (mut page, mut bytes) = (RecordPage::default(), 0);
-        while bytes < CHUNK_MAX_BYTES && page.keys.last().is_none_or(|key| !crc32fast::hash(key).is_multiple_of(CHUNK_RECORDS)) {
+        while bytes < CHUNK_MAX_BYTES
+            && page.keys.last().is_none_or(|key| !crc32fast::hash(key).is_multiple_of(CHUNK_RECORDS))
+        {
             match (self.read.pop_first(), self.from.clone()) {
                 (Some((key, value)), _) => {
                     self.state_hash = self.state_hash.wrapping_add(hash_of(&key, &value));
@@ -160,7 +163,8 @@ impl<K> KeyedMachine<K> {
 
 /// Puts a chunk of a backup into a store. Returns what it adds to the state hash.
 pub async fn restore_records(store: &impl KeyedStore, chunk: Bytes, applied: &Applied) -> Result<u64, KeyedError> {
-    let RecordPage { keys, values } = RecordPage::decode(chunk).map_err(|error| KeyedError::Fault(error.to_string()))?;
+    let RecordPage { keys, values } =
+        RecordPage::decode(chunk).map_err(|error| KeyedError::Fault(error.to_string()))?;
     let hash = keys.iter().zip(&values).fold(0_u64, |sum, (key, value)| sum.wrapping_add(hash_of(key, value)));
     let records = keys.into_iter().zip(values).chain([(Key::Applied.encode(), encode_applied(applied))]);
     store.apply(Batch { writes: records.map(|(key, value)| (key, Some(value))).collect() }).await?;

@@ -11,13 +11,14 @@ use marchland_proto::cluster::SignInRequest;
 use marchland_proto::net::{PeerIdentity, Role as PeerRole};
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    ChannelAck, ChannelMessage, Cut, DirectoryGenesis, GroupPlan, LocationUpdate, Neighbour, NodeRegistration, SignInOrder,
-    channel_message,
+    ChannelAck, ChannelMessage, Cut, DirectoryGenesis, GroupPlan, LocationUpdate, Neighbour, NodeRegistration,
+    SignInOrder, channel_message,
 };
 use marchland_raft::{Committed, Entry, Machine, Payload, ProposeError, Role};
 use marchland_router::core::{Name, SignInToken, TokenSigner, encode_entry};
 use marchland_router::{
-    Accounts, DirectoryOptions, DirectoryService, DirectoryView, KeyedGroup, KeyedMachine, Registry, VaultService, Vaults,
+    Accounts, DirectoryOptions, DirectoryService, DirectoryView, KeyedGroup, KeyedMachine, Registry, VaultService,
+    Vaults,
 };
 use marchland_storage::disk::SimDisk;
 use marchland_storage::keyed::{KeyedNode, KeyedStore, SimKeyed, SimKeyedNode};
@@ -275,8 +276,9 @@ impl Rig {
 
     /// Players sign in at a site.
     pub async fn with_accounts(options: DirectoryOptions, accounts: Option<Accounts>) -> Self {
-        let machine =
-            Arc::new(TestMachine::directory(directory_group(), store(&SimDisk::new(1)), Registry::default()).await.unwrap());
+        let machine = Arc::new(
+            TestMachine::directory(directory_group(), store(&SimDisk::new(1)), Registry::default()).await.unwrap(),
+        );
         machine.role(Role::Leader(Term(1)));
         let group = FakeGroup::new(machine.clone());
         let clock = TestClock::default();
@@ -302,7 +304,8 @@ impl VaultRig {
         let machine = Arc::new(TestMachine::vault(vault(1), store_of(&disk, vault(1))).await.unwrap());
         machine.role(Role::Leader(Term(1)));
         let group = FakeGroup::of(vault(1), machine.clone());
-        let service = Arc::new(VaultService::new(vault(1), group.clone(), machine.records(), TestClock::default(), options));
+        let service =
+            Arc::new(VaultService::new(vault(1), group.clone(), machine.records(), TestClock::default(), options));
         let vaults = Vaults::default();
         vaults.insert(service.clone());
         Self { machine, group, service, vaults }

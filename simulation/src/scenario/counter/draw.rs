@@ -40,7 +40,12 @@ pub(super) fn draw(seed: Seed, faults: Option<usize>) -> Plan {
     if faults.is_none() && stream.random_bool(0.15) {
         let when = When::AtMs(stream.random_range(2_000..LOAD_MS));
         let lasts_ms = stream.random_range(10..1_000);
-        planned.push(Planned { when, target: any_node(&mut stream), fault: Fault::SitePowerLoss(SitePowerLoss), lasts_ms });
+        planned.push(Planned {
+            when,
+            target: any_node(&mut stream),
+            fault: Fault::SitePowerLoss(SitePowerLoss),
+            lasts_ms,
+        });
     }
     Plan(planned)
 }

@@ -8,7 +8,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot, SnapshotBody};
+use marchland_raft::{
+    Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot, SnapshotBody,
+};
 use marchland_storage::disk::{Disk, DiskFile, is_refusal};
 use marchland_types::limits::SNAPSHOT_CHUNK_BYTES;
 use marchland_types::{CommandSeq, LogIndex, Position, ReplicaId, Term};
@@ -51,7 +53,11 @@ impl State {
         let position = stored.position.map(|(term, index)| Position { term: Term(term), index: LogIndex(index) });
         Ok(Self {
             applied: Applied { position, membership: stored.membership.into() },
-            commands: stored.commands.into_iter().map(|(client, seq, n)| ((ClientId(client), CommandSeq(seq)), n)).collect(),
+            commands: stored
+                .commands
+                .into_iter()
+                .map(|(client, seq, n)| ((ClientId(client), CommandSeq(seq)), n))
+                .collect(),
         })
     }
 

@@ -58,7 +58,8 @@ fn latency_max_ms(seed: Seed) -> u64 {
 
 fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, lying_disks: bool) -> Result<(), Violation> {
     let latency_max_ms = latency_max_ms(seed);
-    let network = NetworkOptions { latency_min: Duration::from_millis(1), latency_max: Duration::from_millis(latency_max_ms) };
+    let network =
+        NetworkOptions { latency_min: Duration::from_millis(1), latency_max: Duration::from_millis(latency_max_ms) };
     let mut world = World::new(seed, network);
     if lying_disks {
         world.plant_lying_disks();

@@ -60,7 +60,8 @@ fn replica(node: u32) -> ReplicaId {
 pub(super) async fn run(node: u32, boot: Boot, counters: Counters, loses_store: bool) -> anyhow::Result<()> {
     let disk = boot.hardware.disk.clone();
     // Small segments, so that they roll, are copied forward and deleted all the time.
-    let options = LogOptions { segment_bytes: 32 * 1024, retain_bytes: 64 * 1024, reserve_bytes: 0, ..LogOptions::default() };
+    let options =
+        LogOptions { segment_bytes: 32 * 1024, retain_bytes: 64 * 1024, reserve_bytes: 0, ..LogOptions::default() };
     let (log, writer) = SharedLog::open(disk.clone(), Path::new("/data/log"), options)?;
     let latency = disk.clone();
     tokio::spawn(writer.run_task(move || latency.latency()));

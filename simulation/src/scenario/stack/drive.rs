@@ -84,8 +84,9 @@ pub(super) fn drive(
         quiet_ms = director.elapsed_ms(world);
     }
     let before: Vec<u64> = notes.iter().map(|n| n.frames.get()).collect();
-    let unfinished =
-        || Violation::new("upgrade-ends", format!("it has long been quiet, and nodes have {:?}", stage.builds.borrow()));
+    let unfinished = || {
+        Violation::new("upgrade-ends", format!("it has long been quiet, and nodes have {:?}", stage.builds.borrow()))
+    };
     until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
     let running = || Violation::new("operations-end", "it has long been quiet, and an operation still runs".to_owned());
     until(world, OPERATIONS_WITHIN_MS, || !stage.reshapes.get(), running)?;
@@ -101,7 +102,10 @@ pub(super) fn drive(
     until(world, CONCLUDE_WITHIN_MS, answered, || {
         let unacked: Vec<usize> = notes.iter().map(|n| n.unacked.get()).collect();
         let operating = if stage.operating.get() { ", and the operator for an answer," } else { "" };
-        Violation::new("commands-answered", format!("{unacked:?} commands wait{operating} although it has long been quiet"))
+        Violation::new(
+            "commands-answered",
+            format!("{unacked:?} commands wait{operating} although it has long been quiet"),
+        )
     })?;
     if let Some(name) = &gone {
         for_good::bring_back(world, name)?;
@@ -110,10 +114,12 @@ pub(super) fn drive(
     let all = stage.holders.get();
     let told = || {
         let finals = stage.finals.borrow();
-        finals.len() == stage.voters.get().unwrap_or(SHARDS as usize) && finals.values().all(|regions| regions.len() == all)
+        finals.len() == stage.voters.get().unwrap_or(SHARDS as usize)
+            && finals.values().all(|regions| regions.len() == all)
     };
     until(world, CONCLUDE_WITHIN_MS, told, || {
-        let have: Vec<(u32, usize)> = stage.finals.borrow().iter().map(|(node, regions)| (*node, regions.len())).collect();
+        let have: Vec<(u32, usize)> =
+            stage.finals.borrow().iter().map(|(node, regions)| (*node, regions.len())).collect();
         Violation::new(
             "replicas-agree",
             format!("of {all} regions and vaults each, only {have:?} (node, how many) reached the last cut"),
@@ -158,7 +164,9 @@ fn final_state(node: u32, regions: &BTreeMap<GroupId, InspectReply>, players: u6
         let mut items = held.items.clone();
         let mut characters = held.characters.clone();
         for waiting in &held.in_flight {
-            let taken = regions.get(&GroupId(waiting.to_group)).and_then(|to| to.taken.iter().find(|t| t.from_group == group.0));
+            let taken = regions
+                .get(&GroupId(waiting.to_group))
+                .and_then(|to| to.taken.iter().find(|t| t.from_group == group.0));
             if waiting.seq > taken.map_or(0, |taken| taken.seq) {
                 items.extend(&waiting.items);
                 characters.extend(&waiting.characters);

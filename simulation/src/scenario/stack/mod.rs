@@ -162,7 +162,12 @@ pub(super) fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: &Var
 }
 
 /// Runs a scenario on a world of a game.
-pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: &Variation) -> Result<(), Violation> {
+pub(super) fn run_game<S: Studio>(
+    seed: Seed,
+    plan: Plan,
+    outcome: &mut Outcome,
+    variation: &Variation,
+) -> Result<(), Violation> {
     let weather = (variation.weather)(seed);
     trace::world("weather", weather);
     trace::world("machines", format_args!("{SHARDS} nodes, {} edges, {} players", variation.edges, variation.players));
@@ -198,9 +203,16 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     let wanders = seed.stream("wandering").random_bool(variation.players_wander);
     for (person, notes) in (1..).zip(&notes) {
         let (notes, random) = (notes.clone(), seed.stream(&format!("player {person}")));
-        let habits =
-            player::Habits { doors, leaves: variation.players_leave, away_max: variation.players_away_max, rushes, wanders };
-        world.add(&format!("p{person}"), move |boot| player::play::<S>(person, boot, notes.clone(), random.clone(), habits));
+        let habits = player::Habits {
+            doors,
+            leaves: variation.players_leave,
+            away_max: variation.players_away_max,
+            rushes,
+            wanders,
+        };
+        world.add(&format!("p{person}"), move |boot| {
+            player::play::<S>(person, boot, notes.clone(), random.clone(), habits)
+        });
     }
     for number in 1..=variation.strangers {
         let (notes, random) = (notes.clone(), seed.stream(&format!("stranger {number}")));
@@ -229,7 +241,8 @@ pub(super) fn run_game<S: Studio>(seed: Seed, plan: Plan, outcome: &mut Outcome,
     let mut fired = BTreeMap::new();
     let wrong = variation.one_goes_wrong.then(|| drive::GoesWrong::draw(seed));
     let for_good = for_good::draw(seed, variation.one_goes_for_good);
-    let result = drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired);
+    let result =
+        drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired);
     outcome.simulated_ms = world.elapsed().as_millis() as u64;
     outcome.fired = fired;
     tell_what_happened(&world, &stage, &notes, outcome);

@@ -155,7 +155,8 @@ fn settings(node: NodeId, plot: Plot) -> NodeSettings {
     let joins = node.0 == NEWCOMER;
     let shard = node.0 <= SHARDS || joins;
     let serves = !shard || doors == Doors::Nodes;
-    let member = |n: u32| (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300"), http: String::new() });
+    let member =
+        |n: u32| (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300"), http: String::new() });
     NodeSettings {
         cluster: CLUSTER.to_owned(),
         node,
@@ -237,7 +238,8 @@ pub(super) async fn run_shard<S: Studio>(boot: Boot, plot: Plot, stage: Rc<Stage
     }
     let world_exists = stage.members.borrow().contains(&plot.number);
     let settings = NodeSettings { world_exists, ..settings(id, plot) };
-    let roles: &[PeerRole] = if plot.doors == Doors::Nodes { &[PeerRole::Shard, PeerRole::Edge] } else { &[PeerRole::Shard] };
+    let roles: &[PeerRole] =
+        if plot.doors == Doors::Nodes { &[PeerRole::Shard, PeerRole::Edge] } else { &[PeerRole::Shard] };
     let edition = installed_edition();
     let started = start::<S>(&boot, settings, roles, &stage).await.inspect_err(|error| {
         if matches!(error, NodeError::LostWorld { .. }) && plot.is_operated {
@@ -303,7 +305,8 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         let status = admin.status().await;
         // Another build encodes the same state otherwise, so only these have hashes that can be compared.
         let is_run = |region: &GroupStatus| !region.awaits_rules && region.rules == status.rules;
-        let runs_all = status.groups.iter().filter(|group| GroupId(group.group).kind() == Some(GroupKind::Region)).all(is_run);
+        let runs_all =
+            status.groups.iter().filter(|group| GroupId(group.group).kind() == Some(GroupKind::Region)).all(is_run);
         stage.builds.borrow_mut().insert(number, Build { edition, runs_all });
         let holders = status.groups.iter().filter(|g| holds_characters(GroupId(g.group)));
         stage.holders.set(holders.clone().count().max(stage.holders.get()));

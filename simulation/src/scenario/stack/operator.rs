@@ -69,7 +69,11 @@ pub(super) async fn verify_now_and_then(boot: Boot, stage: Rc<Stage>, mut random
 }
 
 /// Moves the borders of a world of four regions until the run ends.
-pub(super) async fn move_borders_now_and_then(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg) -> anyhow::Result<()> {
+pub(super) async fn move_borders_now_and_then(
+    boot: Boot,
+    stage: Rc<Stage>,
+    mut random: Pcg64Mcg,
+) -> anyhow::Result<()> {
     let cluster = connect(&boot)?;
     let mut newest = 0;
     loop {
@@ -84,7 +88,8 @@ pub(super) async fn move_borders_now_and_then(boot: Boot, stage: Rc<Stage>, mut 
                 trace_line!("borders moved: epoch {}, {} regions do not know it yet", map.epoch, map.waiting);
                 stage.moved.set(stage.moved.get() + 1);
                 if map.epoch <= newest {
-                    let what = format!("the map of epoch {} was ordered after one of epoch {newest} was in force", map.epoch);
+                    let what =
+                        format!("the map of epoch {} was ordered after one of epoch {newest} was in force", map.epoch);
                     oracle::report(Violation::new("map-forward", what));
                 }
                 newest = map.epoch;
@@ -106,10 +111,14 @@ async fn survey(cluster: &AdminCluster, random: &mut Pcg64Mcg) -> Result<WorldMa
 
 /// Four regions on the ground that they have: two strips, east and west or north and south, each of two regions.
 fn quarter(regions: &[RegionGround], random: &mut Pcg64Mcg) -> Vec<RegionGround> {
-    let low =
-        [regions.iter().map(|r| r.min_x).fold(f32::MAX, f32::min), regions.iter().map(|r| r.min_z).fold(f32::MAX, f32::min)];
-    let high =
-        [regions.iter().map(|r| r.max_x).fold(f32::MIN, f32::max), regions.iter().map(|r| r.max_z).fold(f32::MIN, f32::max)];
+    let low = [
+        regions.iter().map(|r| r.min_x).fold(f32::MAX, f32::min),
+        regions.iter().map(|r| r.min_z).fold(f32::MAX, f32::min),
+    ];
+    let high = [
+        regions.iter().map(|r| r.max_x).fold(f32::MIN, f32::max),
+        regions.iter().map(|r| r.max_z).fold(f32::MIN, f32::max),
+    ];
     let across = usize::from(random.random_bool(0.5));
     let mut cut = |axis: usize| low[axis] + (high[axis] - low[axis]) * random.random_range(0.25..0.75);
     let (border, within) = (cut(across), [cut(1 - across), cut(1 - across)]);

@@ -422,7 +422,8 @@ impl<P: Mind> Player<P> {
         }
         let silent = self.notes.last_frame.get().map(|at| at.elapsed());
         if let Some(silent) = silent.filter(|silent| *silent < SESSION_LASTS) {
-            let what = format!("{:?} lost its session ({code:?}) {silent:?} after its last frame", self.notes.client.get());
+            let what =
+                format!("{:?} lost its session ({code:?}) {silent:?} after its last frame", self.notes.client.get());
             oracle::report(Violation::new("session-kept", what));
         }
     }

@@ -44,7 +44,8 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, 
     }
     let end = Instant::now() + Duration::from_millis(LOAD_MS);
     let first = operator.world().await;
-    let balancer = |mode: Mode| Change::Balancer(BalancerChange { mode: Some(mode.into()), players_max: Some(2), pause_s: None });
+    let balancer =
+        |mode: Mode| Change::Balancer(BalancerChange { mode: Some(mode.into()), players_max: Some(2), pause_s: None });
     if random.random_bool(0.2) {
         operator.order(balancer(Mode::Automatic)).await;
         sleep(Duration::from_secs(5)).await;
@@ -103,7 +104,8 @@ impl Operator {
     async fn change_nodes(&mut self, random: &mut Pcg64Mcg) {
         let change = any_node_change(&self.nodes().await, |below| random.random_range(0..below));
         let (Some(id), Change::Nodes(nodes)) = (self.order(change).await, change) else { return sleep(AGAIN).await };
-        let patience = Duration::from_millis(if random.random_bool(0.2) { random.random_range(0..3_500) } else { LOAD_MS });
+        let patience =
+            Duration::from_millis(if random.random_bool(0.2) { random.random_range(0..3_500) } else { LOAD_MS });
         match operations::watch(&self.cluster, id, patience, |_| ()).await {
             Ok(OperationView { state: State::Done, .. }) => self.check_left(nodes.remove).await,
             _ if random.random_bool(0.7) => drop(self.order(Change::Cancel(id)).await),
@@ -121,7 +123,10 @@ impl Operator {
                 usize::from(group.voters.iter().any(|id| ReplicaId(*id).node().0 == node));
         }
         if believers.values().any(|count| *count > 1) {
-            oracle::report(Violation::new("drained-is-out", format!("node {node} is safe to stop, and votes: {believers:?}")));
+            oracle::report(Violation::new(
+                "drained-is-out",
+                format!("node {node} is safe to stop, and votes: {believers:?}"),
+            ));
         }
     }
 

@@ -33,7 +33,12 @@ pub(super) struct Numbers {
 }
 
 /// Tries until the run ends.
-pub(super) async fn guess(boot: Boot, players: Vec<Rc<Notes>>, doors: Doors, mut random: Pcg64Mcg) -> anyhow::Result<()> {
+pub(super) async fn guess(
+    boot: Boot,
+    players: Vec<Rc<Notes>>,
+    doors: Doors,
+    mut random: Pcg64Mcg,
+) -> anyhow::Result<()> {
     loop {
         sleep(Duration::from_millis(random.random_range(0..PAUSE_MAX_MS))).await;
         let player = &players[random.random_range(0..players.len())];
@@ -51,9 +56,10 @@ pub(super) async fn guess(boot: Boot, players: Vec<Rc<Notes>>, doors: Doors, mut
         let edge = doors.address(random.random_range(1..=doors.count()));
         let (options, login) = (ClientOptions::default(), Login::Resume(key));
         match timeout(ANSWERED_WITHIN, PlayerClient::connect(&boot.transport, &edge, &options, &login)).await {
-            Ok(Ok(_)) => {
-                oracle::report(Violation::new("strangers-refused", format!("a stranger is let in at {edge} as {numbers:?}")))
-            }
+            Ok(Ok(_)) => oracle::report(Violation::new(
+                "strangers-refused",
+                format!("a stranger is let in at {edge} as {numbers:?}"),
+            )),
             Ok(Err(ClientError::Refused(refused))) => {
                 trace_line!("a stranger is refused: {}", refused.reason);
                 if refused.code == Code::BadResume as u32 {

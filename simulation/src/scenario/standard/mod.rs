@@ -66,7 +66,8 @@ fn expects() -> Vec<Expected> {
     let points = POINTS.iter().map(|point| expected(point.name, 2_000));
     let roles = POINTS.iter().flat_map(|point| point.roles.iter().map(|role| format!("{} ({role})", point.name)));
     let roles = roles.map(|name| expected(&name, 10_000));
-    let often = ["goodbyes", "resumed sessions", "resumed through another edge", "items gathered", "verified", "writes lost"];
+    let often =
+        ["goodbyes", "resumed sessions", "resumed through another edge", "items gathered", "verified", "writes lost"];
     let owners = (1..=SHARDS).map(|n| expected(&format!("region owned by n{n}"), 50));
     faults.chain(points).chain(roles).chain(often.iter().map(|name| expected(name, 20))).chain(owners).collect()
 }
@@ -120,10 +121,14 @@ impl Swarm {
 
 /// A node that is away for so long that the others' logs no longer reach back to it, if they keep little.
 fn absence(stream: &mut Pcg64Mcg, at_ms: u64, met: Met) -> Planned {
-    let fault = [Fault::PowerLoss(PowerLoss), Fault::Kill(Kill), Fault::Isolate(Isolate)][stream.random_range(0..3)].clone();
+    let fault =
+        [Fault::PowerLoss(PowerLoss), Fault::Kill(Kill), Fault::Isolate(Isolate)][stream.random_range(0..3)].clone();
     let target = Target::FollowerOf(REGION.0, stream.random_range(0..SHARDS - 1));
-    let lasts_ms =
-        if met == Met::AfterLongAbsence { stream.random_range(3_000..6_000) } else { stream.random_range(1_500..4_000) };
+    let lasts_ms = if met == Met::AfterLongAbsence {
+        stream.random_range(3_000..6_000)
+    } else {
+        stream.random_range(1_500..4_000)
+    };
     Planned { when: When::AtMs(at_ms), target, fault, lasts_ms }
 }
 

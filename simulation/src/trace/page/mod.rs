@@ -31,7 +31,10 @@ pub(super) fn write_unfinished(path: &Path, recording: &Recording) -> io::Result
          written as the run goes on: give --trace a name that does not end in .html.",
         about.scenario, about.seed
     );
-    fs::write(path, format!("<!doctype html>\n<meta charset=\"utf-8\">\n<title>Not drawn</title>\n<p>{}</p>\n", escape(&text)))
+    fs::write(
+        path,
+        format!("<!doctype html>\n<meta charset=\"utf-8\">\n<title>Not drawn</title>\n<p>{}</p>\n", escape(&text)),
+    )
 }
 
 fn render(recording: &Recording) -> io::Result<String> {

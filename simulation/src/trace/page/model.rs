@@ -287,8 +287,10 @@ impl Watched {
         let least = ms(BLACKOUT);
         let ends = self.frames.iter().copied().skip(1).chain([end]);
         // Whoever left and came anew was not kept waiting.
-        let came_anew = |from: f64, to: f64| self.marks.iter().any(|m| m.name == "signed in" && from < m.at && m.at < to);
-        let gaps = self.frames.iter().copied().zip(ends).filter(|(from, to)| to - from > least && !came_anew(*from, *to));
+        let came_anew =
+            |from: f64, to: f64| self.marks.iter().any(|m| m.name == "signed in" && from < m.at && m.at < to);
+        let gaps =
+            self.frames.iter().copied().zip(ends).filter(|(from, to)| to - from > least && !came_anew(*from, *to));
         let blackouts = gaps.map(|(from, to)| Span {
             name: "blackout".to_owned(),
             lane: name.clone(),
@@ -296,7 +298,13 @@ impl Watched {
             to,
             text: format!("no frame for {:.0} ms", to - from),
         });
-        Client { blackouts: blackouts.collect(), frames: self.frames, acknowledged: self.acknowledged, marks: self.marks, name }
+        Client {
+            blackouts: blackouts.collect(),
+            frames: self.frames,
+            acknowledged: self.acknowledged,
+            marks: self.marks,
+            name,
+        }
     }
 }
 

@@ -59,10 +59,14 @@ fn inside<'a>(page: &'a str, open: &str, close: &str) -> &'a str {
 #[test]
 fn the_page_holds_lanes_faults_blackouts_and_the_violation() {
     let page = render(&recording()).unwrap();
-    let run: Value = serde_json::from_str(inside(&page, "<script type=\"application/json\" id=\"run\">", "</script>")).unwrap();
+    let run: Value =
+        serde_json::from_str(inside(&page, "<script type=\"application/json\" id=\"run\">", "</script>")).unwrap();
     assert_eq!(run["seed"], "18446744073709551615", "in full, not as a number of JavaScript");
     assert_eq!(run["violation"]["invariant"], "frames-forward");
-    assert_eq!((&run["violation"]["at"], &run["violation"]["what"]), (&Value::from(700.0), &Value::from("c1 saw <tick> 3")));
+    assert_eq!(
+        (&run["violation"]["at"], &run["violation"]["what"]),
+        (&Value::from(700.0), &Value::from("c1 saw <tick> 3"))
+    );
     let names = |lanes: &str| -> Vec<String> {
         run[lanes].as_array().unwrap().iter().map(|lane| lane["name"].as_str().unwrap().to_owned()).collect()
     };
@@ -73,7 +77,11 @@ fn the_page_holds_lanes_faults_blackouts_and_the_violation() {
     let times = |spans: &Value| -> Vec<(f64, f64)> {
         spans.as_array().unwrap().iter().map(|s| (s["from"].as_f64().unwrap(), s["to"].as_f64().unwrap())).collect()
     };
-    assert_eq!(times(&run["groups"][0]["terms"]), [(10.0, 80.0), (400.0, 700.0)], "nobody leads while the leader is down");
+    assert_eq!(
+        times(&run["groups"][0]["terms"]),
+        [(10.0, 80.0), (400.0, 700.0)],
+        "nobody leads while the leader is down"
+    );
     assert_eq!(times(&run["machines"][0]["states"]), [(0.0, 80.0), (80.0, 600.0), (600.0, 700.0)]);
     assert_eq!(times(&run["faults"]), [(80.0, 600.0)]);
     assert_eq!(times(&run["clients"][0]["blackouts"]), [(70.0, 500.0)]);

@@ -304,7 +304,8 @@ impl SimState {
             NameChange::Add { name: Name::File(inode), .. } => Some(*inode),
             NameChange::Add { .. } | NameChange::Rename { .. } | NameChange::Remove { .. } => None,
         });
-        let named: BTreeSet<u64> = files(&self.visible).into_iter().chain(files(&self.durable)).chain(pending).collect();
+        let named: BTreeSet<u64> =
+            files(&self.visible).into_iter().chain(files(&self.durable)).chain(pending).collect();
         self.inodes.retain(|inode, file| file.handles > 0 || named.contains(inode));
     }
 

@@ -16,7 +16,8 @@ fn map(engine: KeyedEngine) -> (Box<dyn Map>, Box<dyn std::any::Any>) {
             let disk = SimDisk::new(1);
             disk.create_dir_all(std::path::Path::new("/keyed")).unwrap();
             let options = RedbOptions { cache_bytes: 1 << 20, verify: false };
-            let (map, durable) = redb_map::open(&disk, std::path::Path::new("/keyed"), options, &Patience::default()).unwrap();
+            let (map, durable) =
+                redb_map::open(&disk, std::path::Path::new("/keyed"), options, &Patience::default()).unwrap();
             (Box::new(map), Box::new(durable))
         }
         KeyedEngine::Sled => {
@@ -54,7 +55,8 @@ fn writes() -> impl Strategy<Value = Vec<(u8, Option<usize>)>> {
 
 fn batch(writes: &[(u8, Option<usize>)], salt: usize) -> Batch {
     let value = |at: usize, size: usize| Bytes::from(vec![(salt + at) as u8; size]);
-    let pair = |(at, (key, size)): (usize, &(u8, Option<usize>))| (Bytes::from(vec![*key]), size.map(|size| value(at, size)));
+    let pair =
+        |(at, (key, size)): (usize, &(u8, Option<usize>))| (Bytes::from(vec![*key]), size.map(|size| value(at, size)));
     Batch { writes: writes.iter().enumerate().map(pair).collect() }
 }
 
@@ -152,7 +154,10 @@ fn the_rest_of_an_unfinished_install_goes_at_the_next_start() {
         engine.fill(space, vec![(Bytes::from_static(b"new"), Bytes::from_static(b"1"))]).unwrap();
         let old = engine.switch(space).unwrap();
         let mut engine = Engine::new(engine.map).unwrap();
-        assert_eq!(engine.range(group, b"", b"", 9).unwrap(), vec![(Bytes::from_static(b"new"), Bytes::from_static(b"1"))]);
+        assert_eq!(
+            engine.range(group, b"", b"", 9).unwrap(),
+            vec![(Bytes::from_static(b"new"), Bytes::from_static(b"1"))]
+        );
         assert_eq!(count(&mut engine, &old.pair_prefix()) + count(&mut engine, &old.piece_prefix()), 0);
         assert_eq!(engine.groups().unwrap(), vec![group]);
     });

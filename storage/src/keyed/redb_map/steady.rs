@@ -111,7 +111,10 @@ impl<F: DiskFile> SteadyMap<F> {
         let found = commits_of(&map)?;
         // The commit that failed may be there all the same.
         if found != self.commits && found != self.commits + 1 {
-            return Err(damaged(format!("after a fault of the disk commit {found} is the last, expected {}", self.commits)));
+            return Err(damaged(format!(
+                "after a fault of the disk commit {found} is the last, expected {}",
+                self.commits
+            )));
         }
         self.steps.iter().try_for_each(|step| step.take(&mut map))?;
         Ok(self.map.insert(map))

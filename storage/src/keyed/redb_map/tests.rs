@@ -335,7 +335,8 @@ fn rot_is_never_taken_for_a_value() {
             (false, false) => unharmed += 1,
         }
     }
-    let all = format!("{refused} refused at the opening, {faults} found, {absent} seen as absent keys, {unharmed} unharmed");
+    let all =
+        format!("{refused} refused at the opening, {faults} found, {absent} seen as absent keys, {unharmed} unharmed");
     println!("{all}");
     assert!(faults > 5 && faults > absent, "{all}");
 }
@@ -361,7 +362,10 @@ fn what_the_disk_refuses_for_a_while_is_written_later_and_nothing_is_lost() {
                 disk.refuse(None);
             });
             store.persist().unwrap();
-            assert!(refusal == Refusal::Descriptors || passed.load(Ordering::Acquire), "durable on a disk that took nothing");
+            assert!(
+                refusal == Refusal::Descriptors || passed.load(Ordering::Acquire),
+                "durable on a disk that took nothing"
+            );
         });
         let before = store.content();
         assert_eq!(before.len(), 400);

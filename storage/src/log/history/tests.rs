@@ -80,7 +80,8 @@ fn an_absent_segment_is_a_gap_and_told() {
     let (log, mut writer) = SharedLog::open(disk.clone(), dir(), small()).unwrap();
     fill(&log, &mut writer, 0..60, 1000);
     let whole = all(&mut read(&disk)).len();
-    let journals: Vec<_> = disk.list(dir()).unwrap().into_iter().filter(|path| path.extension().unwrap() == "journal").collect();
+    let journals: Vec<_> =
+        disk.list(dir()).unwrap().into_iter().filter(|path| path.extension().unwrap() == "journal").collect();
     disk.remove(&journals[1]).unwrap();
     let history = read(&disk);
     let runs = history.runs();
@@ -102,7 +103,9 @@ fn rot_is_told_with_its_place_and_nothing_beyond_it_is_guessed() {
         // In the first batch of the segment.
         disk.rot(path, 600, 1).unwrap();
         let mut history = read(&disk);
-        let [OpenError::Rot { path: found, offset: 512, .. }] = history.damage() else { panic!("{:?}", history.damage()) };
+        let [OpenError::Rot { path: found, offset: 512, .. }] = history.damage() else {
+            panic!("{:?}", history.damage())
+        };
         assert_eq!(found, path);
         let kept = all(&mut history);
         assert!(kept.len() < whole.len() && kept.iter().all(|entry| whole.contains(entry)));

@@ -15,7 +15,8 @@ use crate::test_owner::{Believer, Ent, Owner, cell_of};
 use crate::view::Applied;
 use crate::{FrameWriter, InterestConfig, OwnView};
 
-const CONFIG: InterestConfig = InterestConfig { radius_m: 50.0, visible_max: 32, repick_every_ticks: 3, hysteresis_m: 2.0 };
+const CONFIG: InterestConfig =
+    InterestConfig { radius_m: 50.0, visible_max: 32, repick_every_ticks: 3, hysteresis_m: 2.0 };
 /// How far an entity goes beyond the border before it is handed over, in quanta.
 const HYSTERESIS: i32 = 4 * 64;
 
@@ -130,7 +131,10 @@ impl Corner {
         let view = self.views.find(group(region))?;
         assert_eq!(self.views[view].apply(&batch), Applied::Tick);
         self.views[view].check();
-        let here = self.owners[region].by_entity().into_iter().filter(|(entity, _)| self.views[view].slot_of(*entity).is_some());
+        let here = self.owners[region]
+            .by_entity()
+            .into_iter()
+            .filter(|(entity, _)| self.views[view].slot_of(*entity).is_some());
         self.reached.extend(here);
         if let Some((at, slot)) = self.place(self.me)
             && at == region
@@ -166,7 +170,10 @@ impl Corner {
             // Until the next pick, two regions' words may differ, if the one that has it no more has not said so yet.
             let held = self.viewer.parts.iter().filter(|part| self.views[part.view].slot_of(shown.entity).is_some());
             let is_late = held.count() > 1 || self.viewer.limbo.iter().any(|waits| waits.alias == *alias);
-            assert!(is_late || (shown.at, shown.look) == (real.at, real.look), "{shown:?} under {alias}, really {real:?}");
+            assert!(
+                is_late || (shown.at, shown.look) == (real.at, real.look),
+                "{shown:?} under {alias}, really {real:?}"
+            );
             assert!(once.insert(shown.entity) && shown.entity != self.me, "{} under {alias}", shown.entity);
         }
         assert_eq!(self.client.others.len(), self.viewer.visible());

@@ -288,7 +288,12 @@ impl Model {
         for effect in effects {
             if let Effect::Inputs { group, .. } = effect {
                 let seen = self.seen[group.serial() as usize];
-                assert!(seen >= self.told, "region {} is given inputs, seen at {seen}, told of {}", group.serial(), self.told);
+                assert!(
+                    seen >= self.told,
+                    "region {} is given inputs, seen at {seen}, told of {}",
+                    group.serial(),
+                    self.told
+                );
             }
         }
     }

@@ -7,8 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::{
-    Action, ApplyFault, Audience, BadParameters, CharacterId, CodecError, Component, Context, Effects, EntityId, Entrance, Game,
-    GroupId, ItemId, Letter, LogIndex, Order, Reader, Refusal, Region, Registry, Spawn, TileGround, Timer, World, Writer,
+    Action, ApplyFault, Audience, BadParameters, CharacterId, CodecError, Component, Context, Effects, EntityId,
+    Entrance, Game, GroupId, ItemId, Letter, LogIndex, Order, Reader, Refusal, Region, Registry, Spawn, TileGround,
+    Timer, World, Writer,
 };
 
 /// A number that changes.
@@ -149,7 +150,9 @@ impl Game for Arena {
         let place = ctx.position(who).ok_or(Refusal::because("gone"))?;
         match action.code {
             MINT => {
-                let item = ctx.mint(who, action.body.len() as u32, Bytes::new()).map_err(|e| Refusal::because(e.to_string()))?;
+                let item = ctx
+                    .mint(who, action.body.len() as u32, Bytes::new())
+                    .map_err(|e| Refusal::because(e.to_string()))?;
                 Ok(Bytes::copy_from_slice(&item.0.to_le_bytes()))
             }
             DROP_FIRST => {
@@ -158,7 +161,8 @@ impl Game for Arena {
                 Ok(Bytes::new())
             }
             PICK_UP => {
-                let lying = ctx.nearest(place, 50.0, |entity| ctx.entity(entity).is_some_and(|view| view.identity.kind == 4));
+                let lying =
+                    ctx.nearest(place, 50.0, |entity| ctx.entity(entity).is_some_and(|view| view.identity.kind == 4));
                 let lying = lying.ok_or(Refusal::because("nothing lies here"))?;
                 ctx.pick_up(who, lying).map_err(|e| Refusal::because(e.to_string()))?;
                 Ok(Bytes::new())
@@ -169,7 +173,8 @@ impl Game for Arena {
                 Ok(Bytes::new())
             }
             PET => {
-                let pet = ctx.spawn(Spawn::new(3).at(place).named("pet").shown_to(Audience::Named(vec![CharacterId(1)])));
+                let pet =
+                    ctx.spawn(Spawn::new(3).at(place).named("pet").shown_to(Audience::Named(vec![CharacterId(1)])));
                 let pet = pet.ok_or(Refusal::because("full"))?;
                 ctx.set(pet, Follows(who));
                 ctx.after(2000, Timer { entity: Some(pet), code: 2, argument: 0 });
@@ -188,7 +193,8 @@ impl Game for Arena {
                 Ok(Bytes::new())
             }
             POST => {
-                let message = GameMessage { code: 1, body: Bytes::copy_from_slice(action.body), ..GameMessage::default() };
+                let message =
+                    GameMessage { code: 1, body: Bytes::copy_from_slice(action.body), ..GameMessage::default() };
                 ctx.post(ELSEWHERE, message).map_err(|e| Refusal::because(e.to_string()))?;
                 Ok(Bytes::new())
             }
@@ -309,7 +315,9 @@ pub fn quiet() {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
             let text = info.payload_as_str().unwrap_or_default();
-            let ours = ["as ordered", "now and then", "a letter that", "a name that"].iter().any(|known| text.starts_with(known));
+            let ours = ["as ordered", "now and then", "a letter that", "a name that"]
+                .iter()
+                .any(|known| text.starts_with(known));
             if !ours {
                 before(info);
             }

@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use marchland_proto::storage::{
     AdminOrder, Barrier, ChannelAck, ChannelMessage, Cut, EntityHandoff, Expel, Fin, GameMessage, MapChange, Moved,
-    SessionInputs, SkipEntry, Sleep, StoredAction, StoredInput, StoredMove, channel_message, region_entry, stored_input,
+    SessionInputs, SkipEntry, Sleep, StoredAction, StoredInput, StoredMove, channel_message, region_entry,
+    stored_input,
 };
 use marchland_region_core::GroupId;
 use marchland_region_core::testing::Script;
@@ -107,11 +108,20 @@ fn write(script: &mut Script, event: Event) {
         Event::RawInputs(character, epoch, attach, seq, what) => {
             let what = match what % 3 {
                 0 => None,
-                1 => Some(stored_input::What::Action(StoredAction { code: what, body: vec![0; (what % 2000) as usize].into() })),
+                1 => Some(stored_input::What::Action(StoredAction {
+                    code: what,
+                    body: vec![0; (what % 2000) as usize].into(),
+                })),
                 _ => Some(stored_input::What::Move(StoredMove { x: 1.0, z: 0.0, yaw: what })),
             };
             let inputs = vec![StoredInput { seq, client_tick: 1, duration_ms: u32::MAX, what }];
-            script.pending().sessions.push(SessionInputs { character, epoch, attach, inputs, acked_reply_seq: u64::MAX });
+            script.pending().sessions.push(SessionInputs {
+                character,
+                epoch,
+                attach,
+                inputs,
+                acked_reply_seq: u64::MAX,
+            });
         }
         Event::RawMessage(from, seq, cut, kind) => {
             let body = message_body(kind, u64::from(kind));
@@ -125,7 +135,9 @@ fn write(script: &mut Script, event: Event) {
         }
         Event::Told(kind, character) => {
             // The directory never says Fin here, or nobody would come any more.
-            if let Some(body) = message_body(kind, character).filter(|body| !matches!(body, channel_message::Body::Fin(_))) {
+            if let Some(body) =
+                message_body(kind, character).filter(|body| !matches!(body, channel_message::Body::Fin(_)))
+            {
                 script.tell(body);
             }
         }

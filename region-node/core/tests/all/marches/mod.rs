@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, CodecError, Component, Context, EntityId, Entrance, Game, GroupId, Letter, OpenGround,
-    Reader, Refusal, Registry, Spawn, Timer, World, Writer,
+    Action, BadParameters, CharacterId, CodecError, Component, Context, EntityId, Entrance, Game, GroupId, Letter,
+    OpenGround, Reader, Refusal, Registry, Spawn, Timer, World, Writer,
 };
 
 /// Side of a region in the tests, in metres.
@@ -115,7 +115,8 @@ impl Marches {
         let wolves: Vec<(EntityId, u32)> = ctx.with::<Sated>().map(|(wolf, sated)| (wolf, sated.0)).collect();
         for (wolf, sated) in wolves {
             let Some(at) = ctx.position(wolf) else { continue };
-            let prey = ctx.nearest(at, 30.0, |seen| ctx.entity(seen).is_some_and(|view| view.identity.kind == KIND_PLAYER));
+            let prey =
+                ctx.nearest(at, 30.0, |seen| ctx.entity(seen).is_some_and(|view| view.identity.kind == KIND_PLAYER));
             let Some((prey, to)) = prey.and_then(|prey| Some((prey, ctx.position(prey)?))) else { continue };
             let (dx, dz) = (to[0] - at[0], to[2] - at[2]);
             let far = (dx * dx + dz * dz).sqrt();
@@ -205,12 +206,14 @@ impl Game for Marches {
         let at = ctx.position(who).ok_or(Refusal::because("gone"))?;
         match action.code {
             CALL_WOLF => {
-                let wolf = ctx.spawn(Spawn::new(KIND_WOLF).at([at[0] - 10.0, 0.0, at[2]])).ok_or(Refusal::because("full"))?;
+                let wolf =
+                    ctx.spawn(Spawn::new(KIND_WOLF).at([at[0] - 10.0, 0.0, at[2]])).ok_or(Refusal::because("full"))?;
                 ctx.set(wolf, Sated(0));
                 ctx.set(wolf, Wounds(0));
             }
             SHOOT => {
-                let arrow = ctx.spawn(Spawn::new(KIND_ARROW).at([at[0] + 1.0, 0.0, at[2]])).ok_or(Refusal::because("full"))?;
+                let arrow =
+                    ctx.spawn(Spawn::new(KIND_ARROW).at([at[0] + 1.0, 0.0, at[2]])).ok_or(Refusal::because("full"))?;
                 ctx.set(arrow, Flies(60));
             }
             MOUNT => {
@@ -253,7 +256,8 @@ impl Game for Marches {
     fn tick(&self, ctx: &mut Context<'_, Self>) {
         Self::wolves(ctx);
         Self::arrows(ctx);
-        let riders: Vec<(EntityId, EntityId)> = ctx.with::<Rides>().map(|(rider, rides)| (rider, EntityId(rides.0))).collect();
+        let riders: Vec<(EntityId, EntityId)> =
+            ctx.with::<Rides>().map(|(rider, rides)| (rider, EntityId(rides.0))).collect();
         for (rider, horse) in riders {
             if let (Some(to), Some(at)) = (ctx.position(rider), ctx.position(horse)) {
                 ctx.walk(horse, [to[0] - at[0], to[2] - at[2]]);

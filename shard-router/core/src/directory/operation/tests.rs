@@ -15,7 +15,8 @@ use crate::map::grid;
 /// Two regions of 512 m, side by side.
 fn begun() -> Directory {
     let mut directory = Directory::default();
-    directory.apply(Entry::Genesis(DirectoryGenesis { map: grid(WORLD, [[0.0; 2], [1024.0, 512.0]], 2, 1), ..genesis(2) }));
+    directory
+        .apply(Entry::Genesis(DirectoryGenesis { map: grid(WORLD, [[0.0; 2], [1024.0, 512.0]], 2, 1), ..genesis(2) }));
     directory
 }
 
@@ -33,8 +34,11 @@ fn create() -> Step {
 
 impl Directory {
     fn order(&mut self, key: &str, change: Change) -> Result<u64, String> {
-        let answer =
-            self.apply(Entry::Operation(OperationOrder { key: key.into(), change: Some(change), ..OperationOrder::default() }));
+        let answer = self.apply(Entry::Operation(OperationOrder {
+            key: key.into(),
+            change: Some(change),
+            ..OperationOrder::default()
+        }));
         answer.operation.map(|operation| operation.id).ok_or(answer.reason)
     }
 
@@ -98,7 +102,10 @@ fn opposite_orders_and_bad_ones_are_refused_with_the_remedy() {
     assert_eq!(directory.order("", Change::Cancel(1)), Ok(2));
     assert_eq!(directory.steps(1, &[Step::Redraw(true)]).state(), OperationState::Cancelled);
     assert_eq!(directory.order("", merge(2, 1)), Ok(3));
-    assert_eq!(directory.steps(3, &[Step::Redraw(true), Step::Failed("late".into())]).state(), OperationState::HandingOff);
+    assert_eq!(
+        directory.steps(3, &[Step::Redraw(true), Step::Failed("late".into())]).state(),
+        OperationState::HandingOff
+    );
     assert!(directory.order("", Change::Cancel(3)).unwrap_err().contains("order the opposite"));
 }
 
@@ -108,9 +115,13 @@ fn a_direct_change_is_recorded_beside_any_operation_and_changes_nothing() {
     let map = directory.read::<DirectoryGenesis>(Key::World).map;
     assert_eq!(directory.order("", merge(1, 2)), Ok(1));
     let change = Some(Change::Direct(DirectChange { what: Some(What::MapEpoch(7)) }));
-    let order = OperationOrder { change, before: vec![map[0]], after: vec![map[1]], version: 1, ..OperationOrder::default() };
+    let order =
+        OperationOrder { change, before: vec![map[0]], after: vec![map[1]], version: 1, ..OperationOrder::default() };
     let record = directory.apply(Entry::Operation(order.clone())).operation.unwrap();
-    assert_eq!((record.id, record.state(), record.before, record.after), (2, OperationState::Done, vec![map[0]], vec![map[1]]));
+    assert_eq!(
+        (record.id, record.state(), record.before, record.after),
+        (2, OperationState::Done, vec![map[0]], vec![map[1]])
+    );
     assert_eq!(directory.read::<DirectoryGenesis>(Key::World).map, map);
 
     let too_many = OperationOrder { after: vec![map[1]; GROUNDS_RECORDED_MAX + 1], ..order.clone() };
@@ -118,7 +129,11 @@ fn a_direct_change_is_recorded_beside_any_operation_and_changes_nothing() {
         assert!(directory.apply(Entry::Operation(bad)).reason.contains("a record shows at most"));
     }
     assert_eq!(directory.order("", Change::Cancel(1)), Ok(3));
-    assert_eq!(directory.read::<DirectoryOperations>(Key::Operations).version, 1, "an order without a version lowers nothing");
+    assert_eq!(
+        directory.read::<DirectoryOperations>(Key::Operations).version,
+        1,
+        "an order without a version lowers nothing"
+    );
     directory.check();
 }
 
