@@ -1,16 +1,4 @@
-//! The shell of an edge: sockets of players, streams to the owners of regions, and the loop that brings one to the
-//! other.
-//!
-//! An [`Edge`] is a handle; its work is done by [`EdgeWorker`]s, each of which runs on one thread inside a
-//! [`tokio::task::LocalSet`] (production: a thread with a runtime of its own for each; simulator: all on one). A worker
-//! shares nothing with the others but counters and the listening socket.
-//!
-//! Invariants: a client whose socket takes nothing is skipped, never queued for, so that no client holds more memory
-//! than one frame; a tick costs no wake-up per client; nothing is kept here that a region does not have, so an edge may
-//! die at any moment.
-//!
-//! `marchland-edge-core` makes the decisions, and this crate carries them out. [`client`] is the other end of the
-//! protocol, for bots and tests.
+#![doc = include_str!("../README.md")]
 
 mod admission;
 mod beat;

@@ -1,27 +1,4 @@
-//! The directory and the vaults of a world as they run, and the realm that all worlds share: keyed raft groups, their
-//! services, the clients of directory and realm, and the pump that delivers channels between groups.
-//!
-//! ```text
-//! new folder ────────────────▶ DirectoryService ── RealmClient ─▶ RealmSlot ─▶ RealmService ─▶ the same
-//! edge ── DirectoryClient ──▶ Directories ─▶ DirectoryService ─▶ Group::propose ─▶ raft ─▶ KeyedMachine ─▶ KeyedStore
-//!         PeerDelivery ────▶ Vaults ─────▶ VaultService ──────┘                             │ posted
-//!         region's owner  ◀── PeerDelivery ◀── ChannelPump (only while this replica leads) ◀┘
-//! ```
-//!
-//! Invariants:
-//!
-//! - Whatever an entry changes is written in one batch with the position of the entry: a crash leaves the state of some
-//!   entry, whole.
-//! - A sign-in is answered from committed state. One whose outcome is unknown is tried again with the same request id,
-//!   here and by the client, and takes effect once.
-//! - Where a character is, is read after a barrier; the map may be older than the newest, and carries its epoch.
-//! - An incarnation is issued by the realm, and recorded by the node's directory before anybody is told. A node whose
-//!   data folder was lost has a new incarnation, and whoever leads a group puts the new replica into the place of the
-//!   old one.
-//!
-//! - What a vault held at a cut is told exactly, while entries go on being applied.
-//!
-//! The pump knows nothing of directories: regions deliver with it, too.
+#![doc = include_str!("../README.md")]
 
 mod channels;
 mod directory;
