@@ -32,61 +32,63 @@ pub struct CertsArgs {
 
 #[derive(Subcommand, Clone, Debug)]
 enum What {
-    /// Make an authority: authority.pem, which every node trusts, and authority.key, which stays with you.
+    /// Create a certificate authority: authority.pem, which every node trusts, and authority.key, which you keep
+    /// private.
     #[command(after_help = "Example: marchland certs authority --cluster live --out certs")]
     Authority {
         /// Name of the cluster.
         #[arg(long)]
         cluster: String,
-        /// Folder for the two files; made if absent.
+        /// Output folder for the two files; created if it does not exist.
         #[arg(long)]
         out: PathBuf,
     },
-    /// Sign a certificate: NAME.pem and NAME.key.
+    /// Issue a node certificate: NAME.pem and NAME.key.
     #[command(
-        after_help = "Example: marchland certs node --cluster live --node 1 --roles shard,edge --worlds 1 --authority certs --out certs/node-1"
+        after_help = "Example: marchland certs node --cluster live --node 1 --roles shard,edge --worlds 1 --authority \
+            certs --out certs/node-1"
     )]
     Node {
         /// Name of the cluster.
         #[arg(long)]
         cluster: String,
-        /// The node's number; 0 for an operator's tool.
+        /// Node ID, or 0 for an admin tool.
         #[arg(long)]
         node: u32,
         /// Any of shard, edge, admin.
         #[arg(long, value_delimiter = ',')]
         roles: Vec<String>,
-        /// Numbers of worlds, or `all`.
+        /// World IDs, or `all`.
         #[arg(long, value_delimiter = ',')]
         worlds: Vec<String>,
         #[command(flatten)]
         signing: Signing,
     },
-    /// Sign the certificate of a person, whose name the nodes write into their logs with each order: NAME.pem and NAME.key.
-    #[command(
-        after_help = "Example: marchland certs operator --cluster live --name ada --role viewer --authority certs --out ada"
-    )]
+    /// Issue an operator certificate: NAME.pem and NAME.key. Nodes log the operator's name with each command.
+    #[command(after_help = "Example: marchland certs operator --cluster live --name ada --role viewer --authority \
+            certs --out ada")]
     Operator {
         /// Name of the cluster.
         #[arg(long)]
         cluster: String,
-        /// What the person is called: letters, digits and any of . _ @ -
+        /// The operator's name: letters, digits and any of . _ @ -
         #[arg(long)]
         name: String,
-        /// `viewer` looks at everything and changes nothing; `operator` does both.
+        /// `viewer` has read-only access; `operator` can also make changes.
         #[arg(long)]
         role: OperatorRole,
         #[command(flatten)]
         signing: Signing,
     },
-    /// Print the line that denies a certificate, for the list that `tls.denied` names. Every node needs it.
+    /// Print a deny-list entry that revokes a certificate. Add it to the `tls.denied` file on every node.
     #[command(after_help = "Examples:\n  marchland certs deny --certificate certs/node-3.pem >> denied\n  \
         marchland certs deny --node 3 >> denied")]
     Deny {
-        /// The certificate, PEM.
+        /// Certificate to revoke, as a PEM file.
         #[arg(long, value_name = "PATH", required_unless_present = "node", conflicts_with = "node")]
         certificate: Option<PathBuf>,
-        /// Deny every certificate that this node has had until now, if the one is not at hand. Those that are made later are good.
+        /// Revoke all certificates issued to this node so far, for when you do not have the file. Certificates issued
+        /// later are not affected.
         #[arg(long, value_name = "K")]
         node: Option<u32>,
     },
@@ -115,13 +117,13 @@ struct Signing {
     /// Folder with authority.pem and authority.key.
     #[arg(long)]
     authority: PathBuf,
-    /// Days until the certificate ends, up to ten years. It begins an hour ago, for machines whose clocks are behind.
+    /// Days until the certificate expires, up to ten years. Its start is backdated by one hour to allow for clock skew.
     #[arg(long, value_name = "N", default_value_t = DAYS, allow_negative_numbers = true, value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
-    /// Path of the new files, without their endings.
+    /// Output path, without the file extension.
     #[arg(long)]
     out: PathBuf,
-    /// Replace the files if they are there. A node that uses them takes the new ones within seconds.
+    /// Overwrite existing files. A node that uses them reloads them within seconds.
     #[arg(long)]
     replace: bool,
 }
@@ -130,7 +132,7 @@ struct Signing {
 pub fn run(args: CertsArgs) -> anyhow::Result<()> {
     match args.what {
         What::Authority { cluster, out } => {
-            std::fs::create_dir_all(&out).with_context(|| format!("cannot make {}", out.display()))?;
+            std::fs::create_dir_all(&out).with_context(|| format!("cannot create {}", out.display()))?;
             let made = make_authority(&cluster)?;
             put(&out.join("authority.key"), &made.key_pem, 0o600)?;
             put(&out.join("authority.pem"), &made.certificate_pem, 0o644)
@@ -138,7 +140,7 @@ pub fn run(args: CertsArgs) -> anyhow::Result<()> {
         What::Node { cluster, node, roles, worlds, signing } => {
             let roles = roles.iter().map(|r| r.parse::<Role>()).collect::<Result<BTreeSet<_>, _>>()?;
             if roles.is_empty() {
-                bail!("--roles names no role");
+                bail!("--roles must list at least one role");
             }
             let identity = PeerIdentity { cluster, node: NodeId(node), roles, worlds: numbers(&worlds)? };
             signing.sign(&identity, |authority, lifetime| make_node_certificate_for(authority, &identity, lifetime))
@@ -170,7 +172,7 @@ fn numbers(worlds: &[String]) -> anyhow::Result<Option<BTreeSet<WorldId>>> {
         return Ok(None);
     }
     let number =
-        |world: &String| world.parse().map(WorldId).with_context(|| format!("{world:?} is no number of a world"));
+        |world: &String| world.parse().map(WorldId).with_context(|| format!("{world:?} is not a valid world ID"));
     worlds.iter().map(number).collect::<anyhow::Result<_>>().map(Some)
 }
 
@@ -194,7 +196,7 @@ impl Signing {
         put(&self.out.with_extension("key"), &key, 0o600)?;
         put(&self.out.with_extension("pem"), &certificate, 0o644)?;
         println!("{identity}");
-        println!("ends in {} days", self.days);
+        println!("expires in {} days", self.days);
         Ok(())
     }
 }
@@ -206,9 +208,9 @@ fn now() -> Duration {
 /// Refuses to replace a file.
 fn put(path: &Path, text: &str, mode: u32) -> anyhow::Result<()> {
     let file = std::fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
-    let mut file = file.with_context(|| format!("cannot make {}", path.display()))?;
+    let mut file = file.with_context(|| format!("cannot create {}", path.display()))?;
     file.write_all(text.as_bytes()).with_context(|| format!("cannot write {}", path.display()))?;
-    println!("made {}", path.display());
+    println!("created {}", path.display());
     Ok(())
 }
 

@@ -21,13 +21,13 @@ struct Cli {
 enum Command {
     #[command(flatten)]
     AnyGame(command::Command),
-    /// Begin a game of your own: a project that builds, runs and is tested as it stands.
+    /// Create a new game project that is ready to build, run and test.
     New(new::NewArgs),
-    /// Run the game in this folder, and take each change into the running world.
+    /// Run the game in the current folder, and rebuild and reload it on every change.
     Dev(dev::DevArgs),
-    /// Let headless players walk about in a running cluster, and check what they are told.
+    /// Connect headless players to a running cluster and check the responses they get.
     Bots(bots::BotsArgs),
-    /// Measure, each figure beside its own baseline in the same run.
+    /// Run a benchmark and compare it with a baseline from the same run.
     Bench(bench::BenchArgs),
     /// Print a shell completion script.
     Completions(completions::CompletionsArgs),

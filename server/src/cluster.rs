@@ -54,7 +54,7 @@ impl Cluster {
         }
         match owned.iter().find(|(_, owned)| !**owned) {
             Some((group, _)) => Err(format!("{group} has no owner")),
-            None if owned.is_empty() => Err("there is no region".into()),
+            None if owned.is_empty() => Err("there are no regions".into()),
             None => Ok(()),
         }
     }
@@ -85,12 +85,13 @@ fn figures(view: &ClusterView) -> String {
             let slowest = owned.iter().map(|g| g.time_rate).min().unwrap_or(0);
             let owners = owned.len();
             text.push_str(&format!(
-                " | {owners} of {all} regions have owners, slowest at {slowest} %, {players} players, {entities} entities"
+                " | {owners} of {all} regions have owners, slowest at {slowest} %, {players} players, \
+                 {entities} entities"
             ));
         }
     }
     if groups.iter().any(|g| g.diverged) {
-        text.push_str(" | A REPLICA DIFFERS");
+        text.push_str(" | A REPLICA HAS DIVERGED");
     }
     text
 }

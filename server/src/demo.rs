@@ -45,7 +45,7 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     check(world).map_err(anyhow::Error::msg)?;
     let game = match &world.map {
         Some(path) => Frontier::on(FrontierMap::load(path)?),
-        None => Frontier::new().context("the demo world's content")?,
+        None => Frontier::new().context("cannot load the demo world's content")?,
     };
     let parameters = match world.ground {
         GroundConfig::Map => Parameters::map(),

@@ -41,9 +41,10 @@ const FILES: &[(&str, &str)] = &[
 /// Options of `marchland new`.
 #[derive(Args, Debug)]
 pub struct NewArgs {
-    /// The new folder. Its last part is the game's name: lower-case letters, digits, - and _.
+    /// Folder to create. The last path component is the game's name, which may contain lower-case letters, digits, -
+    /// and _.
     folder: PathBuf,
-    /// The folder with Marchland's sources. By default those that this program was built from, or came with.
+    /// Path to the Marchland sources. [default: the sources this binary was built from or installed with]
     #[arg(long, value_name = "FOLDER")]
     sources: Option<PathBuf>,
 }
@@ -56,17 +57,17 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     let name = args.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     check_name(name)?;
     let sources = match &args.sources {
-        Some(folder) => folder.canonicalize().with_context(|| format!("there is no folder {}", folder.display()))?,
+        Some(folder) => folder.canonicalize().with_context(|| format!("cannot find folder {}", folder.display()))?,
         None => sources_beside(&std::env::current_exe()?)
-            .context("Marchland's sources are not beside this program; name their folder with --sources")?,
+            .context("cannot find the Marchland sources; specify their folder with --sources")?,
     };
-    ensure!(are_sources(&sources), "{} does not have Marchland's sources", sources.display());
-    let written = sources.to_str().context("the path of Marchland's sources is not UTF-8")?;
+    ensure!(are_sources(&sources), "{} does not contain the Marchland sources", sources.display());
+    let written = sources.to_str().context("the path to the Marchland sources is not valid UTF-8")?;
     ensure!(
         !written.contains(['"', '\\']),
-        "the path of Marchland's sources cannot be written into a Cargo.toml: {written}"
+        "cannot use {written} in Cargo.toml: the path to the Marchland sources contains a quote or backslash"
     );
-    std::fs::create_dir(&args.folder).with_context(|| format!("cannot make the folder {}", args.folder.display()))?;
+    std::fs::create_dir(&args.folder).with_context(|| format!("cannot create folder {}", args.folder.display()))?;
     for (path, text) in FILES {
         let path = args.folder.join(path);
         std::fs::create_dir_all(path.parent().unwrap_or(&args.folder))?;
@@ -80,7 +81,10 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
         std::fs::write(args.folder.join("Cargo.lock"), lock)?;
     }
     let folder = args.folder.display();
-    println!("{folder} is a game. Start a world:\n\n  cd {folder}\n  cargo run\n\nIts README.md says what is where.");
+    println!(
+        "Created a new game in {folder}. To start a world:\n\n  cd {folder}\n  cargo run\n\n\
+         See README.md for the project layout."
+    );
     Ok(())
 }
 
@@ -122,13 +126,11 @@ fn check_name(name: &str) -> anyhow::Result<()> {
     let others = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_');
     if !first || !others || name.len() > 64 {
         bail!(
-            "a game's name begins with a lower-case letter and has lower-case letters, digits, - and _: {name:?} has not"
+            "invalid game name {name:?}: it must start with a lower-case letter, contain only lower-case letters, \
+             digits, - and _, and be at most 64 characters long"
         );
     }
-    ensure!(
-        !TAKEN.contains(&name) && !name.starts_with("marchland"),
-        "{name} is the name of something else; choose another"
-    );
+    ensure!(!TAKEN.contains(&name) && !name.starts_with("marchland"), "the name {name:?} is reserved; choose another");
     Ok(())
 }
 
@@ -175,7 +177,7 @@ mod tests {
             }
         }
         let again = run(&args).unwrap_err().to_string();
-        assert!(again.contains("cannot make the folder"), "{again}");
+        assert!(again.contains("cannot create folder"), "{again}");
     }
 
     #[test]

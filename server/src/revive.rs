@@ -19,25 +19,26 @@ use crate::up::layout::{Asked, Layout, OwnMap};
 #[command(after_help = "Examples:\n  marchland restore --from backups --config node.toml\n  \
     marchland restore --from backups --data yesterday --name yesterday && marchland up --data yesterday")]
 pub struct RestoreArgs {
-    /// The folder that `marchland admin backup` wrote.
+    /// Backup folder written by `marchland admin backup`.
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
-    /// The backup's number. [default: the newest]
+    /// Number of the backup to restore. [default: the newest]
     #[arg(long, value_name = "NUMBER")]
     backup: Option<u32>,
-    /// Restore into the empty data folder of this node, and of no other: the others start empty and copy from it.
+    /// Restore into the empty data folder of the node with this configuration. Restore only one node: the others start
+    /// empty and copy from it.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Make a new cluster for `marchland up` in this folder.
+    /// Create a new cluster for `marchland up` in this folder.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Only check that the backup is whole and fits this build.
+    /// Only check that the backup is intact and compatible with this build.
     #[arg(long, visible_alias = "dry-run")]
     check: bool,
-    /// The world's name in the new cluster. With --config it is `world.name`. [default: as it was]
+    /// The world's name in the new cluster. With --config, `world.name` is used instead. [default: the original name]
     #[arg(long, conflicts_with = "config")]
     name: Option<String>,
-    /// The world's map, if its file has moved.
+    /// Path to the world's map, if the file has moved.
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     map: Option<PathBuf>,
     /// Print one JSON document and nothing else.
@@ -49,10 +50,10 @@ pub struct RestoreArgs {
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland recover --config node.toml --accept-loss")]
 pub struct RecoverArgs {
-    /// The survivor's configuration.
+    /// Configuration file of the surviving node.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Do it. Without this, the command only says what would be lost.
+    /// Perform the recovery. Without this flag, the command only reports what would be lost.
     #[arg(long)]
     accept_loss: bool,
 }
@@ -66,10 +67,10 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     let (name, next) = if let Some(file) = &args.config {
         let config = NodeConfig::load(file)?;
         restore(&config)?;
-        (config.world.name, "Start this node, and the other members with empty data folders.".to_owned())
+        (config.world.name, "Start this node, then start the other members with empty data folders.".to_owned())
     } else {
         let mut world: WorldConfig =
-            toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
+            toml::from_str(&backup.world).context("the backup's [world] section is damaged")?;
         world.name = args.name.clone().unwrap_or(world.name);
         world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
         let served = serve(&world)?;
@@ -93,21 +94,22 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     }
     match args.check {
         true => println!(
-            "backup {number} of {name:?} is whole and fits this build: {groups} groups, {characters} characters"
+            "backup {number} of {name:?} is intact and compatible with this build: {groups} groups, \
+             {characters} characters"
         ),
         false => {
-            println!("backup {number} is restored as {name:?}: {groups} groups have their hashes of cut {cut}\n{next}")
+            println!("restored backup {number} as {name:?}: {groups} groups match their hashes at cut {cut}\n{next}")
         }
     }
     if !sound {
-        println!("The world was NOT SOUND when this backup was made.");
+        println!("The world was NOT SOUND when this backup was taken.");
     }
     Ok(())
 }
 
 fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow::Result<Layout> {
-    ensure!(!data.join("cluster.toml").exists(), "{} holds a cluster already: choose a new folder", data.display());
-    ensure!(world.id == 1, "`up` numbers its worlds from 1, and this is world {}: restore it with --config", world.id);
+    ensure!(!data.join("cluster.toml").exists(), "{} already contains a cluster: choose a new folder", data.display());
+    ensure!(world.id == 1, "`up` numbers its worlds from 1, but this is world {}: restore it with --config", world.id);
     let asked = Asked {
         data,
         worlds: Some(vec![world.name.clone()]),
@@ -127,17 +129,18 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     let (node, lost) = (config.node, if lost.is_empty() { "none".to_owned() } else { lost.join(", ") });
     if !args.accept_loss {
         bail!(
-            "nothing was changed. The world would go on with node {node} alone, and give up these nodes for good: {lost}.\n\
-             What only they had is lost, although players were told that it was done: the last moments if node {node} ran\n\
-             to the end, or else all since it stopped. Characters that were changing regions may be lost or doubled.\n\
-             If one of them can come back with its data, start it instead. If not, give this command --accept-loss."
+            "nothing was changed. Recovery would keep only node {node} and permanently remove these nodes: {lost}.\n\
+             Changes stored only on those nodes would be lost, even if they were confirmed to players: the last\n\
+             moments if node {node} was running until the failure, otherwise everything since it stopped.\n\
+             Characters that were moving between regions may be lost or duplicated.\n\
+             If one of those nodes still has its data, start it instead. Otherwise, rerun with --accept-loss."
         );
     }
     println!(
-        "The world goes on with node {node} alone, on one disk. Given up: {lost}.\n\
+        "The world now has only node {node}, so its data is on a single disk. Removed nodes: {lost}.\n\
          1. Start node {node}, and run `marchland verify`. If the world is not sound, restore a backup.\n\
          2. Start two nodes with empty data folders, and run `marchland admin node add` for each.\n\
-         Never start the old data folders again: together they would be a second world."
+         Never start nodes from the old data folders again: together they would form a second copy of the world."
     );
     Ok(())
 }

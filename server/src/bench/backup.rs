@@ -27,13 +27,13 @@ const QUIET: Duration = Duration::from_secs(2);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench backup --players 100 --json")]
 pub(super) struct BackupArgs {
-    /// Players who cross the borders of four regions.
+    /// Number of players crossing the borders of four regions.
     #[arg(long, default_value_t = 300, value_parser = value_parser!(u32).range(1..=2000))]
     players: u32,
-    /// Characters that are logged out.
+    /// Number of logged-out characters.
     #[arg(long, default_value_t = 50_000, value_parser = value_parser!(u64).range(1..=10_000_000))]
     characters: u64,
-    /// Backups.
+    /// Number of backups.
     #[arg(long, default_value_t = 10, value_parser = value_parser!(u32).range(1..=1000))]
     rounds: u32,
 }
@@ -44,7 +44,7 @@ pub(super) async fn run(args: &BackupArgs, dir: &Path) -> anyhow::Result<Outcome
     let mut outcome = on_cluster((&plan).into(), async |servers| measure(args, servers, &backups).await).await?;
     let (began, mut restore) = (Instant::now(), Command::new(std::env::current_exe()?));
     restore.args(["restore", "--name", "copy", "--from"]).arg(&backups).arg("--data").arg(&copy).stdout(Stdio::null());
-    ensure!(restore.status().await?.success(), "the backup is not restored with equal hashes");
+    ensure!(restore.status().await?.success(), "cannot restore the backup with matching hashes");
     let asked = Asked { data: copy, base_port: Some(plan.base_port), ..Asked::default() };
     let check = async |servers: &mut LocalCluster| {
         Ok(verify(Cluster::of(&servers.ready())?.admin(), Duration::from_secs(60)).await?)
@@ -52,7 +52,7 @@ pub(super) async fn run(args: &BackupArgs, dir: &Path) -> anyhow::Result<Outcome
     let verdict = on_cluster(asked, check).await?;
     ensure!(
         verdict.sound() && verdict.characters == args.characters + u64::from(args.players),
-        "the copy: {verdict:?}"
+        "the restored copy failed verification: {verdict:?}"
     );
     outcome.results["restored_and_verified_s"] = began.elapsed().as_secs_f64().into();
     Ok(outcome)

@@ -22,7 +22,7 @@ const FOUR: GridConfig = GridConfig { columns: 2, rows: 2 };
 pub(super) struct BorderArgs {
     #[command(flatten)]
     crowd: CrowdArgs,
-    /// How often both are measured, each time in the other order.
+    /// Number of rounds. Each round measures both cases, in alternating order.
     #[arg(long, default_value_t = 2)]
     rounds: u32,
 }
@@ -43,7 +43,7 @@ pub(super) async fn run(args: &BorderArgs, dir: &Path, talk: bool) -> anyhow::Re
         }
     }
     let crossings: u64 = on_border.iter().map(|m| m.crossings).sum();
-    ensure!(crossings > 0, "nobody came into another region: nothing was measured");
+    ensure!(crossings > 0, "no player crossed a border: nothing was measured");
     let crossing_s = on_border.iter().map(|m| m.elapsed_s).sum::<f64>();
     let mut params = plain.params();
     params["grid"] = json!(FOUR.to_string());

@@ -24,16 +24,16 @@ const PROBES: usize = 500;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench commit --groups 64 --json")]
 pub(super) struct CommitArgs {
-    /// Raft groups, each with three replicas.
+    /// Number of raft groups, each with three replicas.
     #[arg(long, default_value_t = 64)]
     groups: u32,
-    /// Bytes of one command.
+    /// Command size in bytes.
     #[arg(long, default_value_t = 512)]
     payload_bytes: usize,
-    /// Between two commands of a group: 50 is a tick. 0 is as fast as it goes.
+    /// Pause between a group's commands, in milliseconds: 50 is one tick, 0 is no pause.
     #[arg(long, default_value_t = 50)]
     pause_ms: u64,
-    /// How long.
+    /// Measurement time in seconds.
     #[arg(long, default_value_t = 5)]
     seconds: u64,
 }
@@ -86,7 +86,7 @@ async fn commits(args: &CommitArgs, dir: &Path) -> anyhow::Result<CommitFigures>
         writer.run_thread()?;
         logs.push(log);
     }
-    let logs = <[SharedLog; 3]>::try_from(logs).map_err(|_| anyhow!("three logs"))?;
+    let logs = <[SharedLog; 3]>::try_from(logs).map_err(|_| anyhow!("expected three logs"))?;
     commit_latencies(
         &TokioTransport,
         &|node: NodeId| securities[node.0 as usize - 1].clone(),

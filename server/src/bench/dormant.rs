@@ -45,10 +45,10 @@ const SETTLE: Duration = Duration::from_secs(5);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench dormant --characters 1000000 --log-ins 500 --json")]
 pub(super) struct DormantArgs {
-    /// Characters that are logged out.
+    /// Number of logged-out characters.
     #[arg(long, default_value_t = 1_000_000)]
     characters: u64,
-    /// Log-ins that are timed, of sleepers spread over all of them.
+    /// Number of logins to time, sampled across all logged-out characters.
     #[arg(long, default_value_t = 500)]
     log_ins: u64,
 }
@@ -152,7 +152,7 @@ async fn log_in_all(targets: &[Target], names: &[String]) -> anyhow::Result<Time
     let each = names.iter().enumerate().map(|(n, name)| log_in(&targets[n % targets.len()], name, name));
     let mut done = futures::stream::iter(each).buffer_unordered(AT_ONCE);
     while let Some(took) = done.next().await {
-        times.record(took?.as_millis() as u64).context("a log-in took longer than can be counted")?;
+        times.record(took?.as_millis() as u64).context("login time is too large to record")?;
     }
     Ok(Times::of(&times))
 }
@@ -164,12 +164,12 @@ async fn log_in(target: &Target, account: &str, name: &str) -> anyhow::Result<Du
     let began = Instant::now();
     let connecting = connect(target, &login);
     let mut client =
-        timeout(LOG_IN_WITHIN, connecting).await.with_context(|| format!("{name} is not in the world in time"))??;
+        timeout(LOG_IN_WITHIN, connecting).await.with_context(|| format!("timed out logging in {name}"))??;
     let took = began.elapsed();
     client.goodbye().await?;
     // Until the server closes: the character is on its way to its vault then.
     let farewell = async { while client.next().await.is_ok() {} };
-    timeout(LOG_IN_WITHIN, farewell).await.with_context(|| format!("no farewell for {name}"))?;
+    timeout(LOG_IN_WITHIN, farewell).await.with_context(|| format!("timed out logging out {name}"))?;
     Ok(took)
 }
 

@@ -42,11 +42,11 @@ const GONE_WITHIN: Duration = Duration::from_secs(20);
 /// What befalls the node that owns the region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Fate {
-    /// Its process is killed.
+    /// Kill the process.
     Kill,
-    /// Its process stands still for three seconds.
+    /// Pause the process for three seconds.
     Pause,
-    /// It is asked to stop.
+    /// Shut the node down gracefully.
     Stop,
 }
 
@@ -54,13 +54,13 @@ enum Fate {
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench failover --players 100 --rounds 10 --json")]
 pub(super) struct FailoverArgs {
-    /// Players, on all three edges.
+    /// Number of players, spread across all three edges.
     #[arg(long, default_value_t = 100)]
     players: usize,
-    /// How often the owner is taken away.
+    /// Number of failovers.
     #[arg(long, default_value_t = 5)]
     rounds: u32,
-    /// What befalls it.
+    /// What to do to the owner's node.
     #[arg(long, value_enum, default_value = "kill")]
     fate: Fate,
 }
@@ -69,10 +69,10 @@ pub(super) struct FailoverArgs {
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench move --players 100 --rounds 10 --json")]
 pub(super) struct MoveArgs {
-    /// Players, on all three edges.
+    /// Number of players, spread across all three edges.
     #[arg(long, default_value_t = 100)]
     players: usize,
-    /// How often the region is moved to another node.
+    /// Number of times to move the region to another node.
     #[arg(long, default_value_t = 5)]
     rounds: u32,
 }
@@ -98,8 +98,8 @@ pub(super) async fn failover(args: &FailoverArgs, dir: &Path, talk: bool) -> any
             }
             Fate::Stop => {
                 process.signal(libc::SIGTERM)?;
-                let ended = timeout(GONE_WITHIN, process.ended()).await.context("the node does not stop")??;
-                ensure!(ended.success(), "the node ended with {ended}");
+                let ended = timeout(GONE_WITHIN, process.ended()).await.context("the node did not stop in time")??;
+                ensure!(ended.success(), "the node exited with an error ({ended})");
                 process.restart()?;
             }
         }
@@ -114,7 +114,7 @@ pub(super) async fn relocate(args: &MoveArgs, dir: &Path, talk: bool) -> anyhow:
     let strike = async |_: &mut LocalCluster, cluster: &Cluster| {
         let began = Instant::now();
         let moved = move_owner(cluster.admin(), REGION, None).await?;
-        ensure!(moved.from != moved.to, "the region stayed where it was");
+        ensure!(moved.from != moved.to, "the region did not move");
         Ok(began.elapsed())
     };
     let params = json!({ "players": args.players, "rounds": args.rounds, "nodes": 3, "fsync": true });
@@ -198,7 +198,7 @@ async fn rounds_of(
         while counters.here() < players as u64 {
             ensure!(
                 began.elapsed() < JOIN_WITHIN,
-                "{} of {players} players after {} s",
+                "only {} of {players} players joined within {} s",
                 counters.here(),
                 JOIN_WITHIN.as_secs()
             );

@@ -50,19 +50,19 @@ const BLACKOUT_MAX_MS: u64 = 5_000;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench handoff --players 400 --seconds 60 --json")]
 pub(super) struct HandoffArgs {
-    /// Players, on all three edges, who go back and forth over borders.
+    /// Number of players crossing borders, spread across all three edges.
     #[arg(long, default_value_t = 400)]
     players: usize,
-    /// How long they do.
+    /// Measurement time in seconds.
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// Regions of the world.
+    /// Grid of regions, as columns x rows.
     #[arg(long, value_name = "WxH", default_value = "4x4")]
     grid: GridConfig,
-    /// Make the world an open square of this side in metres instead of a copy of the demo map for each region.
+    /// Use a square of open terrain with this side length, in metres, instead of one demo map per region.
     #[arg(long)]
     open_ground_m: Option<f32>,
-    /// Kill a node every so many seconds, one after the other, and start it again; 0 kills none.
+    /// Kill and restart one node at this interval, taking the nodes in turn; 0 disables this.
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     kill_every: u64,
 }
@@ -120,7 +120,12 @@ async fn cross(args: &HandoffArgs, servers: &mut LocalCluster, talk: bool) -> an
     let began = Instant::now();
     while counters.here() < args.players as u64 {
         let here = counters.here();
-        ensure!(began.elapsed() < JOIN_WITHIN, "{here} of {} players after {} s", args.players, JOIN_WITHIN.as_secs());
+        ensure!(
+            began.elapsed() < JOIN_WITHIN,
+            "only {here} of {} players joined within {} s",
+            args.players,
+            JOIN_WITHIN.as_secs()
+        );
         sleep(Duration::from_millis(50)).await;
     }
     let bar = if talk { ProgressBar::new(args.seconds) } else { ProgressBar::hidden() };
@@ -149,9 +154,9 @@ async fn cross(args: &HandoffArgs, servers: &mut LocalCluster, talk: bool) -> an
         servers.until_ready().await?;
     }
     // While they still walk: that is when something could be lost.
-    verdicts.push(verify(cluster.admin(), VERIFY_WITHIN).await.context("the world cannot be verified")?);
+    verdicts.push(verify(cluster.admin(), VERIFY_WITHIN).await.context("cannot verify the world")?);
     let report = bots.stop().await;
-    verdicts.push(verify(cluster.admin(), VERIFY_WITHIN).await.context("the world cannot be verified afterwards")?);
+    verdicts.push(verify(cluster.admin(), VERIFY_WITHIN).await.context("cannot verify the world afterwards")?);
     Ok(Seen { report, verdicts, unanswered, kills, commit_ms: Times::of(&commits) })
 }
 
@@ -184,7 +189,7 @@ async fn time_commit(cluster: &AdminCluster, number: usize, commits: &mut Histog
 
 fn outcome(args: &HandoffArgs, seen: &Seen) -> anyhow::Result<Outcome> {
     let Seen { report, commit_ms, .. } = seen;
-    ensure!(report.handoffs > 0, "nobody came into another region: nothing was measured");
+    ensure!(report.handoffs > 0, "no player crossed a border: nothing was measured");
     ensure!(commit_ms.count > 0, "no commit was timed: there is nothing to compare with");
     let limit_ms = 2 * TICK_MS + commit_ms.p99 + report.tick_to_client_ms.p99;
     let lost = report.commands_lost + seen.most(|v| v.missing_items + v.characters_missing);
@@ -193,14 +198,14 @@ fn outcome(args: &HandoffArgs, seen: &Seen) -> anyhow::Result<Outcome> {
     let complaints = report.complaints.join("; ");
     ensure!(
         wrong == 0,
-        "{lost} lost, {doubled} doubled, {} rollbacks: {:?}; {complaints}",
+        "{lost} lost, {doubled} duplicated, {} rollbacks: {:?}; {complaints}",
         report.rollbacks,
         seen.verdicts
     );
     let longest_ms = report.frame_gap_ms.max;
     ensure!(
         longest_ms <= BLACKOUT_MAX_MS,
-        "a player saw nothing for {longest_ms} ms, at most {BLACKOUT_MAX_MS}: {complaints}"
+        "a player received no frames for {longest_ms} ms (limit {BLACKOUT_MAX_MS} ms): {complaints}"
     );
     let ground = args.open_ground_m.map_or("map".to_owned(), |side_m| format!("open, {side_m} m"));
     Ok(Outcome {

@@ -59,16 +59,16 @@ const WORLD: WorldId = WorldId(1);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench idle --regions 1000 --players 10 --json")]
 pub(super) struct IdleArgs {
-    /// Regions of the world.
+    /// Number of regions.
     #[arg(long, default_value_t = 1000)]
     regions: u32,
-    /// Players who walk about in it, each in a region of its own at first; may be 0.
+    /// Number of players, each starting in a different region; may be 0.
     #[arg(long, default_value_t = 10)]
     players: usize,
-    /// How long the idle world is measured.
+    /// How long to measure the idle world, in seconds.
     #[arg(long, default_value_t = 30)]
     seconds: u64,
-    /// Sleeping regions that are woken.
+    /// Number of sleeping regions to wake.
     #[arg(long, default_value_t = 20)]
     wakes: u32,
 }
@@ -112,7 +112,7 @@ pub(super) fn grid_of(regions: u32) -> anyhow::Result<GridConfig> {
     ensure!((2..=REGIONS_MAX).contains(&regions), "--regions must be between 2 and {REGIONS_MAX}");
     let rows = (1..=regions.isqrt()).rev().find(|rows| regions.is_multiple_of(*rows)).unwrap_or(1);
     let grid = GridConfig { columns: regions / rows, rows };
-    ensure!(grid.columns <= 500, "--regions {regions} makes a strip of {grid}: take a number with more divisors");
+    ensure!(grid.columns <= 500, "--regions {regions} gives a narrow {grid} grid: choose a number with more divisors");
     Ok(grid)
 }
 
@@ -197,7 +197,7 @@ async fn taken(
     }
     sleep(SETTLE).await;
     let rss = servers.pids().into_iter().map(rss_bytes).collect::<std::io::Result<Vec<u64>>>()?;
-    ensure!(rss.len() == ready.nodes.len(), "a node has ended");
+    ensure!(rss.len() == ready.nodes.len(), "a node has exited");
 
     let bots = walk(args.players, &targets).await?;
     sleep(SETTLE).await;
@@ -233,7 +233,7 @@ async fn until_all_sleep(cluster: &Cluster, regions: usize) -> anyhow::Result<()
         }
         ensure!(
             began.elapsed() < SLEEP_WITHIN,
-            "{asleep} of {regions} regions sleep after {} s",
+            "{asleep} of {regions} regions are asleep after {} s",
             SLEEP_WITHIN.as_secs()
         );
         sleep(Duration::from_secs(1)).await;
@@ -281,7 +281,7 @@ async fn cpu_percent(pids: &[u32], seconds: u64, bar: &ProgressBar) -> anyhow::R
         before.iter().zip(&after).map(|(before, after)| (after - before) / elapsed_us * 100.0).collect();
     ensure!(
         !each.is_empty() && each.iter().all(|percent| *percent > 0.0),
-        "nodes took no processor time: nothing was measured"
+        "the nodes used no CPU time: nothing was measured"
     );
     Ok(PerNode { mean: each.iter().sum::<f64>() / each.len() as f64, max: each.iter().copied().fold(0.0, f64::max) })
 }
@@ -306,14 +306,14 @@ async fn wake(
         let before = sleepers(cluster).await;
         let (region, took) = first_frame(&targets[number as usize % targets.len()], &format!("waker{number}")).await?;
         if grid.regions() == 1 || before.contains(&GroupId::region(WORLD, region).to_string()) {
-            times.record(took.as_millis() as u64).context("a first frame took longer than can be counted")?;
+            times.record(took.as_millis() as u64).context("time to first frame is too large to record")?;
             bar.inc(1);
         }
         if times.len() >= u64::from(wakes) {
             break;
         }
     }
-    ensure!(!times.is_empty(), "nobody came into a region that slept: nothing was measured");
+    ensure!(!times.is_empty(), "no player entered a sleeping region: nothing was measured");
     Ok(Times::of(&times))
 }
 
@@ -330,12 +330,13 @@ async fn first_frame(target: &Target, name: &str) -> anyhow::Result<(RegionId, D
             }
         }
     };
-    let (mut client, region) =
-        timeout(FRAME_WITHIN, coming).await.with_context(|| format!("{name} was shown nothing in time"))??;
+    let (mut client, region) = timeout(FRAME_WITHIN, coming)
+        .await
+        .with_context(|| format!("timed out waiting for the first frame for {name}"))??;
     let took = began.elapsed();
     client.goodbye().await?;
     let farewell = async { while client.next().await.is_ok() {} };
-    timeout(FRAME_WITHIN, farewell).await.with_context(|| format!("no farewell for {name}"))?;
+    timeout(FRAME_WITHIN, farewell).await.with_context(|| format!("timed out logging out {name}"))?;
     Ok((region, took))
 }
 

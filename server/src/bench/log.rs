@@ -14,16 +14,16 @@ use crate::seams::SystemClock;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench log --batch 64 --json")]
 pub(super) struct LogArgs {
-    /// Appends in one batch, over 64 groups.
+    /// Appends per batch, spread across 64 groups.
     #[arg(long, default_value_t = 64)]
     batch: u32,
-    /// Bytes of one entry.
+    /// Entry size in bytes.
     #[arg(long, default_value_t = 256)]
     payload_bytes: usize,
-    /// Batches under way at once.
+    /// Number of batches in flight at once.
     #[arg(long, default_value_t = 1)]
     in_flight: usize,
-    /// Seconds for each of the two, which take turns.
+    /// Measurement time in seconds, for each of the log and the raw disk. They take turns.
     #[arg(long, default_value_t = 5)]
     seconds: u64,
 }

@@ -46,13 +46,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench login --players 2000 --json")]
 pub(super) struct LoginArgs {
-    /// Players who log in at once, on all three edges.
+    /// Number of players who log in at once, spread across all three edges.
     #[arg(long, default_value_t = 2_000)]
     players: usize,
-    /// Players who are there before.
+    /// Number of players already in the world.
     #[arg(long, default_value_t = 20)]
     present: usize,
-    /// Regions of the world.
+    /// Grid of regions, as columns x rows.
     #[arg(long, value_name = "WxH", default_value_t)]
     grid: GridConfig,
 }
@@ -129,7 +129,7 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
         let began = Instant::now();
         let login = Login::SignIn { token, character_name: name };
         let mut client =
-            timeout(GIVEN_UP_AFTER, connect(target, &login)).await.context("no log-in in a quiet world")??;
+            timeout(GIVEN_UP_AFTER, connect(target, &login)).await.context("the baseline login timed out")??;
         quiet.record(began.elapsed().as_millis() as u64)?;
         client.goodbye().await?;
     }

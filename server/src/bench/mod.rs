@@ -54,48 +54,48 @@ pub struct BenchArgs {
     /// Print one JSON document and nothing else.
     #[arg(long, global = true)]
     json: bool,
-    /// Folder on the disk that is to be measured; a folder of the measurement's own is made in it and removed.
+    /// Folder on the disk to benchmark. A temporary subfolder is created in it and removed afterwards.
     #[arg(long, global = true)]
     dir: Option<PathBuf>,
 }
 
 #[derive(Subcommand, Clone, Debug)]
 enum What {
-    /// Durable appends through the raft log, beside the raw limit of the disk.
+    /// Durable appends to the raft log, versus the raw disk limit.
     Log(log::LogArgs),
-    /// Commits of many groups on three nodes, beside a bare fdatasync.
+    /// Commit latency of many groups on three nodes, versus a bare fdatasync.
     Commit(commit::CommitArgs),
-    /// A crowd of players, beside a bare WebSocket server.
+    /// A crowd of players, versus a bare WebSocket server.
     Crowd(crowd::CrowdArgs),
-    /// The same crowd on the corner of four regions, beside it in one region.
+    /// A crowd where four regions meet, versus the same crowd in one region.
     Border(border::BorderArgs),
-    /// What a crowd costs its region's owner when it is spread over one, two and three edges.
+    /// Load on a region's owner with a crowd spread across one, two and three edges.
     Watchers(watchers::WatchersArgs),
-    /// How long players wait when the owner is taken away, beside how long they wait without.
+    /// How long players wait when a region's owner fails, versus normal operation.
     Failover(failover::FailoverArgs),
-    /// How long players wait when a region is moved to another node, beside how long they wait without.
+    /// How long players wait when a region is moved to another node, versus normal operation.
     Move(failover::MoveArgs),
-    /// How long players wait when their world gets other rules while nodes are killed, beside how long they wait without.
+    /// How long players wait during a rules upgrade while nodes are killed, versus normal operation.
     Upgrade(upgrade::UpgradeArgs),
-    /// How long players wait while regions and nodes are changed, beside how long they wait without.
+    /// How long players wait during region and node changes, versus normal operation.
     Rebalance(rebalance::RebalanceArgs),
-    /// What the balancer makes of a crowd that walks into one corner and leaves again.
+    /// How the balancer responds to a crowd that gathers in one corner and then leaves.
     Surge(surge::SurgeArgs),
-    /// How much later frames come during a backup than between two. The last backup is restored, and verified.
+    /// Frame latency during backups, versus between backups. Also restores and verifies the last backup.
     Backup(backup::BackupArgs),
-    /// What coming into another region costs a player, beside what it may cost.
+    /// Delay for a player who crosses into another region, versus the latency budget.
     Handoff(handoff::HandoffArgs),
-    /// What characters cost that are logged out, and a log-in among them, beside one without any.
+    /// Resource use and login time with many logged-out characters, versus none.
     Dormant(dormant::DormantArgs),
-    /// How long players wait who all log in at once, beside a log-in when nobody else comes.
+    /// Login time when many players log in at once, versus a single login.
     Login(login::LoginArgs),
-    /// What a world costs in which hardly anybody is, and how long its regions take to wake, beside a world of one region.
+    /// Resource use and region wake-up time in a nearly empty world, versus a one-region world.
     Idle(idle::IdleArgs),
-    /// What a tick of a region costs in which a few players are, one of very many, beside one of a few.
+    /// Tick cost of a lightly populated region in a world with many regions, versus a world with few.
     Spread(spread::SpreadArgs),
-    /// What thousands of animals cost that move by themselves, beside the same players on the same ground without any.
+    /// Cost of thousands of roaming animals, versus the same players and terrain without animals.
     Npc(npc::NpcArgs),
-    /// The bare WebSocket server of `crowd`.
+    /// The bare WebSocket server used by `crowd`.
     #[command(hide = true)]
     Bare(crowd::bare::BareArgs),
 }
@@ -238,10 +238,10 @@ async fn players(servers: &LocalCluster, count: u32, behaviour: Behaviour) -> an
 
 /// Ends the players. Fails unless the world is sound and they have lost nothing.
 async fn conclude(admin: &AdminCluster, bots: Bots) -> anyhow::Result<Report> {
-    let verdict = verify(&admin.current().await, SETTLED_WITHIN).await.context("the world cannot be verified")?;
+    let verdict = verify(&admin.current().await, SETTLED_WITHIN).await.context("cannot verify the world")?;
     let report = bots.stop().await;
     ensure!(verdict.sound(), "not sound: {verdict:?}");
-    ensure!(report.sound(), "lost, doubled or taken back: {}", report.complaints.join("; "));
+    ensure!(report.sound(), "commands were lost, duplicated or rolled back: {}", report.complaints.join("; "));
     Ok(report)
 }
 
@@ -271,7 +271,7 @@ async fn settled_owners(cluster: &Cluster, regions: usize) -> anyhow::Result<BTr
         if owners.len() == regions && since.elapsed() >= settled_for {
             return Ok(owners);
         }
-        ensure!(Instant::now() < deadline, "{} of {regions} regions have owners that stay", owners.len());
+        ensure!(Instant::now() < deadline, "{} of {regions} regions have a stable owner", owners.len());
         sleep(Duration::from_millis(250)).await;
     }
 }

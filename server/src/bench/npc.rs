@@ -22,16 +22,16 @@ use crate::config::GridConfig;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench npc --npcs 5000 --players 200 --seconds 20 --json")]
 pub(super) struct NpcArgs {
-    /// Animals in the region.
+    /// Number of animals in the region.
     #[arg(long, default_value_t = 5000)]
     npcs: u32,
-    /// Players, evenly over the edges.
+    /// Number of players, spread evenly across the edges.
     #[arg(long, default_value_t = 200)]
     players: usize,
-    /// How long is measured, each time.
+    /// Measurement time per run, in seconds.
     #[arg(long, default_value_t = 15)]
     seconds: u64,
-    /// How long the players walk before, each time.
+    /// Warm-up time per run, in seconds.
     #[arg(long, default_value_t = 5)]
     warm_up: u64,
 }
@@ -63,7 +63,7 @@ pub(super) async fn run(args: &NpcArgs, dir: &Path, talk: bool) -> anyhow::Resul
     let baseline = measure(&without, &dir.join("without"), talk).await?;
     let measured = measure(&with, &dir.join("with"), talk).await?;
     let there = measured.entities.saturating_sub(baseline.entities);
-    ensure!(there == u64::from(args.npcs), "{there} of {} animals were there: something else was measured", args.npcs);
+    ensure!(there == u64::from(args.npcs), "found {there} animals, expected {}: the measurement is invalid", args.npcs);
     let mut params = with.params();
     params["npcs"] = json!(args.npcs);
     let mut results = results(&measured)?;

@@ -27,7 +27,7 @@ pub(super) fn rss_bytes(pid: u32) -> io::Result<u64> {
         .lines()
         .find_map(|line| line.strip_prefix("VmRSS:"))
         .and_then(|rest| rest.trim().trim_end_matches(" kB").parse::<u64>().ok())
-        .ok_or_else(|| io::Error::other(format!("/proc/{pid}/status names no VmRSS")))?;
+        .ok_or_else(|| io::Error::other(format!("/proc/{pid}/status has no VmRSS field")))?;
     Ok(kb * 1024)
 }
 

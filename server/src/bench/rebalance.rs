@@ -48,16 +48,16 @@ const KILLED_WITHIN_MS: u64 = 300;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench rebalance --players 100 --operations 20 --seconds 30 --json")]
 pub(super) struct RebalanceArgs {
-    /// Players, on all edges.
+    /// Number of players, spread across all edges.
     #[arg(long, default_value_t = 300, value_parser = value_parser!(u32).range(1..=2000))]
     players: u32,
-    /// Splits, merges and moves. Every tenth adds, drains, removes or replaces a node.
+    /// Number of splits, merges and moves. Every tenth operation adds, drains, removes or replaces a node.
     #[arg(long, default_value_t = 200, value_parser = value_parser!(u32).range(1..=100_000))]
     operations: u32,
-    /// They are spread over this time.
+    /// Time over which to spread the operations, in seconds.
     #[arg(long, default_value_t = 600, value_parser = value_parser!(u64).range(1..=86_400))]
     seconds: u64,
-    /// Kill a node every so many seconds, one after the other, and start it again; 0 kills none.
+    /// Kill and restart one node at this interval, taking the nodes in turn; 0 disables this.
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     kill_every: u64,
 }
@@ -105,7 +105,7 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, t
     let complaints = report.complaints.join("; ");
     ensure!(
         report.disconnects <= tally.cut_off + sent_away,
-        "{} disconnects, {} of killed edges, {sent_away} of drained ones: {complaints}",
+        "{} disconnects, but only {} from killed edges and {sent_away} from drained edges: {complaints}",
         report.disconnects,
         tally.cut_off
     );
@@ -182,7 +182,7 @@ async fn operate(
         let ended = operations::watch(admin, id, WITHIN, |_| ()).await?;
         ensure!(ended.state == State::Done && (ended.note.is_empty() || kind == Kind::Nodes), "{ended:?}");
         let world = operations::world(admin).await?;
-        ensure!(covers_exactly(&world, &first), "the map does not cover the ground: {world:?}");
+        ensure!(covers_exactly(&world, &first), "the regions do not cover the world's area exactly: {world:?}");
         bar.inc(1);
         sleep(AFTERMATH).await;
         sleep_until(began + Duration::from_secs(args.seconds) * number / args.operations).await;

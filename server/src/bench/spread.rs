@@ -46,13 +46,13 @@ const JOIN_WITHIN: Duration = Duration::from_secs(120);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench spread --regions 1000 --seconds 20 --json")]
 pub(super) struct SpreadArgs {
-    /// Regions of the world, a multiple of 5. Each has 1 to 5 players: three times as many players as regions.
+    /// Number of regions, a multiple of 5. Each has 1 to 5 players, 3 on average.
     #[arg(long, default_value_t = 1000)]
     regions: u32,
-    /// How long is measured.
+    /// Measurement time in seconds.
     #[arg(long, default_value_t = 20)]
     seconds: u64,
-    /// How long the players walk before.
+    /// Warm-up time in seconds.
     #[arg(long, default_value_t = 5)]
     warm_up: u64,
 }

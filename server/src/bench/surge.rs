@@ -38,7 +38,7 @@ const COLOURS: [&str; 3] = ["#cfe3f7", "#d5eecb", "#fbe2bd"];
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench surge --players 200 --picture surge.svg")]
 pub(super) struct SurgeArgs {
-    /// The crowd. The balancer splits a region that has two fifths of it.
+    /// Number of players. The balancer splits any region that holds two fifths of them.
     #[arg(long, default_value_t = 1000, value_parser = value_parser!(u32).range(40..=4000))]
     players: u32,
     /// Draw the map over time into this SVG file.
@@ -74,7 +74,7 @@ impl Watch<'_> {
             }
             ensure!(
                 Instant::now() < end,
-                "not within {PHASE_WITHIN:?}: {what}. The balancer: {}",
+                "timed out after {PHASE_WITHIN:?} waiting until {what}; balancer advice: {}",
                 world.balancer.advice
             );
             sleep(Duration::from_secs(1)).await;

@@ -38,10 +38,10 @@ const AGAIN: Duration = Duration::from_millis(200);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench upgrade --players 200 --rounds 20 --json")]
 pub(super) struct UpgradeArgs {
-    /// Players, in four regions.
+    /// Number of players, spread across four regions.
     #[arg(long, default_value_t = 200)]
     players: usize,
-    /// How often the world gets other rules.
+    /// Number of rules upgrades.
     #[arg(long, default_value_t = 5)]
     rounds: u32,
 }
@@ -71,7 +71,7 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
         let ((), upgraded) = tokio::try_join!(kill, give(cluster, first))?;
         ensure!(
             upgraded.rules.version == round.get() as u64 + 1,
-            "round {} brought rules {}",
+            "round {} upgraded to unexpected rules {}",
             round.get(),
             upgraded.rules
         );
@@ -102,8 +102,8 @@ async fn give(cluster: &Cluster, like: u32) -> anyhow::Result<Upgraded> {
 async fn replace(servers: &mut LocalCluster, node: u32) -> anyhow::Result<()> {
     let process = servers.node(node).context("no such node")?;
     process.signal(libc::SIGTERM)?;
-    let ended = timeout(GONE_WITHIN, process.ended()).await.context("the node does not stop")??;
-    ensure!(ended.success(), "the node ended with {ended}");
+    let ended = timeout(GONE_WITHIN, process.ended()).await.context("the node did not stop in time")??;
+    ensure!(ended.success(), "the node exited with an error ({ended})");
     Ok(process.restart()?)
 }
 

@@ -28,7 +28,7 @@ pub(super) async fn run(args: &WatchersArgs, dir: &Path, talk: bool) -> anyhow::
         measured.push(measure(&Scene { edges, ..scene }, &dir.join(format!("edges-{edges}")), talk).await?);
     }
     let one = owner_us_per_s(&measured[0]);
-    anyhow::ensure!(one > 0.0, "the owner took no processor time: nothing was measured");
+    anyhow::ensure!(one > 0.0, "the owner used no CPU time: nothing was measured");
     let by_edges = |measured: &[Measured], first: usize| -> Value {
         let each = measured.iter().enumerate().map(|(i, m)| {
             let mut results = m.results();

@@ -14,33 +14,33 @@ use crate::up::ready::{ReadyFile, ReadyNode};
 
 /// Arguments of `marchland bots`.
 #[derive(Args, Clone, Debug)]
-#[command(
-    after_help = "Example: marchland bots --url ws://127.0.0.1:7301,ws://127.0.0.1:7302 --count 100 --seconds 30 --json\n\n\
-    Exit code 0: nothing was lost, doubled or taken back. 1: something was, or nobody could play."
-)]
+#[command(after_help = "Example: marchland bots --url ws://127.0.0.1:7301,ws://127.0.0.1:7302 --count 100 --seconds \
+        30 --json\n\n\
+    Exit code 0: nothing was lost, duplicated or rolled back. Exit code 1: something was, or no bot could play.")]
 pub struct BotsArgs {
-    /// Edges to spread over.
+    /// URLs of the edges to spread the players across.
     #[arg(long, value_delimiter = ',', required_unless_present = "ready_file")]
     pub url: Vec<String>,
-    /// Take the edges from the ready file of `marchland up` instead.
+    /// Read the edge URLs from the ready file of `marchland up` instead.
     #[arg(long, conflicts_with = "url")]
     pub ready_file: Option<PathBuf>,
-    /// World of the ready file; needed when there are several.
+    /// World to join; required if the ready file lists more than one.
     #[arg(long, value_name = "NAME", requires = "ready_file")]
     pub world: Option<String>,
-    /// Pages of the nodes, which give out tokens, in the order of --url. Default: port 100 below the edge's, as with `up`.
+    /// HTTP URLs of the nodes that issue tokens, in the same order as --url. [default: the edge's port minus 100, as
+    /// with `up`]
     #[arg(long, value_delimiter = ',', requires = "url")]
     pub http: Vec<String>,
     /// Number of players.
     #[arg(long)]
     pub count: usize,
-    /// How long they play.
+    /// How long to play, in seconds.
     #[arg(long)]
     pub seconds: u64,
-    /// What they do.
+    /// What the players do.
     #[arg(long, value_enum, default_value = "wander")]
     pub behaviour: Behaviour,
-    /// Beginning of the players' names.
+    /// Prefix for player names.
     #[arg(long, default_value = "bot")]
     pub name: String,
     /// Print one JSON document and nothing else.
@@ -58,7 +58,7 @@ pub async fn run(args: BotsArgs) -> anyhow::Result<ExitCode> {
         }
         None => {
             if !args.http.is_empty() && args.http.len() != args.url.len() {
-                bail!("--http names {} pages for {} edges", args.http.len(), args.url.len());
+                bail!("--http lists {} URLs, but --url lists {}", args.http.len(), args.url.len());
             }
             let pair = |(i, url): (usize, &String)| Target::parse(url, args.http.get(i).map(String::as_str));
             (args.url.iter().enumerate().map(pair).collect::<anyhow::Result<Vec<_>>>()?, None)

@@ -37,13 +37,13 @@ const STOP_WITHIN: Duration = Duration::from_secs(12);
 /// What players do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Behaviour {
-    /// Walk about.
+    /// Walk around.
     Wander,
     /// Walk from vein to vein and gather ore.
     Gather,
-    /// Walk as the crowd measurement prescribes.
+    /// Walk in the pattern used by the crowd benchmark.
     Crowd,
-    /// Walk over the nearest border into another region, and back again, over and over.
+    /// Walk back and forth across the nearest region border.
     Cross,
 }
 
@@ -70,9 +70,9 @@ impl Target {
         let http = match http {
             Some(http) => http.trim_end_matches('/').to_owned(),
             None => {
-                let (host, port) = address.rsplit_once(':').with_context(|| format!("{url:?} names no port"))?;
-                let port: u16 = port.parse().with_context(|| format!("{url:?} names no port"))?;
-                format!("http://{host}:{}", port.checked_sub(100).context("say --http: there is no port 100 below")?)
+                let (host, port) = address.rsplit_once(':').with_context(|| format!("{url:?} has no valid port"))?;
+                let port: u16 = port.parse().with_context(|| format!("{url:?} has no valid port"))?;
+                format!("http://{host}:{}", port.checked_sub(100).context("edge port is below 100: specify --http")?)
             }
         };
         Ok(Self { address, tls, http })
@@ -113,7 +113,7 @@ impl Bots {
     /// Starts players, a few at a time.
     pub fn start(options: BotOptions) -> anyhow::Result<Self> {
         if options.targets.is_empty() {
-            bail!("no edge was named");
+            bail!("no edge was specified");
         }
         let shared = Arc::new(Shared::default());
         let clock = SystemClock::start();
@@ -122,7 +122,7 @@ impl Bots {
         let tls = match (targets.iter().any(|t| t.tls), &options.authority) {
             (false, _) => None,
             (true, Some(authority)) => Some(player_tls(authority)?),
-            (true, None) => bail!("an edge speaks TLS, but no authority was named"),
+            (true, None) => bail!("an edge uses TLS, but no certificate authority was specified"),
         };
         let ways = Arc::default();
         let players = (0..options.count).map(|number| Player {
@@ -160,7 +160,7 @@ impl Bots {
         let (counters, began) = (self.counters(), Instant::now());
         while counters.here() < self.count as u64 {
             if began.elapsed() > within {
-                bail!("not all of {} players after {} s: {}", self.count, within.as_secs(), counters.line());
+                bail!("not all {} players joined within {} s: {}", self.count, within.as_secs(), counters.line());
             }
             sleep(Duration::from_millis(50)).await;
         }
@@ -201,7 +201,7 @@ impl Bots {
     pub async fn stop(self) -> Report {
         self.stop.send_replace(true);
         if tokio::time::timeout(STOP_WITHIN, self.running).await.is_err() {
-            tracing::warn!("some players did not leave in time; what they know is not in the report");
+            tracing::warn!("some players did not disconnect in time; their results are missing from the report");
         }
         self.shared.report(self.count)
     }

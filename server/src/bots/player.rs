@@ -119,7 +119,7 @@ impl Player {
                     }
                 }
                 Err(_) => {
-                    self.shared.failed("no connection in time");
+                    self.shared.failed("connection timed out");
                     if let Some(key) = &mut resume {
                         key.attach_number += 1;
                     }
@@ -201,7 +201,7 @@ impl Player {
                     next = (next + EVERY).max(Instant::now());
                     if let Some((deadline, _)) = stopping {
                         if Instant::now() > deadline {
-                            truth.figures.complain(format!("{}: no answer to the last question", self.name));
+                            truth.figures.complain(format!("{}: no reply to the final query", self.name));
                             return End::Stopped;
                         }
                         continue;
@@ -210,7 +210,7 @@ impl Player {
                         return silent(SILENCE, "no frame");
                     }
                     if heard_at.elapsed() > EDGE_SILENCE {
-                        return silent(EDGE_SILENCE, "nothing heard");
+                        return silent(EDGE_SILENCE, "nothing received");
                     }
                     let asks = frame_at.elapsed() > QUIET && pinged_at.elapsed() > PING_EVERY;
                     let asked = if asks {
@@ -295,7 +295,7 @@ impl Player {
 /// The map, or nothing: then one finds the way without it.
 async fn learn_ways(http: &str) -> Option<Ways> {
     let map = token::fetch_map(http).await.and_then(|json| Ways::parse(&json));
-    map.inspect_err(|error| tracing::warn!(%error, "players cross borders without a map")).ok()
+    map.inspect_err(|error| tracing::warn!(%error, "cannot load the map; players will cross borders without it")).ok()
 }
 
 fn ask(client: &mut Client, truth: &mut Truth, now: Duration, code: u32, body: Bytes) -> Result<u64, ClientError> {

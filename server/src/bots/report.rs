@@ -163,7 +163,7 @@ impl Counters {
         let seconds = (now.0 - last.0).as_secs_f64().max(0.001);
         let rate = |new: u64, old: u64| (new - old) as f64 / seconds;
         let text = format!(
-            "{} here, {:.0} frames/s, {:.0} kB/s, {:.0} commands/s, {} gathered",
+            "{} connected, {:.0} frames/s, {:.0} kB/s, {:.0} commands/s, {} gathered",
             self.here(),
             rate(now.1, last.1),
             rate(now.2, last.2) / 1000.0,
@@ -296,7 +296,8 @@ impl fmt::Display for Report {
         )?;
         write!(
             f,
-            "{} frames, {} B per player and second, {} items gathered; tick to client p50 {} ms p99 {} ms, acknowledged p50 {} ms p99 {} ms",
+            "{} frames, {} B/s per player, {} items gathered; tick to client p50 {} ms p99 {} ms, acknowledged p50 {} \
+             ms p99 {} ms",
             self.frames,
             self.bytes_per_player_s,
             self.gathered,
@@ -309,7 +310,7 @@ impl fmt::Display for Report {
             let (crossing, gap) = (self.crossing_ms, self.frame_gap_ms);
             write!(
                 f,
-                "\n{} times in another region: p50 {} ms p99 {} ms from frame to frame, within a region p50 {} ms p99 {} ms",
+                "\n{} border crossings: frame gap p50 {} ms p99 {} ms, within a region p50 {} ms p99 {} ms",
                 self.handoffs, crossing.p50, crossing.p99, gap.p50, gap.p99
             )?;
         }

@@ -21,9 +21,7 @@ struct Minted {
 /// Asks the node at `http` (`http://host:port`) for a token of `account`.
 pub async fn fetch(http: &str, account: &str) -> anyhow::Result<String> {
     let body = page(http, &format!("/play/token?name={account}")).await?;
-    Ok(serde_json::from_str::<Minted>(&body)
-        .with_context(|| format!("{http} answered something else than a token"))?
-        .token)
+    Ok(serde_json::from_str::<Minted>(&body).with_context(|| format!("{http} did not return a token"))?.token)
 }
 
 /// The map that the node at `http` gives out.
@@ -33,7 +31,9 @@ pub(super) async fn fetch_map(http: &str) -> anyhow::Result<String> {
 
 async fn page(http: &str, path: &str) -> anyhow::Result<String> {
     let address = http.strip_prefix("http://").with_context(|| format!("{http:?} is not http://host:port"))?;
-    timeout(ANSWER_WITHIN, get(address, path)).await.with_context(|| format!("{http} did not answer {path} in time"))?
+    timeout(ANSWER_WITHIN, get(address, path))
+        .await
+        .with_context(|| format!("request to {http} for {path} timed out"))?
 }
 
 async fn get(address: &str, path: &str) -> anyhow::Result<String> {
@@ -43,10 +43,10 @@ async fn get(address: &str, path: &str) -> anyhow::Result<String> {
     stream.write_all(request.as_bytes()).await?;
     let mut answer = String::new();
     stream.take(ANSWER_MAX_BYTES).read_to_string(&mut answer).await?;
-    let (head, body) = answer.split_once("\r\n\r\n").context("the answer has no end of its head")?;
+    let (head, body) = answer.split_once("\r\n\r\n").context("the HTTP response has incomplete headers")?;
     let status = head.lines().next().unwrap_or_default();
     if status.split(' ').nth(1) != Some("200") {
-        bail!("{address} does not give {path}: {status}: {}", body.trim());
+        bail!("request to {address} for {path} failed: {status}: {}", body.trim());
     }
     Ok(body.to_owned())
 }

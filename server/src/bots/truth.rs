@@ -161,7 +161,7 @@ impl Truth {
             if next_seq <= self.acked_seq {
                 let (acked, lost) = (self.acked_seq, self.acked_seq + 1 - next_seq);
                 self.figures.lost += lost;
-                self.figures.complain(format!("input {acked} was acknowledged, the server expects {next_seq}"));
+                self.figures.complain(format!("input {acked} was acknowledged, but the server expects {next_seq}"));
             }
         } else {
             if epoch < self.epoch {
@@ -249,12 +249,12 @@ impl Truth {
         let held: BTreeSet<u64> = items.iter().copied().collect();
         if held.len() != items.len() {
             self.figures.duplicated += (items.len() - held.len()) as u64;
-            self.figures.complain("an item is twice in the inventory".into());
+            self.figures.complain("an item appears twice in the inventory".into());
         }
         let missing: Vec<_> = self.items.difference(&held).collect();
         if !missing.is_empty() {
             self.figures.lost += missing.len() as u64;
-            self.figures.complain(format!("items {missing:?} were given and are gone"));
+            self.figures.complain(format!("items {missing:?} were given but are now missing"));
         }
         self.items.extend(held);
     }

@@ -62,8 +62,8 @@ impl Ways {
             return Ok(Self { tiles: None, tile_m: OPEN_TILE_M, size, region_m });
         }
         let solid = map.solid.iter().map(|solid| *solid != 0).collect();
-        let one = TileGround::new(map.width, map.tile_m, solid).context("map.json is no grid of tiles")?;
-        let tiles = one.repeated(columns, rows).context("map.json is repeated too often")?;
+        let one = TileGround::new(map.width, map.tile_m, solid).context("map.json is not a valid tile grid")?;
+        let tiles = one.repeated(columns, rows).context("map.json is repeated too many times")?;
         let [width, depth] = one.size();
         let region_m = [width as f32 * map.tile_m, depth as f32 * map.tile_m];
         let size = [(width * columns) as i32, (depth * rows) as i32];

@@ -32,18 +32,18 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Arguments of `marchland dev`.
 #[derive(Args, Debug)]
 #[command(after_help = "Example: marchland dev -- --bots 20\n\n\
-    Run it in the folder of your game. Ctrl-C ends the world; the next time it goes on.")]
+    Run this in your game's folder. Ctrl-C stops the world, and the next run resumes it.")]
 pub struct DevArgs {
-    /// Folder for the world and the programs that ran it.
+    /// Folder for the world's data and copies of the server binary.
     #[arg(long, default_value = "target/marchland-dev")]
     data: PathBuf,
-    /// Build with optimisation: slower to build, and as fast as what players get.
+    /// Build in release mode: slower to compile, but runs at production speed.
     #[arg(long)]
     release: bool,
-    /// The program to run, if the project has several.
+    /// Binary to run, if the project has more than one.
     #[arg(long, value_name = "NAME")]
     bin: Option<String>,
-    /// Options of `up` for the world.
+    /// Options to pass to `up`.
     #[arg(last = true, value_name = "OPTIONS OF UP")]
     up: Vec<String>,
 }
@@ -56,7 +56,7 @@ pub async fn run(args: DevArgs) -> anyhow::Result<()> {
     let mut stop = std::pin::pin!(crate::signals::stop_requested()?);
     let clock = SystemClock::start();
     let project = Project::here(args.release, args.bin)?;
-    std::fs::create_dir_all(&args.data).with_context(|| format!("cannot make the folder {}", args.data.display()))?;
+    std::fs::create_dir_all(&args.data).with_context(|| format!("cannot create folder {}", args.data.display()))?;
     let mut server = Server::new(&args.data, args.up);
     let mut files = Files::default();
     let mut saved_ms = None;
@@ -87,16 +87,16 @@ async fn follow(
     let begun_ms = clock.wall_ms();
     let Some(program) = project.build().await? else {
         println!(
-            "it does not compile; {}",
-            if server.runs() { "the world goes on as it is" } else { "save it when it should" }
+            "build failed; {}",
+            if server.runs() { "the previous build is still running" } else { "waiting for changes" }
         );
         return Ok(());
     };
     let built = since(begun_ms);
     if !server.replace(&program).await? {
-        println!("the world goes on with the rules that it had");
+        println!("reload failed; the world is running the previous build");
     } else if let Some(saved_ms) = saved_ms {
-        println!("the change is in the world {:.1} s after it was saved; the build took {built:.1} s", since(saved_ms));
+        println!("reloaded {:.1} s after the change was saved; the build took {built:.1} s", since(saved_ms));
     }
     Ok(())
 }

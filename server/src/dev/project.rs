@@ -31,7 +31,10 @@ struct Target {
 
 impl Project {
     pub(super) fn here(release: bool, bin: Option<String>) -> anyhow::Result<Self> {
-        ensure!(Path::new("Cargo.toml").is_file(), "there is no game in this folder: `marchland new mygame` makes one");
+        ensure!(
+            Path::new("Cargo.toml").is_file(),
+            "no Cargo.toml in this folder: create a game with `marchland new mygame`"
+        );
         Ok(Self { release, bin, made_of: std::cell::OnceCell::new() })
     }
 
@@ -71,9 +74,9 @@ fn program(said: &[u8]) -> anyhow::Result<PathBuf> {
     let messages = said.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<Message>(line).ok());
     let artifacts = messages.filter(|message| message.reason == "compiler-artifact");
     let mut programs = artifacts.filter_map(|message| Some((message.target?.name, message.executable?)));
-    let Some((name, program)) = programs.next() else { bail!("the project in this folder has no program") };
+    let Some((name, program)) = programs.next() else { bail!("the project in this folder has no binary target") };
     if let Some((other, _)) = programs.next() {
-        bail!("the project has several programs: name one, as with --bin {name} or --bin {other}");
+        bail!("the project has several binaries: choose one, for example --bin {name} or --bin {other}");
     }
     Ok(program)
 }
@@ -110,7 +113,7 @@ mod tests {
             said(&[&library, &game, r#"{"reason":"build-finished","success":true}"#]).unwrap(),
             Path::new("/built/game")
         );
-        assert!(said(&[&library]).unwrap_err().to_string().contains("no program"));
+        assert!(said(&[&library]).unwrap_err().to_string().contains("no binary target"));
         let other = artifact("tool", r#""/built/tool""#);
         assert!(said(&[&game, &other]).unwrap_err().to_string().contains("--bin game or --bin tool"));
 

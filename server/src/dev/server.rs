@@ -46,8 +46,8 @@ impl Server {
             self.program = Some(copy);
             return Ok(true);
         }
-        let before = self.program.clone().context("the world does not start")?;
-        ensure!(self.start(&before).await?, "neither the new server nor the one before it starts");
+        let before = self.program.clone().context("the server failed to start")?;
+        ensure!(self.start(&before).await?, "both the new build and the previous build failed to start");
         Ok(false)
     }
 
@@ -80,7 +80,7 @@ impl Server {
     pub(super) async fn ended(&mut self) -> anyhow::Result<()> {
         let Some(child) = &mut self.child else { return std::future::pending().await };
         let status = child.wait().await?;
-        bail!("the world ended with {status}");
+        bail!("the server exited unexpectedly ({status})");
     }
 
     /// Stops it, if it runs. Everything is kept.
@@ -92,7 +92,7 @@ impl Server {
         }
         if timeout(STOP_WITHIN, child.wait()).await.is_err() {
             child.kill().await?;
-            bail!("the world did not stop within {} s, and was killed", STOP_WITHIN.as_secs());
+            bail!("the server did not stop within {} s and was killed", STOP_WITHIN.as_secs());
         }
         Ok(())
     }

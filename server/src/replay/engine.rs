@@ -221,7 +221,7 @@ impl<'a, G: Game> Engine<'a, G> {
         if self.skipped.contains(&index) {
             self.region
                 .skip_into(index, bytes, &mut self.effects)
-                .with_context(|| format!("entry {index}, to be skipped"))?;
+                .with_context(|| format!("cannot skip entry {index}"))?;
             return Ok(Some("skipped"));
         }
         match self.region.apply_into(index, bytes, &mut self.effects) {
@@ -231,7 +231,9 @@ impl<'a, G: Game> Engine<'a, G> {
                 self.effects.clear();
                 Ok(Some("second genesis"))
             }
-            Err(fault) => Err(anyhow::Error::from(fault).context("the cluster cannot have applied this and gone on")),
+            Err(fault) => {
+                Err(anyhow::Error::from(fault).context("the cluster cannot have applied this entry and continued"))
+            }
         }
     }
 
@@ -324,11 +326,11 @@ impl<'a, G: Game> Engine<'a, G> {
                 let differs = self.region.component_hashes().into_iter().find(|part| !components.contains(part));
                 let tick = stored.header.tick;
                 Some(differs.map_or_else(
-                    || format!("none any more at the checkpoint of tick {tick}: the difference has passed"),
+                    || format!("none: the states match again at the checkpoint of tick {tick}"),
                     |(name, _)| format!("{name}, at the checkpoint of tick {tick}"),
                 ))
             }
-            Err(error) => Some(format!("not known: {error:#}")),
+            Err(error) => Some(format!("unknown: {error:#}")),
         };
         ControlFlow::Break(())
     }
@@ -337,7 +339,7 @@ impl<'a, G: Game> Engine<'a, G> {
         let missing = self.source.history.missing(index);
         let tick = self.region.tick().0;
         let on = match self.source.reached_behind(index) {
-            Some(from) => format!("replayed up to tick {tick}; behind the gap a replay can begin with --from {from}"),
+            Some(from) => format!("replayed up to tick {tick}; use --from {from} to replay after the gap"),
             None => format!("replayed up to tick {tick}"),
         };
         match self.source.history.damage().first() {
@@ -381,7 +383,7 @@ fn begin<G: Game>(source: &mut Source, game: &Arc<G>, from: Option<u64>) -> anyh
 /// What is asked for and not there.
 fn beyond(wanted: &Wanted, last: u64) -> Option<String> {
     let asked = wanted.from.max(wanted.to).filter(|asked| *asked > last)?;
-    Some(format!("tick {asked} is not there: the last one that is known here to be committed is {last}"))
+    Some(format!("tick {asked} is not available: the last tick known to be committed on this node is {last}"))
 }
 
 fn kind_of(body: Option<&region_entry::Body>) -> &'static str {

@@ -37,31 +37,31 @@ use crate::served::{AnyServed, Serve};
     marchland replay --data marchland-data/node-1 --region 1 --summary\n  \
     marchland replay --data marchland-data/node-1 --region 1 --from 4000 --to 4200 --entity Ada")]
 pub struct ReplayArgs {
-    /// A node's folder: the one with its data, or the one of `up` in which that lies. Its node may run.
+    /// A node's data folder, or the node-K folder that `up` created for it. The node may be running.
     #[arg(long)]
     pub data: PathBuf,
-    /// Number of the region.
+    /// ID of the region to replay.
     #[arg(long)]
     pub region: u32,
-    /// The world's map, if `node.toml` names one of its own.
+    /// The world's map file, if `node.toml` specifies a custom map.
     #[arg(long, value_name = "FILE")]
     pub map: Option<PathBuf>,
-    /// First tick that is printed; without it, the earliest from which the log goes on to its end.
+    /// First tick to print. [default: the earliest tick after which the log has no gaps]
     #[arg(long)]
     pub from: Option<u64>,
-    /// Last tick; without it, the last one that is known to be committed.
+    /// Last tick to replay. [default: the last tick known to be committed]
     #[arg(long)]
     pub to: Option<u64>,
-    /// Print only what concerns this entity: its number, or the name of a character.
+    /// Print only events involving this entity, given as an entity ID or a character name.
     #[arg(long)]
     pub entity: Option<EntityChoice>,
-    /// Print only what concerns this item, by its number.
+    /// Print only events involving the item with this ID.
     #[arg(long)]
     pub item: Option<u64>,
-    /// Print nothing but the end: whether every recorded hash agrees.
+    /// Print only the summary, which shows whether all recorded hashes match.
     #[arg(long, conflicts_with_all = ["entity", "item"])]
     pub summary: bool,
-    /// One JSON document on standard output, without a progress bar.
+    /// Print one JSON document to standard output, without a progress bar.
     #[arg(long)]
     pub json: bool,
 }
@@ -124,9 +124,10 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 fn failure(summary: &Summary) -> Option<String> {
     if let Some(mismatch) = &summary.mismatch {
         let (tick, recorded, replayed) = (mismatch.tick, mismatch.recorded, mismatch.replayed);
-        let component = mismatch.component.as_deref().unwrap_or("not known");
+        let component = mismatch.component.as_deref().unwrap_or("unknown");
         return Some(format!(
-            "replay differs after tick {tick}: recorded {recorded}, replayed {replayed}; first part that differs: {component}"
+            "replay differs after tick {tick}: recorded {recorded}, replayed {replayed}; first differing component: \
+             {component}"
         ));
     }
     summary.error.clone().or_else(|| summary.damage.first().map(|damage| format!("the folder is damaged: {damage}")))
@@ -203,6 +204,6 @@ fn whereabouts<G: Game>(region: &Region<G>, item: ItemId) -> String {
             let (character, name) = (session.character, &session.name);
             format!("item {item} is held by character {character} ({name}), who is not in the world")
         }
-        None => format!("item {item} is nowhere"),
+        None => format!("item {item} is not in this region"),
     }
 }

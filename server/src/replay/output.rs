@@ -55,9 +55,9 @@ impl<W: Write> Output for Text<W> {
         };
         writeln!(self.0, "region {region} of world {world}, from the folder of node {node}, {folder}")
             .context(UNWRITTEN)?;
-        writeln!(self.0, "rules {rules_version}, content {content_hash}; begins with {from}").context(UNWRITTEN)?;
+        writeln!(self.0, "rules {rules_version}, content {content_hash}; starting from {from}").context(UNWRITTEN)?;
         match &header.item {
-            Some(item) => writeln!(self.0, "there, {item}").context(UNWRITTEN),
+            Some(item) => writeln!(self.0, "at the start, {item}").context(UNWRITTEN),
             None => Ok(()),
         }
     }
@@ -84,7 +84,7 @@ fn lines(out: &mut impl Write, report: &EntryReport) -> std::io::Result<()> {
         write!(out, "  {}", utc(report.now_ms))?;
     }
     if report.leap_ms > 0 {
-        write!(out, "  after a leap of {:.3} s", report.leap_ms as f64 / 1000.0)?;
+        write!(out, "  after a time jump of {:.3} s", report.leap_ms as f64 / 1000.0)?;
     }
     if let Some(hash) = report.hash {
         write!(out, "  hash {hash}")?;
@@ -120,7 +120,7 @@ fn lines(out: &mut impl Write, report: &EntryReport) -> std::io::Result<()> {
         writeln!(out, "  character {character}, session {epoch}, attach {attach}: {} ({})", session.what, session.why)?;
     }
     for (entities, what) in
-        [(&report.appeared, "appears"), (&report.changed, "looks different"), (&report.vanished, "leaves")]
+        [(&report.appeared, "appears"), (&report.changed, "changes appearance"), (&report.vanished, "leaves")]
     {
         for entity in entities {
             writeln!(out, "  {} (entity {}) {what}", entity.name, entity.entity)?;
@@ -151,23 +151,23 @@ fn items(out: &mut impl Write, items: &[ItemReport]) -> std::io::Result<()> {
 fn sum(out: &mut impl Write, summary: &Summary) -> std::io::Result<()> {
     let span = match (summary.first_tick, summary.last_tick) {
         (Some(first), Some(last)) => format!("ticks {first} to {last}"),
-        _ => "no tick".to_owned(),
+        _ => "no ticks".to_owned(),
     };
     writeln!(
         out,
-        "{span}: {} entries, {:.1} s of world time in {:.2} s, {:.0} times as fast",
+        "{span}: {} entries, {:.1} s of world time in {:.2} s, {:.0}x real time",
         summary.entries, summary.world_s, summary.wall_s, summary.speed
     )?;
     writeln!(
         out,
-        "hashes: {} of {} that were recorded agree (ticks without one of their own: {}); {} checkpoints compared",
+        "hashes: {} of {} match ({} ticks have no recorded hash); {} checkpoints compared",
         summary.hashes_equal, summary.hashes_compared, summary.ticks_not_recorded, summary.checkpoints_compared
     )?;
     if let Some(item) = &summary.item {
         writeln!(out, "at the end, {item}")?;
     }
     if summary.undecided > 0 {
-        writeln!(out, "{} entries behind the end are not known here to be committed", summary.undecided)?;
+        writeln!(out, "{} later entries are not known to be committed on this node", summary.undecided)?;
     }
     if let Some(mismatch) = &summary.mismatch {
         let (tick, recorded, replayed) = (mismatch.tick, mismatch.recorded, mismatch.replayed);
@@ -176,8 +176,8 @@ fn sum(out: &mut impl Write, summary: &Summary) -> std::io::Result<()> {
             "DIFFERS after tick {tick}: recorded {recorded} in {}, replayed {replayed}",
             mismatch.recorded_in
         )?;
-        let component = mismatch.component.as_deref().unwrap_or("not known: no checkpoint follows");
-        writeln!(out, "first part that differs: {component}")?;
+        let component = mismatch.component.as_deref().unwrap_or("unknown: there is no later checkpoint");
+        writeln!(out, "first differing component: {component}")?;
     }
     summary.damage.iter().try_for_each(|damage| writeln!(out, "damage: {damage}"))
 }

@@ -68,7 +68,7 @@ impl Start {
 
 /// The data folder that `path` is, or that lies in it.
 fn locate(path: &Path) -> anyhow::Result<(PathBuf, FolderOwner)> {
-    ensure!(path.is_dir(), "{} is no folder", path.display());
+    ensure!(path.is_dir(), "{} is not a folder", path.display());
     for folder in [path.to_owned(), path.join("data")] {
         match FolderOwner::read(&ReadOnlyDisk, &folder) {
             Ok(owner) => return Ok((folder, owner)),
@@ -78,7 +78,7 @@ fn locate(path: &Path) -> anyhow::Result<(PathBuf, FolderOwner)> {
     }
     if path.join("cluster.toml").is_file() {
         bail!(
-            "{} is the folder of a cluster, with a folder for each node: name one of them, for example --data {}",
+            "{} is the folder of a cluster: specify one of its node folders, for example --data {}",
             path.display(),
             path.join("node-1").display()
         );
@@ -105,7 +105,7 @@ impl Source {
         let Some(group) = groups.iter().copied().find(|group| group.serial() == region) else {
             let known: Vec<String> = groups.iter().map(|group| group.serial().to_string()).collect();
             let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-            bail!("data folder {} has nothing of region {region}; regions that it has: {known}", folder.display());
+            bail!("data folder {} does not contain region {region}; available regions: {known}", folder.display());
         };
         let mut source = Self {
             history: History::read(&disk, &log, group)?,
@@ -150,8 +150,8 @@ impl Source {
         let (rules, content) = (stored.header.rules_version, stored.header.content_hash);
         ensure!(
             (rules, content) == (game.rules_version(), game.content_hash()),
-            "checkpoint {} was made by rules {rules} with content {content:#018x}; this build has rules {} with content {:#018x} and \
-             cannot replay it: take the build that ran (version {})",
+            "checkpoint {} was written with rules {rules} and content {content:#018x}, but this build has rules {} \
+             and content {:#018x}: replay it with the build that wrote it (version {})",
             stored.info.path.display(),
             game.rules_version(),
             game.content_hash(),
@@ -170,7 +170,7 @@ impl Source {
         let region = self.decode(stored, game)?;
         ensure!(
             region.state_hash() == stored.header.state_hash,
-            "checkpoint {} is not the state that it says it is: hash {:#018x}, recorded {:#018x}",
+            "checkpoint {} does not match its state hash: computed {:#018x}, recorded {:#018x}",
             stored.info.path.display(),
             region.state_hash(),
             stored.header.state_hash
@@ -214,7 +214,7 @@ impl Source {
         let Some(earliest) = starts.first() else {
             let damage = self.damage.first().map_or_else(String::new, |damage| format!(": {damage}"));
             bail!(
-                "data folder {} has no checkpoint of {} from which its log goes on{damage}",
+                "data folder {} has no checkpoint of {} from which the log continues{damage}",
                 self.folder.display(),
                 self.group
             );
@@ -228,7 +228,8 @@ impl Source {
         let found = starts.iter().rev().find(|start| start.tick() < from);
         found.cloned().with_context(|| {
             format!(
-                "tick {from} cannot be reached: the earliest that can be is {}, for there the oldest checkpoint is from which the log goes on",
+                "cannot replay tick {from}: the earliest available tick is {}, which follows the oldest usable \
+                 checkpoint",
                 earliest.tick() + 1
             )
         })

@@ -37,7 +37,7 @@ pub(super) fn no_node_runs(data: &Path, nodes: u32) -> Result<(), LayoutError> {
         let folder = data.join(format!("node-{node}")).join("data");
         // A node that never started has none.
         if folder.is_dir() {
-            drop(lock(&folder, &format!("node {node} of it"))?);
+            drop(lock(&folder, &format!("node {node}"))?);
         }
     }
     Ok(())

@@ -86,14 +86,15 @@ pub enum LayoutError {
         error: io::Error,
     },
     /// It holds something else.
-    #[error("{path} is not empty and holds no cluster")]
+    #[error("{path} is not empty and does not contain a cluster")]
     NotOurs {
         /// Which folder.
         path: PathBuf,
     },
     /// It holds a cluster of another shape.
     #[error(
-        "{path} holds a cluster with {what} {found}; asked for {expected}: leave the option out, or use another --data folder"
+        "{path} contains a cluster with {what} {found}, but you asked for {expected}: omit the option or use another \
+         --data folder"
     )]
     OtherShape {
         /// Which folder.
@@ -106,7 +107,7 @@ pub enum LayoutError {
         expected: String,
     },
     /// A cluster runs there.
-    #[error("{path} is in use: {who} runs already. Stop it first, or wait until it has stopped")]
+    #[error("{path} is in use: {who} is already running; stop it or wait for it to exit")]
     InUse {
         /// The folder that is locked.
         path: PathBuf,
@@ -114,7 +115,7 @@ pub enum LayoutError {
         who: String,
     },
     /// Somebody else has ports that the nodes need.
-    #[error("ports that the nodes need are not free, choose others by --base-port: {0}")]
+    #[error("some ports are unavailable (use --base-port to choose others): {0}")]
     Ports(String),
     /// Made by a newer version.
     #[error("{path} has format {found}; this version reads up to {FORMAT}")]

@@ -39,52 +39,56 @@ const RESTART_PAUSE: Duration = Duration::from_millis(500);
 /// Arguments of `marchland up`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
-    On a folder that holds a cluster, options that are left out are as they were. Nodes, worlds, grid, ground and animals are fixed.")]
+    If the data folder already contains a cluster, omitted options keep their previous values. The nodes, worlds, \
+    grid, terrain and animals cannot be changed after the first run.")]
 pub struct UpArgs {
-    /// Folder for everything that the cluster keeps; made at first, resumed afterwards.
+    /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]
     pub data: PathBuf,
-    /// Number of nodes, over all worlds; an odd number for each. [default: three for each]
+    /// Total number of nodes. Each world needs the same odd number. [default: 3 per world]
     #[arg(long)]
     pub nodes: Option<u32>,
-    /// Names of the worlds. Each has nodes of its own. [default: aurora]
+    /// Names of the worlds. Each world runs on its own nodes. [default: aurora]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     pub worlds: Option<Vec<String>>,
-    /// Regions of the world: columns and rows. The demo map is repeated in each, open ground is cut. [default: 1x1]
+    /// Grid of regions, as columns x rows. Each region gets a copy of the map; open terrain is divided among the
+    /// regions. [default: 1x1]
     #[arg(long, value_name = "WxH")]
     pub grid: Option<GridConfig>,
-    /// Animals that graze in each region, at most 10,000. [default: 0]
+    /// Number of grazing animals per region, at most 10,000. [default: 0]
     #[arg(long, value_name = "N")]
     pub animals: Option<u32>,
-    /// Players to walk about, over all worlds.
+    /// Number of bot players, spread across all worlds.
     #[arg(long, default_value_t = 0)]
     pub bots: usize,
     /// Write addresses and process ids to this file when every region has an owner.
     #[arg(long)]
     pub ready_file: Option<PathBuf>,
-    /// Leave nodes that die dead.
+    /// Do not restart nodes that exit.
     #[arg(long)]
     pub no_restart: bool,
-    /// Node k listens on this plus 100 (gRPC), 200 (HTTP) and 300 (WebSocket), plus k. [default: 7000]
+    /// Base port. Node k listens on base+100+k (gRPC), base+200+k (HTTP) and base+300+k (WebSocket). [default: 7000]
     #[arg(long)]
     pub base_port: Option<u16>,
-    /// Make the world an open square of this side in metres instead of the demo map.
+    /// Use a square of open terrain with this side length, in metres, instead of the demo map.
     #[arg(long)]
     pub open_ground_m: Option<f32>,
-    /// Make the world on a map of your own, drawn in Tiled, instead of the demo map.
+    /// Use your own Tiled map instead of the demo map.
     #[arg(long, value_name = "FILE", conflicts_with = "open_ground_m")]
     pub map: Option<PathBuf>,
     /// Hash of what the rules see of that map.
     #[arg(skip)]
     pub(crate) map_content: u64,
-    /// Serve players by TLS, with certificates of the cluster's own authority. `--tls=false` ends that.
+    /// Serve players over TLS, with certificates from the cluster's own certificate authority. Use `--tls=false` to
+    /// turn it off again.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub tls: Option<bool>,
-    /// Found a new world in place of one whose data is lost on every node. Refused while a node has anything of it.
+    /// Bootstrap a new world to replace one whose data was lost on every node. Refused if any node still has data from
+    /// the old world.
     #[arg(long)]
     pub found_anew: bool,
-    /// Give the worlds of the folder the rules and the content of this build. They must have been stopped with Ctrl-C; nothing is changed if
-    /// these rules cannot take them over.
+    /// Upgrade the worlds in the data folder to this build's rules and content. The cluster must have been stopped with
+    /// Ctrl-C. Nothing is changed if the new rules cannot load the existing state.
     #[arg(long, conflicts_with = "found_anew")]
     pub upgrade: bool,
 }
@@ -211,11 +215,11 @@ impl LocalCluster {
     async fn take_over(&mut self, view: &ReadyFile) -> anyhow::Result<()> {
         tokio::select! {
             given = timeout(READY_WITHIN, rules::give(view)) => {
-                given.with_context(|| format!("the world has not got the new rules after {} s", READY_WITHIN.as_secs()))?
+                given.with_context(|| format!("the upgrade did not finish within {} s", READY_WITHIN.as_secs()))?
             }
             (index, status) = self.any_ended() => {
                 let node = &self.nodes[index];
-                bail!("node {} ended with {} before it was ready:\n{}", node.node, status?, node.last_words());
+                bail!("node {} exited before it was ready ({}):\n{}", node.node, status?, node.last_words());
             }
         }
     }
@@ -233,7 +237,7 @@ impl LocalCluster {
             for node in &mut self.nodes {
                 if let Ok(status) = timeout(Duration::ZERO, node.ended()).await {
                     let status = status.context("cannot wait for a node")?;
-                    bail!("node {} ended with {status} before it was ready:\n{}", node.node, node.last_words());
+                    bail!("node {} exited before it was ready ({status}):\n{}", node.node, node.last_words());
                 }
             }
             let Err(reason) = cluster.ready().await else { return self.write_ready_file() };
@@ -332,18 +336,18 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
                 let number = cluster.nodes[index].node;
                 let status = status.map_or_else(|e| e.to_string(), |s| s.to_string());
                 let reason = cluster.nodes[index].reason().map_or_else(String::new, |reason| format!("\n{reason}"));
-                figures.say(&format!("node {number} ended: {status}{reason}"));
+                figures.say(&format!("node {number} exited ({status}){reason}"));
                 if args.no_restart {
                     cluster.nodes.remove(index);
                     if cluster.nodes.is_empty() {
-                        bail!("every node has ended");
+                        bail!("all nodes have exited");
                     }
                     continue;
                 }
                 sleep(RESTART_PAUSE).await;
                 cluster.nodes[index].restart().with_context(|| format!("cannot restart node {number}"))?;
                 cluster.write_ready_file()?;
-                figures.say(&format!("node {number} started again as {}", cluster.nodes[index].pid().unwrap_or(0)));
+                figures.say(&format!("node {number} restarted with pid {}", cluster.nodes[index].pid().unwrap_or(0)));
             }
         }
     }

@@ -32,8 +32,8 @@ pub struct OwnMap {
 impl OwnMap {
     fn describe(map: Option<&Self>) -> String {
         map.map_or_else(
-            || "of the demo".to_owned(),
-            |map| format!("{} with content {}", map.file.display(), map.content),
+            || "(built-in demo)".to_owned(),
+            |map| format!("{} (content hash {})", map.file.display(), map.content),
         )
     }
 }
@@ -126,7 +126,7 @@ impl Asked {
         let data = &self.data;
         same(data, "worlds", self.worlds.map(|worlds| worlds.join(",")), found.worlds.join(","))?;
         same(data, "nodes", self.nodes, found.nodes)?;
-        same(data, "ground", self.ground.map(in_words), in_words(found.ground))?;
+        same(data, "terrain", self.ground.map(in_words), in_words(found.ground))?;
         // The file may lie elsewhere by now.
         if !self.changes_map
             && self.map.as_ref().is_some_and(|asked| Some(&asked.content) != found.map.as_ref().map(|map| &map.content))
@@ -157,20 +157,21 @@ impl ClusterPlan {
         let (nodes, worlds) = (self.nodes, self.worlds.len() as u32);
         let names: BTreeSet<_> = self.worlds.iter().collect();
         if worlds == 0 || names.len() != self.worlds.len() || self.worlds.iter().any(String::is_empty) {
-            return refuse(format!("the worlds {:?} need names, each its own", self.worlds));
+            return refuse(format!("world names must be unique and non-empty, got {:?}", self.worlds));
         }
         if nodes > NODES_MAX {
-            return refuse(format!("{nodes} nodes: {NODES_MAX} are the most on one machine"));
+            return refuse(format!("cannot run {nodes} nodes on one machine: the maximum is {NODES_MAX}"));
         }
         if nodes % worlds != 0 || nodes / worlds % 2 == 0 {
             return refuse(format!(
-                "{nodes} nodes for {worlds} worlds: each world needs the same odd number of nodes of its own, for example {}",
+                "cannot divide {nodes} nodes among {worlds} worlds: each world needs the same odd number of nodes, \
+                 for example {} in total",
                 worlds * 3
             ));
         }
         if self.base_port > BASE_PORT_MAX {
             return refuse(format!(
-                "base port {}: {BASE_PORT_MAX} is the highest, the nodes' ports are above it",
+                "base port {} is too high: the maximum is {BASE_PORT_MAX}, because the nodes use ports above it",
                 self.base_port
             ));
         }
@@ -180,8 +181,8 @@ impl ClusterPlan {
 
 fn in_words(ground: GroundConfig) -> String {
     match ground {
-        GroundConfig::Map => "of the map".to_owned(),
-        GroundConfig::Open { side_m } => format!("open, {side_m} m a side"),
+        GroundConfig::Map => "from the map".to_owned(),
+        GroundConfig::Open { side_m } => format!("open ({side_m} m per side)"),
     }
 }
 

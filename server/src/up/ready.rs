@@ -55,8 +55,10 @@ impl ReadyFile {
         let world = match (named.map(|named| found.ok_or(named)), &self.worlds[..]) {
             (Some(Ok(named)), _) => named,
             (None, [only]) => only,
-            (Some(Err(named)), worlds) => anyhow::bail!("there is no world {named:?}, but {}", worlds.join(", ")),
-            (None, worlds) => anyhow::bail!("--world must name one of {}", worlds.join(", ")),
+            (Some(Err(named)), worlds) => {
+                anyhow::bail!("unknown world {named:?}; available worlds: {}", worlds.join(", "))
+            }
+            (None, worlds) => anyhow::bail!("--world must be one of: {}", worlds.join(", ")),
         };
         Ok(self.of_world(world).collect())
     }

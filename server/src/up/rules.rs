@@ -27,7 +27,7 @@ pub(super) async fn give(view: &ReadyFile) -> anyhow::Result<()> {
 
 async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     let nodes: Vec<_> = view.of_world(world).cloned().collect();
-    let first = NodeId(nodes.first().context("it has no nodes")?.id);
+    let first = NodeId(nodes.first().context("the world has no nodes")?.id);
     let cluster = Cluster::of(&ReadyFile { nodes, ..view.clone() })?;
     until_led(&cluster).await;
     let upgraded = loop {
@@ -36,19 +36,15 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
             Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
             // It is being made.
             Err(UpgradeError::NoRegions) => return Ok(()),
-            Err(error) => return Err(error).context(format!("world {world} keeps its rules, and nothing was changed")),
+            Err(error) => return Err(error).context(format!("cannot upgrade world {world}; nothing was changed")),
         }
     };
     if let Some(kept) = upgraded.kept.first() {
         let (changed, all) = (upgraded.changed, upgraded.regions);
-        bail!(
-            "{changed} of the {all} regions of world {world} got the new rules, but not {}: {}",
-            kept.group,
-            kept.reason
-        );
+        bail!("upgraded {changed} of {all} regions in world {world}, but not {}: {}", kept.group, kept.reason);
     }
     if upgraded.changed > 0 {
-        println!("world {world} has rules {} from here on", upgraded.rules);
+        println!("upgraded world {world} to rules {}", upgraded.rules);
     }
     Ok(())
 }

@@ -40,7 +40,7 @@ pub(super) async fn bring_about(view: &ReadyFile, nodes: &mut [NodeProcess]) {
         }
     };
     if timeout(WITHIN, agreed).await.is_err() {
-        eprintln!("the replicas have not come to the same entry: start this build once more before `up --upgrade`");
+        eprintln!("the replicas did not reach the same log entry: run this build once more before `up --upgrade`");
     }
 }
 

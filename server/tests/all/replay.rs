@@ -278,7 +278,7 @@ fn filters(node: &Path, document: &Value) {
     assert_eq!((&first["entity"], &first["seq"], &first["items"][0]["to"]["entity"]), (entity, seq, entity));
     assert_eq!(first["items"][0]["from"]["name"], "nobody");
     assert!(
-        of_item["replay"]["item"].as_str().is_some_and(|text| text.ends_with("is nowhere")),
+        of_item["replay"]["item"].as_str().is_some_and(|text| text.ends_with("is not in this region")),
         "{}",
         of_item["replay"]
     );
@@ -316,18 +316,18 @@ fn ranges(node: &Path, all: &BTreeMap<u64, String>) {
     let text = String::from_utf8_lossy(&text.stdout).into_owned();
     assert!(text.contains(&format!("tick {to}  entry ")) && text.contains(&all[&to]), "{text}");
     let beyond = refusal(node, &["--from", &(last + 1000).to_string()]);
-    assert!(beyond.contains(&format!("known here to be committed is {last}")), "{beyond}");
+    assert!(beyond.contains(&format!("known to be committed on this node is {last}")), "{beyond}");
 }
 
 fn refusals(cluster: &Cluster, scratch: &Path) {
     let other = marchland(&["replay", "--region", "7", "--data"]).arg(cluster.node(1)).output().expect("runs");
-    assert!(stderr(&other).contains("has nothing of region 7; regions that it has: 1"), "{}", stderr(&other));
+    assert!(stderr(&other).contains("does not contain region 7; available regions: 1"), "{}", stderr(&other));
     let whole = refusal(&scratch.join("cluster"), &[]);
     assert!(whole.contains("folder of a cluster") && whole.contains("node-1"), "{whole}");
     let empty = scratch.join("empty");
     fs::create_dir_all(&empty).expect("a folder");
-    assert!(refusal(&empty, &[]).contains("is no data folder of a node"));
-    assert!(refusal(&scratch.join("nowhere"), &[]).contains("is no folder"));
+    assert!(refusal(&empty, &[]).contains("is not a node's data folder"));
+    assert!(refusal(&scratch.join("nowhere"), &[]).contains("is not a folder"));
     let twisted = replay(&cluster.node(1), &["--from", "9", "--to", "8"]);
     assert_eq!(twisted.status.code(), Some(2));
 }

@@ -107,14 +107,14 @@ fn a_certificate_lasts_as_many_days_as_it_is_told() {
         said(&marchland(&[&node[..], &["--authority", path, "--out", out], days].concat()))
     };
     let (code, text) = make_as("node-1-of-a-year", &[]);
-    assert!(code == Some(0) && text.contains("ends in 365 days"), "{code:?} {text}");
+    assert!(code == Some(0) && text.contains("expires in 365 days"), "{code:?} {text}");
     let make = |days: &str| make_as("node-1", &["--days", days]);
     for bad in ["0", "-1", "3651", "soon"] {
         let (code, text) = make(bad);
         assert!(code == Some(2) && text.contains("--days"), "{bad}: {code:?} {text}");
     }
     let (code, text) = make("30");
-    assert!(code == Some(0) && text.contains("ends in 30 days"), "{code:?} {text}");
+    assert!(code == Some(0) && text.contains("expires in 30 days"), "{code:?} {text}");
     let [authority, certificate, key] = ["authority.pem", "node-1.pem", "node-1.key"].map(|name| certs.join(name));
     let files = TlsFiles { authority, certificate, key, denied: None };
     let day = Duration::from_secs(86_400);

@@ -29,17 +29,18 @@ pub struct BareArgs {
     /// Port on loopback.
     #[arg(long)]
     port: u16,
-    /// Bytes of one frame.
+    /// Frame size in bytes.
     #[arg(long)]
     frame_bytes: usize,
-    /// File that is synced once a tick.
+    /// File to sync once per tick.
     #[arg(long)]
     sync: PathBuf,
 }
 
 /// Serves until the process is ended.
 pub fn run(args: &BareArgs) -> anyhow::Result<()> {
-    let mut file = std::fs::File::create(&args.sync).with_context(|| format!("cannot make {}", args.sync.display()))?;
+    let mut file =
+        std::fs::File::create(&args.sync).with_context(|| format!("cannot create {}", args.sync.display()))?;
     std::thread::Builder::new().name("sync".into()).spawn(move || {
         loop {
             std::thread::sleep(Duration::from_millis(TICK_MS));
@@ -54,7 +55,7 @@ pub fn run(args: &BareArgs) -> anyhow::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         tokio::task::LocalSet::new().block_on(&runtime, serve(port, frame_bytes))
     })?;
-    server.join().ok().context("the server's thread ended")?
+    server.join().ok().context("the server thread panicked")?
 }
 
 async fn serve(port: u16, frame_bytes: usize) -> anyhow::Result<()> {
@@ -105,7 +106,7 @@ pub async fn players(
     let mut players = JoinSet::new();
     for number in 0..count {
         let (counts, times) = (counts.clone(), times.clone());
-        let stream = TcpStream::connect(("127.0.0.1", port)).await.context("bare server")?;
+        let stream = TcpStream::connect(("127.0.0.1", port)).await.context("cannot connect to the bare server")?;
         stream.set_nodelay(true)?;
         let (mut socket, _) = tokio_tungstenite::client_async(format!("ws://127.0.0.1:{port}/"), stream).await?;
         players.spawn(async move {

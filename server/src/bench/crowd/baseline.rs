@@ -39,7 +39,7 @@ pub(super) async fn bare(scene: &Scene, dir: &Path, frame_bytes: usize, talk: bo
         .kill_on_drop(true);
     crate::up::pin_child(&mut command, scene.servers_on);
     let mut server = command.spawn().context("cannot start the bare server")?;
-    let pid = server.id().context("the bare server ended at once")?;
+    let pid = server.id().context("the bare server exited immediately")?;
     sleep(Duration::from_millis(300)).await;
     let measured = bare_load(scene, port, pid, talk).await;
     server.kill().await.context("cannot stop the bare server")?;

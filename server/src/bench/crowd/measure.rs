@@ -258,7 +258,7 @@ async fn walk(scene: &Scene, servers: &mut LocalCluster, talk: bool) -> anyhow::
     let frames = counts.frames.load(Ordering::Relaxed);
     let unjudged = counts.unjudged.load(Ordering::Relaxed);
     all_judged(frames, unjudged, &wrong)?;
-    ensure!(right > 0, "no frame was right: {wrong:?}");
+    ensure!(right > 0, "no frame was correct: {wrong:?}");
     let times = times.lock().unwrap_or_else(PoisonError::into_inner);
     Ok(Measured {
         cpu,
@@ -285,13 +285,14 @@ async fn walk(scene: &Scene, servers: &mut LocalCluster, talk: bool) -> anyhow::
 fn all_judged(frames: u64, dropped: u64, wrong: &BTreeMap<Wrong, u64>) -> anyhow::Result<()> {
     ensure!(
         dropped == 0,
-        "{dropped} of {frames} frames could not be judged: the judge was {JUDGE_MAX} frames behind. Take fewer --players"
+        "{dropped} of {frames} frames could not be checked: the checker fell {JUDGE_MAX} frames behind; \
+         reduce --players"
     );
     let unknown = wrong.get(&Wrong::Unknown).copied().unwrap_or(0);
     ensure!(
         unknown == 0,
-        "{unknown} of {frames} frames could not be judged: the committed state of their ticks was not known. \
-         Take fewer --players"
+        "{unknown} of {frames} frames could not be checked: the committed state of their ticks is unknown; \
+         reduce --players"
     );
     Ok(())
 }
@@ -323,7 +324,7 @@ async fn observe(
 
 async fn still_there(observers: &mut [Observer]) -> anyhow::Result<()> {
     match observers.iter_mut().find(|observer| observer.is_finished()) {
-        Some(ended) => bail!("an observer ended: {:?}", ended.await),
+        Some(ended) => bail!("an observer stopped: {:?}", ended.await),
         None => Ok(()),
     }
 }

@@ -30,16 +30,16 @@ use crate::config::GridConfig;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench crowd --players 1000 --seconds 20 --json")]
 pub(super) struct CrowdArgs {
-    /// Players, evenly over the edges.
+    /// Number of players, spread evenly across the edges.
     #[arg(long, default_value_t = 500)]
     players: usize,
-    /// How long is measured.
+    /// Measurement time in seconds.
     #[arg(long, default_value_t = 15)]
     seconds: u64,
-    /// How long the crowd walks before.
+    /// Warm-up time in seconds.
     #[arg(long, default_value_t = 5)]
     warm_up: u64,
-    /// Players connect by TLS.
+    /// Connect players over TLS.
     #[arg(long)]
     tls: bool,
 }

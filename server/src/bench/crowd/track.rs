@@ -55,7 +55,7 @@ impl Track {
             }
         }
         for part in &batch.cells {
-            for motion in Motion::iter(&part.motion).context("motion records")? {
+            for motion in Motion::iter(&part.motion).context("invalid motion records")? {
                 if let Some((_, at)) = self.slots.get_mut(&motion.slot) {
                     *at = [motion.x, motion.z];
                 }

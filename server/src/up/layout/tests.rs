@@ -86,7 +86,7 @@ fn every_world_has_nodes_of_its_own() {
     assert_eq!(hosts, [(1..=3).map(first).collect()].into(), "all nodes know the same realm");
     drop(layout);
     let error = Layout::open(&worlds(6, &["a", "c"]), &SystemEntropy).unwrap_err().to_string();
-    assert!(error.contains("worlds a,b; asked for a,c"), "{error}");
+    assert!(error.contains("worlds a,b, but you asked for a,c"), "{error}");
 }
 
 #[test]
@@ -102,10 +102,10 @@ fn worlds_and_nodes_that_do_not_go_together_are_refused_before_there_is_a_folder
         (worlds(4, &["a", "b"]), "same odd number"),
         (worlds(5, &["a", "b"]), "for example 6"),
         (worlds(2, &["a"]), "same odd number"),
-        (worlds(6, &["a", "a"]), "each its own"),
+        (worlds(6, &["a", "a"]), "must be unique"),
         (worlds(3, &["a", "", "c"]), "names"),
         (worlds(101, &["a"]), "99"),
-        (ClusterPlan { base_port: 65_200, ..plan(&data) }, "65136 is the highest"),
+        (ClusterPlan { base_port: 65_200, ..plan(&data) }, "the maximum is 65136"),
     ] {
         let error = Layout::open(&bad, &SystemEntropy).unwrap_err().to_string();
         assert!(error.contains(word), "{error} does not say {word:?}");
@@ -209,13 +209,13 @@ fn an_option_that_contradicts_the_folder_is_refused_with_both_values_and_changes
     let before = written(&data);
     let asked = Asked { data: data.clone(), base_port: Some(28_000), ..Asked::default() };
     for (contradicts, says) in [
-        (Asked { nodes: Some(5), ..asked.clone() }, "nodes 3; asked for 5"),
-        (Asked { worlds: Some(vec!["b".into()]), ..asked.clone() }, "worlds aurora; asked for b"),
-        (Asked { grid: Some(GridConfig { columns: 2, rows: 2 }), ..asked.clone() }, "grid 1x1; asked for 2x2"),
-        (Asked { animals: Some(3), ..asked.clone() }, "animals 0; asked for 3"),
+        (Asked { nodes: Some(5), ..asked.clone() }, "nodes 3, but you asked for 5"),
+        (Asked { worlds: Some(vec!["b".into()]), ..asked.clone() }, "worlds aurora, but you asked for b"),
+        (Asked { grid: Some(GridConfig { columns: 2, rows: 2 }), ..asked.clone() }, "grid 1x1, but you asked for 2x2"),
+        (Asked { animals: Some(3), ..asked.clone() }, "animals 0, but you asked for 3"),
         (
             Asked { ground: Some(GroundConfig::Open { side_m: 50.0 }), ..asked.clone() },
-            "ground of the map; asked for open, 50 m a side",
+            "terrain from the map, but you asked for open (50 m per side)",
         ),
     ] {
         let error = Layout::open(contradicts, &SystemEntropy).unwrap_err().to_string();
@@ -232,14 +232,14 @@ fn a_folder_in_use_is_refused_before_anything_is_written() {
     let before = written(&data);
     let other_ports = ClusterPlan { base_port: 28_000, ..plan(&data) };
     let refused = || Layout::open(&other_ports, &SystemEntropy).unwrap_err().to_string();
-    assert!(refused().contains("runs already"));
+    assert!(refused().contains("is already running"));
     assert_eq!(written(&data), before);
     // No `up` runs, but one of the nodes.
     drop(first);
     let node = data.join("node-2/data");
     std::fs::create_dir(&node).unwrap();
     let running = marchland_storage::disk::Disk::lock(&RealDisk, &node).unwrap();
-    assert!(refused().contains("node 2 of it runs already"));
+    assert!(refused().contains("node 2 is already running"));
     assert_eq!(written(&data), before);
     drop(running);
     assert!(Layout::open(&other_ports, &SystemEntropy).is_ok());
@@ -285,7 +285,9 @@ fn a_world_goes_on_only_with_the_map_that_it_was_made_with() {
     assert!(named(on("/elsewhere/town.tmx", "0x1").unwrap(), "/elsewhere/town.tmx"), "the file was moved");
     let error = on("/maps/town.tmx", "0x2").unwrap_err().to_string();
     assert!(
-        error.contains("map /elsewhere/town.tmx with content 0x1; asked for /maps/town.tmx with content 0x2"),
+        error.contains(
+            "map /elsewhere/town.tmx (content hash 0x1), but you asked for /maps/town.tmx (content hash 0x2)"
+        ),
         "{error}"
     );
     // What was refused has changed nothing, and who names no map gets the world's.
