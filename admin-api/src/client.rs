@@ -67,7 +67,7 @@ pub enum EndpointError {
         reason: String,
     },
     /// There is no world of that name.
-    #[error("there is no world {named:?}, but {worlds}")]
+    #[error("there is no world {named:?}; available worlds: {worlds}")]
     NoWorld {
         /// What was asked for.
         named: String,
@@ -81,10 +81,10 @@ pub enum EndpointError {
         worlds: String,
     },
     /// No node was named.
-    #[error("no address of a node was given")]
+    #[error("no node address was given")]
     NoAddress,
     /// The token cannot stand in a header.
-    #[error("the admin token is empty or has characters that a header may not have")]
+    #[error("the admin token is empty or contains characters that are not allowed in a header")]
     BadToken,
     /// A certificate or key cannot be used.
     #[error(transparent)]
@@ -95,7 +95,7 @@ pub enum EndpointError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// Nothing came: the node is away, slow, or not of this cluster.
-    #[error("node at {address} gave no answer: {reason}")]
+    #[error("node at {address} did not respond: {reason}")]
     NoAnswer {
         /// Where it should be.
         address: String,
@@ -103,7 +103,7 @@ pub enum CallError {
         reason: String,
     },
     /// It refuses this caller.
-    #[error("node at {address} refuses: {reason}")]
+    #[error("node at {address} refused the request: {reason}")]
     Refused {
         /// Where it is.
         address: String,
@@ -310,7 +310,7 @@ impl AdminNode {
                 }
                 _ => CallError::NoAnswer { address, reason: reason(&status) },
             }),
-            Err(_) => Err(CallError::NoAnswer { address, reason: format!("none within {} ms", limit.as_millis()) }),
+            Err(_) => Err(CallError::NoAnswer { address, reason: format!("timed out after {} ms", limit.as_millis()) }),
         }
     }
 }
@@ -401,7 +401,7 @@ impl Words {
             address: address.clone(),
             said: said.as_ref().map(NodeFacts::from).map_err(|error| match error {
                 CallError::NoAnswer { reason, .. } => reason.clone(),
-                CallError::Refused { reason, .. } => format!("it refuses: {reason}"),
+                CallError::Refused { reason, .. } => format!("request refused: {reason}"),
             }),
             ahead_ms: said
                 .as_ref()

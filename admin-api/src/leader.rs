@@ -14,7 +14,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoLeader {
     /// No node that answers has the region.
-    #[error("no node that answers has a replica of region {0}")]
+    #[error("no reachable node has a replica of region {0}")]
     NoRegion(RegionId),
     /// Nobody leads its group.
     #[error("{group} has no leader: {reason}")]

@@ -58,13 +58,13 @@ pub struct WorldMap {
 #[derive(Debug, thiserror::Error)]
 pub enum MapError {
     /// There is nobody to ask.
-    #[error("no node that answers has a directory")]
+    #[error("no reachable node has a directory")]
     NoDirectory,
     /// A node refuses this caller.
     #[error(transparent)]
     Call(#[from] CallError),
     /// Nobody leads the directory, or it cannot answer.
-    #[error("{group} has no leader that answers: {reason}")]
+    #[error("{group} has no reachable leader: {reason}")]
     NoLeader {
         /// The directory.
         group: GroupId,
@@ -72,7 +72,7 @@ pub enum MapError {
         reason: String,
     },
     /// The directory does not take this map.
-    #[error("{group} refuses: {reason}")]
+    #[error("{group} refused the request: {reason}")]
     Refused {
         /// The directory.
         group: GroupId,
@@ -80,10 +80,13 @@ pub enum MapError {
         reason: String,
     },
     /// The map may or may not have been changed.
-    #[error("outcome unknown, look at `map`: {0}")]
+    #[error("outcome unknown, check `map`: {0}")]
     Unknown(String),
     /// Somebody else changed the map since this one was made.
-    #[error("this map was made from epoch {from}, but epoch {in_force} is in force: make it anew")]
+    #[error(
+        "this map is based on epoch {from}, but the current epoch is {in_force}: export the map again and redo your \
+         changes"
+    )]
     Stale {
         /// The epoch that it was made from.
         from: u64,
@@ -91,7 +94,7 @@ pub enum MapError {
         in_force: u64,
     },
     /// The map was changed, and then changed again by somebody else.
-    #[error("the map was changed, epoch {epoch}, but somebody changed it again: epoch {in_force} is in force")]
+    #[error("the map was changed (epoch {epoch}), but someone has changed it again: the current epoch is {in_force}")]
     Overtaken {
         /// The epoch of this change.
         epoch: u64,
@@ -102,13 +105,13 @@ pub enum MapError {
     #[error("the world has no region {0}")]
     NoRegion(RegionId),
     /// A region of the world that the new map leaves out.
-    #[error("the new map lacks region {0}: only `region merge` takes one away")]
+    #[error("the new map is missing region {0}: only `region merge` can remove a region")]
     Missing(RegionId),
     /// A region that is on a map more than once.
     #[error("region {0} is on the map twice")]
     Twice(RegionId),
     /// Edges that are not numbers, or enclose nothing.
-    #[error("region {0} would have no ground")]
+    #[error("region {0} would have no area")]
     NoGround(RegionId),
     /// Regions without a border that can be moved.
     #[error("regions {0} and {1} do not share a whole edge")]
@@ -175,7 +178,7 @@ impl WorldMap {
         read.map_err(|error| MapError::Unreadable { path: path.to_owned(), error })?;
         let no_map = |reason: String| MapError::NotMapFile { path: path.to_owned(), reason };
         if text.len() as u64 > MAP_FILE_MAX_BYTES {
-            return Err(no_map(format!("it has more than {MAP_FILE_MAX_BYTES} bytes")));
+            return Err(no_map(format!("it is larger than {MAP_FILE_MAX_BYTES} bytes")));
         }
         let text = text::decode(&text).map_err(|error| no_map(error.to_string()))?;
         let mut map: Self = serde_json::from_str(text).map_err(|error| no_map(error.to_string()))?;
@@ -253,7 +256,7 @@ pub async fn change_map(
             match directory.ask(1).await {
                 Ok(reply) => told = reply,
                 // It is asked again, and the change stands.
-                Err(error) => tracing::debug!(%error, "the directory is asked again"),
+                Err(error) => tracing::debug!(%error, "retrying the directory request"),
             }
         }
     };
@@ -354,7 +357,7 @@ impl<'a> Directory<'a> {
         let group = self.group;
         // Whether it may have been obeyed, though nobody said so.
         let mut open = false;
-        let mut reason = "nobody was asked".to_owned();
+        let mut reason = "no node was queried".to_owned();
         for attempt in 0..attempts {
             if attempt > 0 {
                 tokio::time::sleep(PAUSE).await;

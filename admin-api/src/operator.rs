@@ -45,7 +45,7 @@ impl Operator {
         let reply = if self.gives_orders {
             backend.operate(request).await
         } else {
-            let reason = format!("{} is a viewer: orders are for operators with the role admin", self.name);
+            let reason = format!("{} is a viewer: changes require the admin role", self.name);
             OperateReply { code: Code::Forbidden as u32, reason, ..OperateReply::default() }
         };
         let operation = reply.operations.first().map(|operation| operation.id);

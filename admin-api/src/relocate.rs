@@ -28,7 +28,7 @@ pub enum MoveError {
     #[error(transparent)]
     NoLeader(#[from] NoLeader),
     /// That node cannot take it, or none can. The region stays where it is.
-    #[error("{group} refuses: {reason}")]
+    #[error("{group} refused the request: {reason}")]
     Refused {
         /// The group.
         group: GroupId,
@@ -36,7 +36,7 @@ pub enum MoveError {
         reason: String,
     },
     /// It may or may not have been moved.
-    #[error("outcome unknown, look at `cluster status`: {0}")]
+    #[error("outcome unknown, check `cluster status`: {0}")]
     Unknown(String),
 }
 

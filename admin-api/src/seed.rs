@@ -33,10 +33,10 @@ pub struct Seeded {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SeedError {
     /// No node that answers knows a directory with vaults.
-    #[error("no node that answers has a directory and vaults")]
+    #[error("no reachable node has a directory and vaults")]
     NoVaults,
     /// A group refuses.
-    #[error("{group} refuses after {made} characters: {reason}")]
+    #[error("{group} refused the request after {made} characters: {reason}")]
     Refused {
         /// The group that it is about.
         group: GroupId,
@@ -46,7 +46,7 @@ pub enum SeedError {
         reason: String,
     },
     /// A group did not do its part in time.
-    #[error("{group} has no leader that answers: {reason}")]
+    #[error("{group} has no reachable leader: {reason}")]
     NoLeader {
         /// The group that it is about.
         group: GroupId,
@@ -117,7 +117,7 @@ async fn groups(cluster: &AdminCluster) -> Option<(GroupId, Vec<GroupId>)> {
 
 /// Gives a part to whoever leads its group; the reply is that one's.
 async fn give(cluster: &AdminCluster, request: &SeedCharactersRequest) -> Result<SeedCharactersReply, SeedError> {
-    let mut reason = "nobody was asked".to_owned();
+    let mut reason = "no node was queried".to_owned();
     for attempt in 0..ATTEMPTS {
         if attempt > 0 {
             tokio::time::sleep(PAUSE).await;

@@ -51,7 +51,7 @@ impl AdminService {
         let certificate = certificate_of(request)?;
         let Some(operator) = Operator::of(certificate) else {
             return Err(Status::permission_denied(format!(
-                "{} has not the role admin or viewer",
+                "{} does not have the admin or viewer role",
                 certificate.identity
             )));
         };
@@ -66,7 +66,7 @@ impl AdminService {
         match presented {
             Some(presented) if token.admits(presented) => Ok(operator),
             Some(_) => {
-                tracing::warn!(%operator, "admin call with a wrong token");
+                tracing::warn!(%operator, "admin call with the wrong token");
                 Err(Status::unauthenticated("wrong admin token"))
             }
             None => Err(Status::unauthenticated("authorization must be \"Bearer TOKEN\"")),
@@ -78,11 +78,9 @@ impl AdminService {
     fn commander<M>(&self, request: &Request<M>, what: &'static str) -> Result<Operator, Status> {
         let operator = self.viewer(request)?;
         if !operator.gives_orders {
-            tracing::warn!(%operator, order = what, "audit: refused, for a viewer gives no orders");
+            tracing::warn!(%operator, order = what, "audit: refused, viewers cannot make changes");
             let name = operator.name();
-            return Err(Status::permission_denied(format!(
-                "{name} is a viewer: {what} is for operators with the role admin"
-            )));
+            return Err(Status::permission_denied(format!("{name} is a viewer: {what} requires the admin role")));
         }
         Ok(operator)
     }
@@ -93,7 +91,7 @@ impl Admin for AdminService {
     type ReadCutStream = BoxStream<'static, Result<CutPiece, Status>>;
 
     async fn read_cut(&self, request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
-        let operator = self.commander(&request, "making a backup")?;
+        let operator = self.commander(&request, "creating a backup")?;
         let InspectRequest { group, cut } = request.into_inner();
         let group = GroupId(group);
         match group.kind() {
@@ -138,11 +136,14 @@ impl Admin for AdminService {
         &self,
         request: Request<SeedCharactersRequest>,
     ) -> Result<Response<SeedCharactersReply>, Status> {
-        let operator = self.commander(&request, "making characters")?;
+        let operator = self.commander(&request, "creating characters")?;
         let request = request.into_inner();
         let (group, first, count) = (GroupId(request.group), request.first, request.count);
         let reply = self.backend.seed(request).await;
-        tracing::info!(%operator, %group, first, count, code = reply.code, said = reply.reason, "audit: characters made");
+        tracing::info!(
+            %operator, %group, first, count, code = reply.code, said = reply.reason,
+            "audit: characters created"
+        );
         Ok(Response::new(reply))
     }
 
@@ -157,9 +158,9 @@ impl Admin for AdminService {
         let refuse =
             |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
         let reply = if regions > MAP_REGIONS_MAX {
-            refuse(Code::TooLarge, format!("a map has at most {MAP_REGIONS_MAX} regions"))
+            refuse(Code::TooLarge, format!("a map can have at most {MAP_REGIONS_MAX} regions"))
         } else if epoch == 0 && regions > 0 {
-            refuse(Code::Malformed, "a map comes with its epoch".to_owned())
+            refuse(Code::Malformed, "a map must include its epoch".to_owned())
         } else {
             self.backend.change_map(request).await
         };

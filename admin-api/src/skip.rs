@@ -33,7 +33,7 @@ pub enum SkipError {
     #[error(transparent)]
     NoLeader(#[from] NoLeader),
     /// It does not halt there, or does not take orders at the moment. Nothing was done.
-    #[error("{group} refuses: {reason}")]
+    #[error("{group} refused the request: {reason}")]
     Refused {
         /// The group.
         group: GroupId,
@@ -41,7 +41,7 @@ pub enum SkipError {
         reason: String,
     },
     /// The order may or may not be committed.
-    #[error("outcome unknown, look at `cluster status`: {0}")]
+    #[error("outcome unknown, check `cluster status`: {0}")]
     Unknown(String),
 }
 
@@ -65,7 +65,7 @@ pub async fn skip_entry(
                 Ok(Given::Done(skipped))
             }
             Some(Code::NotLeader) => Ok(Given::NotLeader(format!(
-                "replica {} leads, as far as node {number} knows",
+                "replica {} is the leader, according to node {number}",
                 ReplicaId(reply.leader)
             ))),
             Some(Code::Refused) => Err(SkipError::Refused { group, reason: reply.reason }),

@@ -50,7 +50,9 @@ impl Health for Readiness {
 
     async fn check(&self, request: Request<HealthCheckRequest>) -> Result<Response<HealthCheckResponse>, Status> {
         match self.of(&request.get_ref().service) {
-            ServingStatus::ServiceUnknown => Err(Status::not_found(format!("name no service, or {ADMIN}"))),
+            ServingStatus::ServiceUnknown => {
+                Err(Status::not_found(format!("the service name must be empty or {ADMIN}")))
+            }
             status => Ok(Response::new(HealthCheckResponse { status: status.into() })),
         }
     }

@@ -18,7 +18,7 @@ const TICKET_MIN_BYTES: usize = 32;
 
 /// A ticket that a node does not take.
 #[derive(Debug, thiserror::Error)]
-#[error("a ticket has at least {TICKET_MIN_BYTES} random characters, and lasts at most {MINUTES_MAX} minutes")]
+#[error("a ticket must have at least {TICKET_MIN_BYTES} random characters and last at most {MINUTES_MAX} minutes")]
 pub(crate) struct BadTicket;
 
 /// By the ticket's hash: its operator and its end.

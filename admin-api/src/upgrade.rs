@@ -84,22 +84,23 @@ pub struct Kept {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UpgradeError {
     /// No node answers, or none has a region.
-    #[error("no node that answers has a region")]
+    #[error("no reachable node has a region")]
     NoRegions,
     /// No replica that answers has applied anything of a region, so its rules may be any.
-    #[error("no node that answers knows the rules of {0} yet: give the order again when the nodes are ready")]
+    #[error("no reachable node knows the rules of {0} yet: run the command again when the nodes are ready")]
     NotStarted(GroupId),
     /// There is nothing new.
     #[error(
-        "no node that answers has newer rules than the world, which has rules {0}: start the new build on one of the nodes with \
-         marchland node --await-rules. To go back to older rules, name a node that has them: --like NODE"
+        "no reachable node has newer rules than the world, which has rules {0}: start the new build on one of the \
+         nodes with marchland node --await-rules; to roll back to older rules, select a node that has them with \
+         --like NODE"
     )]
     NothingNew(Rules),
     /// Several builds may be meant.
-    #[error("nodes run builds with different rules: {0}. Name a node with the wanted one: --like NODE")]
+    #[error("nodes run builds with different rules: {0}; select a node that runs the target build with --like NODE")]
     Several(String),
     /// No such node answers, or its build is too old to tell its rules.
-    #[error("node {0} does not answer, or does not tell its rules")]
+    #[error("node {0} is not responding or does not report its rules")]
     NoSuchNode(NodeId),
     /// A region cannot be taken over by anybody.
     #[error("{group} has no replica on a node with rules {rules}")]
@@ -110,7 +111,7 @@ pub enum UpgradeError {
         rules: Rules,
     },
     /// The new rules cannot take a region over.
-    #[error("rules {rules} cannot take {group} over: {reason}")]
+    #[error("rules {rules} cannot take over {group}: {reason}")]
     Untaken {
         /// The region.
         group: GroupId,
@@ -292,12 +293,12 @@ async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules) -> Result<
                 return Ok(began.elapsed());
             }
             let reason =
-                look.refusal(group).unwrap_or_else(|| "no node with the new build took the region over in time".into());
+                look.refusal(group).unwrap_or_else(|| "no node with the new build took over the region in time".into());
             return Err(reason);
         }
         sleep(LOOK_AGAIN).await;
     }
-    Err(format!("it still waits for them after {} s", CHANGED_WITHIN.as_secs()))
+    Err(format!("still waiting for the new rules after {} s", CHANGED_WITHIN.as_secs()))
 }
 
 #[cfg(test)]

@@ -88,8 +88,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let reply = self.directory.ask(&**self, Duration::from_millis(SIGN_IN_MS), wanted, call).await;
         let SignInReply { code, cause, reason, answer, .. } = reply.map_err(|none| {
             let reason = match none.unavailable.as_str() {
-                "" => "the directory does not answer".to_owned(),
-                told => format!("the directory takes nobody in at the moment: {told}"),
+                "" => "the directory is not responding".to_owned(),
+                told => format!("the directory is not accepting sign-ins at the moment: {told}"),
             };
             SignInRefused { code: Code::Unavailable as u32, reason }
         })?;
@@ -97,7 +97,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             Some(answer) if code == Code::Ok as u32 => Ok(answer),
             None if code == Code::Ok as u32 => Err(SignInRefused {
                 code: Code::Internal as u32,
-                reason: "the directory answered without an answer".into(),
+                reason: "the directory returned an empty response".into(),
             }),
             _ => Err(SignInRefused { code: Code::inner(code, cause), reason }),
         }

@@ -72,14 +72,14 @@ async fn run<T: Transport, C: Clock, E: Entropy>(worker: Rc<Worker<T, C, E>>, no
                             // A node that sends without end must not keep the loop from its clients.
                             tokio::task::consume_budget().await;
                         }
-                        Ok(None) => break "ended by the node".to_owned(),
+                        Ok(None) => break "closed by the node".to_owned(),
                         Err(status) => break status.to_string(),
                     }
                 };
                 tracing::info!(node = node.0, %ended, "stream to node lost");
             }
-            Ok(Err(status)) => tracing::debug!(node = node.0, %status, "no stream to node"),
-            Err(_) => tracing::debug!(node = node.0, "no stream to node in time"),
+            Ok(Err(status)) => tracing::debug!(node = node.0, %status, "cannot open a stream to node"),
+            Err(_) => tracing::debug!(node = node.0, "timed out opening a stream to node"),
         }
         worker.link_down(node);
         tokio::time::sleep(pause).await;

@@ -95,7 +95,7 @@ pub enum BadOptions {
     #[error("{0} is 0, expected 1 or more")]
     Zero(&'static str),
     /// No node to ask.
-    #[error("no nodes are named")]
+    #[error("no nodes are configured")]
     NoNodes,
     /// Who sees whom.
     #[error("interest: {0}")]

@@ -119,18 +119,18 @@ async fn read_proxy_protocol<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result
     let mut line = first.to_vec();
     while !line.ends_with(b"\r\n") {
         if line.len() >= LINE_MAX_BYTES || !line.starts_with(b"PROXY ") {
-            return Err(bad("a proxy did not begin with the PROXY protocol"));
+            return Err(bad("the proxy did not send a PROXY protocol header"));
         }
         line.push(stream.read_u8().await?);
     }
-    let line = str::from_utf8(&line).map_err(|_| bad("a proxy's first line is no text"))?;
+    let line = str::from_utf8(&line).map_err(|_| bad("the proxy's first line is not valid text"))?;
     let words: Vec<_> = line.trim_end().split(' ').collect();
     match words[..] {
         ["PROXY", "UNKNOWN", ..] => Ok(None),
         ["PROXY", "TCP4" | "TCP6", client, _, _, _] => {
-            client.parse().map(Some).map_err(|_| bad("a proxy named a client without an address"))
+            client.parse().map(Some).map_err(|_| bad("the proxy sent no valid client address"))
         }
-        _ => Err(bad("a proxy's first line is not one of the PROXY protocol")),
+        _ => Err(bad("the proxy's first line is not a valid PROXY protocol header")),
     }
 }
 
@@ -144,7 +144,7 @@ async fn read_version_2<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<Opti
         (0x21, 2) if rest.len() >= 36 => Ok(rest.first_chunk::<16>().map(|octets| Ipv6Addr::from(*octets).into())),
         // A socket of the proxy's own machine has no address.
         (0x21, 0 | 3) => Ok(None),
-        _ => Err(bad("a proxy's header is not one of the PROXY protocol")),
+        _ => Err(bad("the proxy's header is not a valid PROXY protocol header")),
     }
 }
 

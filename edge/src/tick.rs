@@ -175,7 +175,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                         }
                     }
                 }
-                Err(error) => tracing::warn!(group = %GroupId(batch.group), %error, "own states are not readable"),
+                Err(error) => {
+                    tracing::warn!(group = %GroupId(batch.group), %error, "cannot decode the players' own states")
+                }
             }
         }
         for moved in &batch.moved {
@@ -256,7 +258,7 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
 }
 
 fn lose<S>(conn: &mut Conn<S>, error: &WsError) -> Vec<Effect> {
-    tracing::debug!(character = conn.own.state().map(|own| own.character), %error, "player: socket lost");
+    tracing::debug!(character = conn.own.state().map(|own| own.character), %error, "player: connection lost");
     let mut effects = Vec::new();
     conn.session.handle_socket_lost(&mut effects);
     effects

@@ -119,7 +119,7 @@ async fn read_request<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<Result
                 return Ok(Ok((request, head.split_off(length))));
             }
             Ok(None) if head.len() <= HEAD_MAX_BYTES => {}
-            Ok(_) => return Ok(Err(No::bad(format!("the head of the request is above {HEAD_MAX_BYTES} bytes")))),
+            Ok(_) => return Ok(Err(No::bad(format!("the request headers exceed {HEAD_MAX_BYTES} bytes")))),
             Err(error) => return Ok(Err(No::bad(error.to_string()))),
         }
     }

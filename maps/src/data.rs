@@ -40,7 +40,7 @@ pub(crate) fn read(data: Node<'_, '_>, tiles: Node<'_, '_>, count: usize) -> Res
         return Ok(found);
     }
     let found = if found.len() > count { "more".to_owned() } else { found.len().to_string() };
-    Err(Lack::Data(format!("there are {found} where there should be {count}")))
+    Err(Lack::Data(format!("expected {count} tiles, found {found}")))
 }
 
 /// `<tile gid="1"/>` for each. One without a number is empty.
@@ -56,7 +56,9 @@ fn csv(text: &str, count: usize) -> Result<Vec<u32>, Lack> {
     }
     // A comma after the last one is what some tools leave.
     let values = text.strip_suffix(',').unwrap_or(text).split(',').map(str::trim).take(count + 1);
-    values.map(|value| value.parse().map_err(|_| Lack::Data(format!("{:?} is no tile", shortened(value))))).collect()
+    values
+        .map(|value| value.parse().map_err(|_| Lack::Data(format!("{:?} is not a tile number", shortened(value)))))
+        .collect()
 }
 
 fn shortened(value: &str) -> String {
@@ -67,7 +69,7 @@ fn shortened(value: &str) -> String {
 fn words(bytes: &[u8]) -> Result<Vec<u32>, Lack> {
     let (words, rest) = bytes.as_chunks::<4>();
     if !rest.is_empty() {
-        return Err(Lack::Data("the last one is cut off".to_owned()));
+        return Err(Lack::Data("the last tile is truncated".to_owned()));
     }
     Ok(words.iter().copied().map(u32::from_le_bytes).collect())
 }

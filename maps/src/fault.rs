@@ -25,7 +25,7 @@ impl fmt::Display for MapError {
         for fault in &self.faults {
             write!(f, "\n  {fault}")?;
         }
-        if self.more { write!(f, "\n  and more of the kind") } else { Ok(()) }
+        if self.more { write!(f, "\n  and more errors") } else { Ok(()) }
     }
 }
 
@@ -61,25 +61,26 @@ impl fmt::Display for Fault {
 pub enum Lack {
     /// The file system refused.
     #[error(
-        "the file cannot be read ({0}); put it where the map looks for it, with the same capital letters in its name"
+        "the file cannot be read ({0}); check that it is at the path the map refers to, including upper and lower case"
     )]
     Unreadable(String),
     /// This file, or all files of the map together.
     #[error(
-        "the files of a map may have {0} MiB together; choose Base64 (zlib compressed) as Tile Layer Format in Map Properties"
+        "the map's files exceed the limit of {0} MiB in total; choose Base64 (zlib compressed) as Tile Layer Format \
+         in Map Properties"
     )]
     TooManyBytes(usize),
     /// The bytes are not what the file declares.
-    #[error("the file is not text in {0}, as it should be by its first bytes; save it in Tiled, or as UTF-8")]
+    #[error("the file is not valid {0}, the encoding that its first bytes indicate; save it in Tiled, or as UTF-8")]
     NotText(&'static str),
     /// A declared encoding that nobody knows.
-    #[error("nobody knows the encoding {0:?} that the first line declares; save the file in Tiled, or as UTF-8")]
+    #[error("the first line declares an unknown encoding {0:?}; save the file in Tiled, or as UTF-8")]
     Encoding(String),
     /// An encoding that is known and not read.
     #[error("the file is in UTF-32; save it in Tiled, or as UTF-8")]
     Utf32,
     /// Not XML, or not all of it.
-    #[error("the file is damaged or cut off ({0}); save it in Tiled again")]
+    #[error("the file is damaged or truncated ({0}); save it in Tiled again")]
     Xml(String),
     /// A document type that defines entities.
     #[error("the file defines XML entities, which Tiled never writes; save it in Tiled again")]
@@ -93,7 +94,9 @@ pub enum Lack {
     #[error("this is Tiled's JSON format; save the map as .tmx, and its tilesets as .tsx")]
     Json,
     /// XML of another kind.
-    #[error("the file holds a <{found}> where a <{expected}> belongs; choose a file that Tiled saved as {expected}")]
+    #[error(
+        "the file has root element <{found}>, expected <{expected}>; choose a file that Tiled saved as a {expected}"
+    )]
     Kind {
         /// The root element that a file of this kind has.
         expected: &'static str,
@@ -101,10 +104,10 @@ pub enum Lack {
         found: String,
     },
     /// Not orthogonal.
-    #[error("the map is {0}; only orthogonal maps can be walked on: draw it anew with Orientation Orthogonal")]
+    #[error("the map is {0}; only orthogonal maps are supported: redraw it with Orientation set to Orthogonal")]
     Orientation(String),
     /// An attribute that Tiled writes is missing, or holds no such number.
-    #[error("<{element}> needs a number in {attribute}, and has {found}; save the file in Tiled again")]
+    #[error("<{element}> needs a number in {attribute}, but has {found}; save the file in Tiled again")]
     Number {
         /// The element.
         element: String,
@@ -115,14 +118,15 @@ pub enum Lack {
     },
     /// The map does not say how large its tiles are.
     #[error(
-        "the map has no property tile_m; add it in Map > Map Properties, as float: the side of a tile in metres, for example 2"
+        "the map has no property tile_m; add it in Map > Map Properties as a float: the side length of a tile in \
+         metres, for example 2"
     )]
     NoScale,
     /// It says so in a way that cannot be used.
     #[error("the property tile_m is {0:?}; it must be a number of metres from 0.7 to 64, written like 1.5")]
     Scale(String),
     /// `solid` is neither yes nor no.
-    #[error("the property solid of {what} is {value:?}; make it a bool, which is checked or not")]
+    #[error("the property solid of {what} is {value:?}; change its type to bool (a checkbox)")]
     Solid {
         /// Tile or layer.
         what: String,
@@ -130,10 +134,13 @@ pub enum Lack {
         value: String,
     },
     /// More classes than the ground can tell apart.
-    #[error("the tilesets have more than 256 classes of tiles; give tiles of one kind the same class")]
+    #[error("the tilesets have more than 256 tile classes; give tiles of the same kind the same class")]
     Classes,
     /// Longer than a ground may be.
-    #[error("{columns} columns and {rows} rows of tiles; 4096 of each are the most, and at least one is needed{}", stray(.infinite))]
+    #[error(
+        "the map has {columns} columns and {rows} rows of tiles; each must be between 1 and 4096{}",
+        stray(.infinite)
+    )]
     Size {
         /// From west to east.
         columns: u64,
@@ -143,24 +150,24 @@ pub enum Lack {
         infinite: bool,
     },
     /// Longer than positions are exact.
-    #[error("the map is {0} m long; 16384 m are the most: make it smaller, or its property tile_m")]
+    #[error("the map is {0} m long; the maximum is 16384 m: make the map smaller, or reduce its tile_m property")]
     Length(f64),
     /// More tiles than are read.
-    #[error("the layers have more than {0} million tiles together; make the map smaller, or join layers")]
+    #[error("the layers have more than {0} million tiles in total; make the map smaller, or merge layers")]
     TooManyTiles(u64),
     /// Groups within groups within groups.
-    #[error("layers are nested more than {0} groups deep; move them further out")]
+    #[error("layers are nested more than {0} groups deep; reduce the nesting")]
     Nested(u32),
     /// Tile data that does not read.
-    #[error("the tiles do not read ({0}); save the map in Tiled again")]
+    #[error("the tile data cannot be decoded ({0}); save the map in Tiled again")]
     Data(String),
     /// Tile data in a way that Tiled does not offer.
-    #[error("the tiles are stored as {0}, which is not known; choose another Tile Layer Format in Map Properties")]
+    #[error("the tiles are stored as {0}, which is not supported; choose another Tile Layer Format in Map Properties")]
     Format(String),
     /// A tile that no tileset has.
     #[error(
         "tile {tile} of {tileset} does not exist, but is drawn {times} times, first at column {column}, row {row}; \
-         draw another there, or bring the tileset's old image back"
+         replace it with another tile, or restore the tileset's old image"
     )]
     UnknownTile {
         /// Its number in the tileset, as Tiled shows it.
@@ -176,8 +183,8 @@ pub enum Lack {
     },
     /// A wall beside the grid.
     #[error(
-        "the layer is shifted by a part of a tile, and has a solid one at column {column}, row {row}: the wall would stand beside \
-         where it is seen; make the layer's offsets multiples of the tile size"
+        "the layer is offset by a fraction of a tile and has a solid tile at column {column}, row {row}: the wall \
+         would not be where it is drawn; make the layer's offsets multiples of the tile size"
     )]
     BetweenTiles {
         /// Column of the first solid tile.
@@ -186,19 +193,20 @@ pub enum Lack {
         row: i64,
     },
     /// No tile layer has a tile.
-    #[error("no tile layer has a tile; objects and images are no ground: draw one on a tile layer")]
+    #[error(
+        "no tile layer has a tile; objects and images do not count as terrain: draw at least one tile on a tile layer"
+    )]
     NoTiles,
     /// Nobody could be anywhere.
-    #[error(
-        "every tile is solid, so there is nowhere to stand; clear the property solid of those that can be walked on"
-    )]
+    #[error("every tile is solid, so there is nowhere to stand; clear the solid property on walkable tiles")]
     NoFreeTile,
     /// A layer of places that the game needs.
     #[error("there is no object on an object layer named {0:?}; add that layer, and a point on it with Insert Point")]
     NoPlace(String),
     /// A place where nobody can stand.
     #[error(
-        "{object} at column {column}, row {row} is in a wall, too close to one, or outside the map; move it to where one can stand"
+        "{object} at column {column}, row {row} is in a wall, too close to one, or outside the map; move it to a \
+         walkable position"
     )]
     InWall {
         /// The object.

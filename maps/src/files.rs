@@ -44,7 +44,7 @@ impl<'a> Files<'a> {
 pub(crate) fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
     // Opening a pipe would wait for somebody to write to it.
     if !std::fs::metadata(path)?.is_file() {
-        return Err(io::Error::other("it is no regular file"));
+        return Err(io::Error::other("not a regular file"));
     }
     let mut bytes = Vec::new();
     File::open(path)?.take(BYTES_MAX as u64).read_to_end(&mut bytes)?;

@@ -96,7 +96,11 @@ impl TiledMap {
     pub fn from_bytes(name: impl AsRef<Path>, map: &[u8], places: &[Places<'_>]) -> Result<Self, MapError> {
         let name = name.as_ref();
         Self::load_with(name, places, &mut |path: &Path| {
-            if path == name { Ok(map.to_owned()) } else { Err(io::Error::other("only the map itself was given")) }
+            if path == name {
+                Ok(map.to_owned())
+            } else {
+                Err(io::Error::other("only the map file itself was provided"))
+            }
         })
     }
 

@@ -75,7 +75,7 @@ pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZero
             Err(error @ (BackupError::Shelf(_) | BackupError::Cut(VerifyError::Call(CallError::Refused { .. })))) => {
                 return Err(error);
             }
-            Err(error) if began.elapsed() < TRY_FOR => tracing::debug!(%error, "backup: once more"),
+            Err(error) if began.elapsed() < TRY_FOR => tracing::debug!(%error, "backup: retrying"),
             ended => break ended?,
         }
         turn += 1;
@@ -122,7 +122,7 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     for state in &mut groups {
         let right = agreed.get(&state.id()).filter(|right| state.has_hash(right.state_hash));
         state.index =
-            right.ok_or_else(|| BackupError::Group(state.id(), "its hash is not the majority's".into()))?.index;
+            right.ok_or_else(|| BackupError::Group(state.id(), "its hash differs from the majority's".into()))?.index;
     }
     let report = judge(&answers);
     let (characters, sound) = (report.characters, report.sound());
@@ -158,12 +158,14 @@ async fn receive(
     let failed = |why: &str| BackupError::Group(group, why.to_owned());
     let (mut chunks, mut world) = (Vec::new(), String::new());
     loop {
-        let piece = timeout(PIECE_WITHIN, pieces.message()).await.map_err(|_| failed("its node sends nothing"))?;
+        let piece = timeout(PIECE_WITHIN, pieces.message())
+            .await
+            .map_err(|_| failed("timed out waiting for data from its node"))?;
         match piece.map_err(|status| failed(status.message()))?.and_then(|piece| piece.piece) {
             Some(Piece::Chunk(chunk)) => chunks.push(shelf.put(&chunk)?),
             Some(Piece::WorldSection(section)) => world = section,
             Some(Piece::StateHash(hash)) => return Ok((GroupState::new(group, hash, chunks), world)),
-            None => return Err(failed("its state breaks off")),
+            None => return Err(failed("its state stream ended early")),
         }
     }
 }

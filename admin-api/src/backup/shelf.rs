@@ -30,11 +30,11 @@ pub enum ShelfError {
     Io(PathBuf, io::Error),
     #[error("{0} is in use by another backup")]
     InUse(PathBuf),
-    #[error("{0} holds no backup")]
+    #[error("{0} contains no backup")]
     Empty(PathBuf),
     #[error("{0} is damaged: {1}")]
     Damaged(PathBuf, String),
-    #[error("{0} has format {1}, and this version reads up to {FORMAT}")]
+    #[error("{0} has format {1}, but this version only supports formats up to {FORMAT}")]
     Newer(PathBuf, u32),
 }
 
@@ -163,14 +163,14 @@ impl Shelf {
     /// A chunk, checked against its name.
     pub fn chunk(&self, name: &str) -> Result<Bytes, ShelfError> {
         if !is_chunk_name(name) {
-            return Err(ShelfError::Damaged(self.folder.clone(), format!("{name:?} is no name of a chunk")));
+            return Err(ShelfError::Damaged(self.folder.clone(), format!("{name:?} is not a valid chunk name")));
         }
         let path = self.folder.join(CHUNKS).join(name);
         let bytes = fs::read(&path).map_err(at(&path))?;
         if name_of(&bytes) == name {
             Ok(bytes.into())
         } else {
-            Err(ShelfError::Damaged(path, "its checksum differs".into()))
+            Err(ShelfError::Damaged(path, "checksum mismatch".into()))
         }
     }
 
@@ -257,7 +257,7 @@ mod tests {
         shelf.keep(NonZeroUsize::new(2).unwrap()).unwrap();
         assert_eq!((shelf.numbers().unwrap(), shelf.check(&second).unwrap()), ([2, 3].into(), 7));
         assert!(matches!(shelf.check(&first), Err(ShelfError::Io(..))));
-        assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("no name of a chunk"));
+        assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("not a valid chunk name"));
         fs::write(shelf.manifest_path(4), r#"{"format": 2}"#).unwrap();
         assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 2))));
     }

@@ -25,19 +25,20 @@ use crate::upgrade::upgrade;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct MapArgs {
-    /// File with the new map: what `map --json` printed, with other edges. Refused when the map was changed since it was printed.
+    /// File with the new map: the output of `map --json`, with edited edges. Rejected if the map has changed since that
+    /// output was printed.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["border", "by"])]
     change: Option<PathBuf>,
-    /// Two regions that share a whole edge. That edge is moved, each time that the command is given.
+    /// Two regions that share a whole edge. The edge moves again each time you run the command.
     #[arg(long, value_name = "REGION,REGION", value_parser = two_regions, requires = "by")]
     border: Option<[RegionId; 2]>,
-    /// How far, in metres: to the east or south, or to the west or north if it is negative.
+    /// Distance in metres: positive moves east or south, negative moves west or north.
     #[arg(long, value_name = "METRES", requires = "border", allow_negative_numbers = true)]
     by: Option<f32>,
-    /// How long to wait for regions to take a new map, in seconds.
+    /// How long to wait for regions to apply the new map, in seconds.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3600))]
     timeout_s: u64,
-    /// Why, for the audit.
+    /// Reason to record in the audit log.
     #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
     reason: String,
 }
@@ -45,7 +46,7 @@ pub(super) struct MapArgs {
 /// Two region numbers with a comma between them.
 fn two_regions(text: &str) -> Result<[RegionId; 2], String> {
     let numbers = text.split_once(',').and_then(|(a, b)| Some([a.trim().parse().ok()?, b.trim().parse().ok()?]));
-    numbers.map(|numbers| numbers.map(RegionId)).ok_or_else(|| "two regions are written 5,6".to_owned())
+    numbers.map(|numbers| numbers.map(RegionId)).ok_or_else(|| "expected two region numbers, such as 5,6".to_owned())
 }
 
 /// Refuses a reason that the audit log would refuse, while nothing is changed yet.

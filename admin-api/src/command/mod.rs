@@ -40,13 +40,13 @@ pub enum CommandError {
     #[error(transparent)]
     Endpoint(#[from] EndpointError),
     /// A region was not moved.
-    #[error("not moved: {0}")]
+    #[error("cannot move the region: {0}")]
     Move(#[from] MoveError),
     /// A region did not go on.
-    #[error("not skipped: {0}")]
+    #[error("cannot skip the entry: {0}")]
     Skip(#[from] SkipError),
     /// Not all characters were made.
-    #[error("not all were made: {0}")]
+    #[error("not all characters were created: {0}")]
     Seed(#[from] SeedError),
     /// There is no map, or it was not changed.
     #[error(transparent)]
@@ -58,16 +58,16 @@ pub enum CommandError {
     #[error(transparent)]
     Operate(#[from] OperateError),
     /// There is no new backup.
-    #[error("no backup was made: {0}")]
+    #[error("no backup was created: {0}")]
     Backup(#[from] BackupError),
     /// A key or a ticket cannot be made.
-    #[error("the system gives no random numbers")]
+    #[error("the system random number generator failed")]
     NoEntropy,
     /// There is no verdict.
     #[error("could not verify: {0}")]
     Verify(#[from] VerifyError),
     /// The output is closed.
-    #[error("cannot write the answer: {0}")]
+    #[error("cannot write the output: {0}")]
     Output(#[from] std::io::Error),
 }
 
@@ -82,8 +82,10 @@ pub enum Outcome {
 
 /// Arguments of `marchland verify`.
 #[derive(Clone, Debug, Args)]
-#[command(after_help = "Example:\n  marchland verify --ready-file r.json --json\n\n\
-    Exit code 0: replicas agree, no item is missing or doubled. 1: something is wrong, or a replica did not answer.")]
+#[command(after_help = "Example:\n  \
+    marchland verify --ready-file r.json --json\n\n\
+    Exit code 0: replicas agree, no item is missing or duplicated. 1: something is wrong, or a replica did not \
+    respond.")]
 pub struct VerifyArgs {
     #[command(flatten)]
     endpoint: EndpointArgs,
@@ -112,18 +114,18 @@ pub struct AdminArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum AdminCommand {
-    /// Is my world well? One answer for all nodes; where something is wrong, its cause and what to do.
-    #[command(
-        after_help = "Examples:\n  marchland admin --ready-file r.json health\n  marchland admin --ready-file r.json health --json\n\n\
-        Exit code 0: well. 1: something needs a person, or a node does not answer."
-    )]
+    /// Check the health of all nodes, and show the cause and remedy of each problem.
+    #[command(after_help = "Examples:\n  \
+        marchland admin --ready-file r.json health\n  \
+        marchland admin --ready-file r.json health --json\n\n\
+        Exit code 0: healthy. 1: something needs attention, or a node is not responding.")]
     Health,
-    /// The cluster as a whole.
+    /// Inspect the cluster.
     Cluster {
         #[command(subcommand)]
         command: ClusterCommand,
     },
-    /// Characters.
+    /// Manage characters.
     Character {
         #[command(subcommand)]
         command: CharacterCommand,
@@ -136,52 +138,56 @@ enum AdminCommand {
     /// Nodes: list, add, drain, remove, replace.
     #[command(subcommand)]
     Node(NodeCommand),
-    /// Write one cut of the whole world into a folder, while people play. `marchland restore` brings it back.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json backup --out backups\n\n\
-        Exit code 0: written and checked. 1: not written, or written of a world that is not sound.")]
+    /// Back up a consistent cut of the whole world to a folder while it is running. Use `marchland restore` to restore
+    /// it.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json backup --out backups\n\n\
+        Exit code 0: written and checked. 1: not written, or written but the world is not sound.")]
     Backup {
-        /// The folder. What earlier backups in it have is not written again.
+        /// Backup folder. Data that earlier backups in this folder already contain is not written again.
         #[arg(long, value_name = "DIR")]
         out: PathBuf,
-        /// Afterwards, remove all but so many of the newest backups.
+        /// After the backup, keep only the newest COUNT backups.
         #[arg(long, value_name = "COUNT")]
         keep: Option<NonZeroUsize>,
     },
-    /// Changes that run or have run: who ordered what, why, and how far it is.
+    /// Inspect running and past operations: requester, change, reason and progress.
     #[command(subcommand)]
     Operation(OperationCommand),
-    /// Splits, merges and moves regions by their load.
+    /// Control the balancer, which splits, merges and moves regions based on load.
     #[command(subcommand)]
     Balancer(BalancerCommand),
-    /// The page `/` and the HTTP API.
+    /// Manage access to the dashboard (`/`) and the HTTP API.
     #[command(subcommand)]
     Dashboard(DashboardCommand),
-    /// The world as a whole.
+    /// Manage the world.
     World {
         #[command(subcommand)]
         command: WorldCommand,
     },
-    /// Which ground each region has. With `--change` or `--border`, give the regions other ground, together the same as before, and wait
-    /// until all of them go by it. Players keep their connections.
-    #[command(after_help = "Examples:\n  marchland admin --ready-file r.json map --border 5,6 --by 40\n  \
+    /// Show the area of each region. With `--change` or `--border`, move the borders and wait until every region has
+    /// applied the new map. The total area must stay the same. Players stay connected.
+    #[command(after_help = "Examples:\n  \
+        marchland admin --ready-file r.json map --border 5,6 --by 40\n  \
         marchland admin --ready-file r.json map --json > map.json\n  \
         marchland admin --ready-file r.json map --change map.json\n\n\
-        Exit code 0: every region goes by the new map. 1: not changed, or it is not known, or some regions take it later.")]
+        Exit code 0: every region uses the new map. 1: not changed, outcome unknown, or some regions are pending.")]
     Map(MapArgs),
 }
 
 #[derive(Clone, Debug, Subcommand)]
 enum WorldCommand {
-    /// Give a world that runs the rules and the content of another build. At least one node must run that build, started with
-    /// `--await-rules`. It tries its rules on a copy of every region first; then one region after the other stands still for a moment and
-    /// goes on with them. Players keep their connections.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json world upgrade --json\n\n\
-        Exit code 0: every region has the new rules. 1: nothing was changed, or some regions went on with the old ones.")]
+    /// Upgrade a running world to the rules and content of another build. At least one node must be running that build,
+    /// started with `--await-rules`. The new rules are first tested on a copy of every region; then each region in turn
+    /// pauses briefly and resumes with them. Players stay connected.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json world upgrade --json\n\n\
+        Exit code 0: every region has the new rules. 1: nothing was changed, or some regions kept the old rules.")]
     Upgrade {
-        /// A node with the wanted build. Needed when nodes run several builds that the world might mean.
+        /// A node that runs the target build. Required when the nodes run more than one candidate build.
         #[arg(long, value_name = "NODE")]
         like: Option<u32>,
-        /// Why, for the audit.
+        /// Reason to record in the audit log.
         #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
         reason: String,
     },
@@ -189,14 +195,15 @@ enum WorldCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 enum CharacterCommand {
-    /// Make many characters that are logged out, for tests of size. Character n is called PREFIXn, and so is its account.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json character seed --count 1000000\n\n\
-        Exit code 0: all were made. 1: not all, and those that were stay.")]
+    /// Create logged-out characters in bulk, for scale tests. Character n and its account are both named PREFIXn.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json character seed --count 1000000\n\n\
+        Exit code 0: all characters were created. 1: not all were created; any that were are kept.")]
     Seed {
-        /// How many.
+        /// Number of characters to create.
         #[arg(long, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
         count: u64,
-        /// Beginning of their names: ASCII letters.
+        /// Name prefix (ASCII letters).
         #[arg(long, default_value = "sleeper")]
         prefix: String,
     },
@@ -206,34 +213,36 @@ enum CharacterCommand {
 enum RegionCommand {
     #[command(flatten)]
     Shape(ShapeCommand),
-    /// Have another node own a region. It stands still for a moment, and players keep their connections.
-    /// With --reason, --key, --dry-run or --no-wait the directory carries it out. Without, the owner is told directly.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json region move --region 1 --to 3\n\n\
-        Exit code 0: that node owns it. 1: it does not, or it is not known.")]
+    /// Transfer ownership of a region to another node. The region pauses briefly, and players stay connected. With
+    /// --reason, --key, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request goes
+    /// directly to the owner.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json region move --region 1 --to 3\n\n\
+        Exit code 0: the target node owns the region. 1: it does not, or the outcome is unknown.")]
     Move {
-        /// The region's number.
+        /// Region number.
         #[arg(long)]
         region: u32,
-        /// The node that is to own it; any other than now unless given.
+        /// Target node. Defaults to any node other than the current owner.
         #[arg(long)]
         to: Option<u32>,
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// Have a region that halts at an entry go on without it. What the entry brought has no effect: commands are answered `Internal`,
-    /// messages are set aside. It cannot be taken back.
-    #[command(
-        after_help = "Example:\n  marchland admin --ready-file r.json region skip-entry --region 1 --index 4711 --reason 'panics'\n\n\
-        Which entry it is, `cluster status` says. Exit code 0: skipped, and the region went on. 1: not skipped, or it is not known."
-    )]
+    /// Skip the log entry at which a region is halted. The entry has no effect: its commands fail with `Internal`, and
+    /// its messages become dead letters. This cannot be undone.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json region skip-entry --region 1 --index 4711 --reason 'panics'\n\n\
+        `cluster status` shows the entry's index.\n\
+        Exit code 0: skipped, and the region resumed. 1: not skipped, or the outcome is unknown.")]
     SkipEntry {
-        /// The region's number.
+        /// Region number.
         #[arg(long)]
         region: u32,
-        /// The entry at which it halts.
+        /// Index of the entry at which the region is halted.
         #[arg(long)]
         index: u64,
-        /// Why, for the audit; at most 256 bytes are kept.
+        /// Reason to record in the audit log; truncated to 256 bytes.
         #[arg(long, default_value = "")]
         reason: String,
     },
@@ -241,31 +250,33 @@ enum RegionCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 enum ClusterCommand {
-    /// Every node and replica: roles, terms, ticks, what is applied and what is durable.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json cluster status\n\n\
-        Exit code 0: every node answered and is ready. 1: one is not.")]
+    /// Show every node and replica: roles, terms, ticks, and applied and durable indexes.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json cluster status\n\n\
+        Exit code 0: every node responded and is ready. 1: at least one node is unreachable or not ready.")]
     Status,
 }
 
-/// Which cluster, and as whom. Secrets are read from files, never from the command line.
+/// Cluster address and credentials. Secrets are read from files, never from the command line.
 #[derive(Clone, Debug, Args)]
 struct EndpointArgs {
-    /// File that `marchland up --ready-file` wrote.
+    /// File written by `marchland up --ready-file`.
     #[arg(long, value_name = "PATH", required_unless_present = "endpoint", conflicts_with = "endpoint")]
     ready_file: Option<PathBuf>,
-    /// World of the ready file. Needed when there are several; the status of the cluster is that of all of them.
+    /// World to use from the ready file. Required if there are several, except that `cluster status` and `health` cover
+    /// all worlds by default.
     #[arg(long, value_name = "NAME", requires = "ready_file", conflicts_with = "endpoint")]
     world: Option<String>,
-    /// Cluster address of a node; once for each node, all of one world.
+    /// Cluster address of a node. Repeat for each node; all must belong to the same world.
     #[arg(long, value_name = "HOST:PORT", requires_all = ["authority", "certificate", "key", "token_file"])]
     endpoint: Vec<String>,
-    /// Certificate of the cluster's authority, PEM.
+    /// Cluster CA certificate (PEM).
     #[arg(long, value_name = "PATH", requires = "endpoint")]
     authority: Option<PathBuf>,
-    /// Certificate with the role `admin`, PEM.
+    /// Client certificate with the `admin` role (PEM).
     #[arg(long, value_name = "PATH", requires = "endpoint")]
     certificate: Option<PathBuf>,
-    /// Its key, PEM.
+    /// Private key of the client certificate (PEM).
     #[arg(long, value_name = "PATH", requires = "endpoint")]
     key: Option<PathBuf>,
     /// File with the admin token.
@@ -448,9 +459,9 @@ mod tests {
         let region = |region, min_x, max_x| RegionGround { region, min_x, min_z: -0.5, max_x, max_z: 100.0 };
         let mut map = WorldMap { epoch: 3, waiting: 0, regions: vec![region(1, 0.0, 40.1), region(2, 40.1, 80.0)] };
         let text = ground(&map);
-        assert!(text.contains("40.1") && text.ends_with("\nmap epoch 3: every region goes by it\n"), "{text}");
+        assert!(text.contains("40.1") && text.ends_with("\nmap epoch 3: applied by every region\n"), "{text}");
         map.waiting = 2;
-        assert!(ground(&map).ends_with("2 regions have not taken it yet, but will\n"));
+        assert!(ground(&map).ends_with("still pending in 2 regions\n"));
         let json = serde_json::to_string(&map).unwrap();
         let first =
             r#"{"epoch":3,"waiting":2,"regions":[{"region":1,"min_x":0.0,"min_z":-0.5,"max_x":40.1,"max_z":100.0},"#;

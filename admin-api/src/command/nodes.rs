@@ -14,18 +14,19 @@ use crate::operations::{self, MemberView, Membership};
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum NodeCommand {
-    /// The world's nodes, and those that run and could be added.
+    /// List the world's nodes, and running nodes that can be added.
     List,
-    /// Give a node a replica of every group, and then a vote. It must run, with `join = true`. Also undoes a drain.
+    /// Add a node: give it a replica of every group, then make it a voter. The node must be running with `join = true`.
+    /// Also undoes a drain.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json node add 4")]
     Add {
         node: NonZeroU32,
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// Take regions, players and votes off a node, until it is safe to stop. Three nodes must be left.
+    /// Move regions, players and votes off a node so that it is safe to stop. At least three nodes must remain.
     Drain(Leaver),
-    /// Drain a node, and take it off the list. It need not run.
+    /// Drain a node and remove it from the world. The node does not have to be running.
     Remove(Leaver),
     /// Add a node, and then remove another one.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json node replace 3 --with 4")]
@@ -41,7 +42,7 @@ pub(super) enum NodeCommand {
 #[derive(Clone, Debug, Args)]
 pub(super) struct Leaver {
     node: NonZeroU32,
-    /// Do it although its zone is left without a replica, and another zone has several.
+    /// Proceed even if this leaves the node's zone without a replica while another zone has several.
     #[arg(long)]
     ignore_zones: bool,
     #[command(flatten)]
@@ -72,7 +73,7 @@ fn listed(nodes: &[MemberView]) -> String {
     let mut zones = BTreeMap::<&str, usize>::new();
     for node in nodes {
         let [led, players] =
-            [node.regions_led, node.players].map(|n| if node.answers { n.to_string() } else { "no answer".into() });
+            [node.regions_led, node.players].map(|n| if node.answers { n.to_string() } else { "no response".into() });
         rows.add_row([
             &node.node.to_string(),
             &format!("{:?}", node.state).to_lowercase(),
@@ -86,5 +87,5 @@ fn listed(nodes: &[MemberView]) -> String {
     let voters: usize = zones.values().sum();
     let vital = zones.iter().filter(|(zone, count)| !zone.is_empty() && **count * 2 >= voters);
     let warnings: String = vital.map(|(zone, _)| format!("; the world stops if zone {zone:?} fails")).collect();
-    format!("{rows}\n\n{voters} with a vote, {} needed{warnings}\n", voters / 2 + 1)
+    format!("{rows}\n\n{voters} voting, quorum is {}{warnings}\n", voters / 2 + 1)
 }

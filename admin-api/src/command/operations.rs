@@ -29,43 +29,43 @@ pub(super) struct OrderArgs {
     /// Show what would be done, and change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// Why, for the audit.
+    /// Reason to record in the audit log.
     #[arg(long)]
     reason: Option<String>,
-    /// A name for this order. Given again, the command shows the first operation and begins no other.
+    /// Idempotency key. Repeating a command with the same key shows the original operation instead of starting another.
     #[arg(long)]
     key: Option<String>,
-    /// End when the order is recorded. The operation goes on in any case.
+    /// Exit as soon as the request is recorded. The operation continues either way.
     #[arg(long)]
     no_wait: bool,
 }
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum ShapeCommand {
-    /// Every region with its ground, owner and load.
+    /// List every region with its area, owner and load.
     List,
-    /// Give a part of a region's ground to another region. Without a line, divide the load evenly.
+    /// Split off part of a region's area into another region. Without --x or --z, divide the load evenly.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json region split --region 1 --x 96 --dry-run")]
     Split {
-        /// The region's number. It keeps the western or northern part.
+        /// Region to split. It keeps the western or northern part.
         #[arg(long)]
         region: u32,
-        /// A line from north to south, so many metres east.
+        /// Split along a north-south line, this many metres east.
         #[arg(long, conflicts_with = "z", allow_negative_numbers = true)]
         x: Option<f32>,
-        /// A line from west to east, so many metres south.
+        /// Split along a west-east line, this many metres south.
         #[arg(long, allow_negative_numbers = true)]
         z: Option<f32>,
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// Give all of a region's ground to a neighbour with which it shares a whole edge.
+    /// Merge a region into a neighbour with which it shares a whole edge.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json region merge --region 2 --into 1")]
     Merge {
-        /// The region that leaves the map.
+        /// Region to remove from the map.
         #[arg(long)]
         region: u32,
-        /// The region that stays.
+        /// Region that takes over its area.
         #[arg(long)]
         into: u32,
         #[command(flatten)]
@@ -75,20 +75,20 @@ pub(super) enum ShapeCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum OperationCommand {
-    /// The newest operations: the audit log.
+    /// List the most recent operations (the audit log).
     List {
-        /// How many.
+        /// Number of operations to list.
         #[arg(long, default_value_t = 20, value_parser = value_parser!(u32).range(1..=i64::from(PAGE_MAX)))]
         count: u32,
-        /// Begin with this one instead of the newest.
+        /// Start at this operation instead of the newest.
         #[arg(long, value_name = "ID")]
         up_to: Option<u64>,
     },
-    /// One operation, with the regions before and after.
+    /// Show one operation, with the regions before and after.
     Show { id: u64 },
-    /// Wait for an operation's end. Exit code 0: done. 1: failed, cancelled, or still running after an hour.
+    /// Wait for an operation to finish. Exit code 0: done. 1: failed, cancelled, or still running after an hour.
     Watch { id: u64 },
-    /// Cancel an operation that has not changed the map yet, or a change of nodes.
+    /// Cancel a membership change, or an operation that has not changed the map yet.
     Cancel {
         id: u64,
         #[command(flatten)]
@@ -98,41 +98,41 @@ pub(super) enum OperationCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum BalancerCommand {
-    /// Its settings, and what it would do next or why nothing.
+    /// Show the balancer's settings, and its next action or why it is idle.
     Status,
-    /// Change its settings.
+    /// Change the balancer's settings.
     #[command(group = ArgGroup::new("settings").args(["mode", "players_max"]).required(true).multiple(true))]
     Set {
-        /// Whether it acts.
+        /// Whether the balancer is off, only suggests changes, or applies them.
         #[arg(long, value_enum)]
         mode: Option<Mode>,
-        /// A region with more players is split.
+        /// Split regions that have more players than this.
         #[arg(long)]
         players_max: Option<u32>,
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// Have it do nothing for a while. It resumes by itself.
+    /// Pause the balancer. It resumes automatically.
     Pause {
-        /// Such as 30s, 10m, 2h or 1d.
+        /// Duration, such as 30s, 10m, 2h or 1d.
         #[arg(value_name = "TIME", value_parser = seconds)]
         pause_s: u32,
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// End a pause.
+    /// Resume a paused balancer.
     Resume(OrderArgs),
 }
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum DashboardCommand {
-    /// Make a ticket with your name and role, for the dashboard and the HTTP API. It replaces your last one.
+    /// Create a ticket with your name and role, for the dashboard and the HTTP API. It replaces your previous ticket.
     SignIn {
-        /// How long it lasts.
+        /// Lifetime of the ticket, in minutes.
         #[arg(long, default_value_t = 60, value_parser = value_parser!(u32).range(1..=i64::from(MINUTES_MAX)))]
         minutes: u32,
     },
-    /// End your ticket.
+    /// Revoke your ticket.
     SignOut,
 }
 
@@ -141,7 +141,7 @@ fn seconds(text: &str) -> Result<u32, &'static str> {
     [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)]
         .into_iter()
         .find_map(with)
-        .ok_or("a time is written 30s, 10m, 2h or 1d")
+        .ok_or("expected a duration such as 30s, 10m, 2h or 1d")
 }
 
 /// 128 bits in hex.
@@ -302,7 +302,7 @@ fn one(operation: &OperationView) -> String {
 }
 
 fn audit(operations: &[OperationView]) -> String {
-    let mut rows = table(&["id", "ordered", "what", "state", "by", "reason"]);
+    let mut rows = table(&["id", "requested", "change", "state", "by", "reason"]);
     for each in operations {
         rows.add_row([&each.id.to_string(), &when(each), &each.what, &progress(each), &each.actor, &each.reason]);
     }
@@ -310,7 +310,7 @@ fn audit(operations: &[OperationView]) -> String {
 }
 
 fn regions(world: &WorldView) -> String {
-    let mut rows = table(&["region", "ground", "owner", "players", "entities", "step", "entry", "load"]);
+    let mut rows = table(&["region", "area", "owner", "players", "entities", "step", "entry", "load"]);
     for region in &world.regions {
         rows.add_row([
             region.ground.region.to_string(),

@@ -61,14 +61,14 @@ pub(super) fn made(seeded: &Seeded) -> String {
 pub(super) fn renewed(upgraded: &Upgraded) -> String {
     let Upgraded { rules, regions, changed, longest_still_ms, kept, .. } = upgraded;
     let mut text = match (changed, kept.len()) {
-        (0, 0) => format!("all {regions} regions have rules {rules} already\n"),
+        (0, 0) => format!("all {regions} regions already have rules {rules}\n"),
         _ => format!(
-            "{changed} of {regions} regions got rules {rules}; none stood still for more than {longest_still_ms} ms\n"
+            "{changed} of {regions} regions upgraded to rules {rules}; the longest pause was {longest_still_ms} ms\n"
         ),
     };
     for region in kept {
         // Writing to a String cannot fail.
-        let _ = writeln!(text, "{} went on with the rules that it had: {}", region.group, region.reason);
+        let _ = writeln!(text, "{} kept its old rules: {}", region.group, region.reason);
     }
     text
 }
@@ -76,13 +76,15 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
 /// A region that was moved, for people.
 pub(super) fn went(moved: &Moved) -> String {
     let Moved { group, from, to } = moved;
-    format!("{group} is owned by node {to}, and was by node {from}\n")
+    format!("{group} is owned by node {to} (previously node {from})\n")
 }
 
 /// A skipped entry for people.
 pub(super) fn told(skipped: &Skipped) -> String {
     let Skipped { group, index, order_index, tick, node } = skipped;
-    format!("{group} skipped entry {index} by the order in entry {order_index}, and is at tick {tick} (node {node})\n")
+    format!(
+        "{group} skipped entry {index} (skip recorded in entry {order_index}) and is at tick {tick} (node {node})\n"
+    )
 }
 
 /// A world's regions for people.
@@ -93,9 +95,9 @@ pub(super) fn ground(map: &WorldMap) -> String {
         rows.add_row([ground.region.to_string()].into_iter().chain(edges));
     }
     let waiting = match map.waiting {
-        0 => "every region goes by it".to_owned(),
-        1 => "1 region has not taken it yet, but will".to_owned(),
-        several => format!("{several} regions have not taken it yet, but will"),
+        0 => "applied by every region".to_owned(),
+        1 => "still pending in 1 region".to_owned(),
+        several => format!("still pending in {several} regions"),
     };
     format!("{rows}\n\nmap epoch {}: {waiting}\n", map.epoch)
 }
@@ -114,10 +116,10 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
         "divergent",
         "items",
         "duplicated",
-        "missing",
+        "missing items",
         "unexplained",
         "in two places",
-        "nowhere",
+        "missing characters",
     ]);
     rows.add_row([
         report.regions,
@@ -139,7 +141,7 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
     for (what, ids) in [
         ("items present more than once", &report.duplicated_item_ids),
         ("characters present more than once", &report.doubled_character_ids),
-        ("characters that are nowhere", &report.missing_character_ids),
+        ("missing characters", &report.missing_character_ids),
     ] {
         if !ids.is_empty() {
             let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
@@ -170,7 +172,7 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
         let _ = writeln!(text, "\n{whose}{}\n    {}", told.cause, told.remedy);
     }
     if health.findings.len() > FINDINGS_MAX {
-        let _ = writeln!(text, "\n… and {} more, which --json shows", health.findings.len() - FINDINGS_MAX);
+        let _ = writeln!(text, "\n… and {} more; use --json to see all", health.findings.len() - FINDINGS_MAX);
     }
     text
 }
@@ -183,7 +185,7 @@ pub(super) fn overview(view: &ClusterView) -> String {
     ]);
     for NodeAnswer { address, status, error } in &view.nodes {
         let Some(status) = status else {
-            let error = error.as_deref().unwrap_or("no answer");
+            let error = error.as_deref().unwrap_or("no response");
             nodes.add_row(["?", address, error, "", "", ""]);
             continue;
         };
@@ -211,8 +213,8 @@ pub(super) fn overview(view: &ClusterView) -> String {
             let halted = format!("HALTED at entry {}: {}", group.halted_index, group.halted_because);
             remarks.extend((group.halted_index != 0).then_some(halted.as_str()));
             let counts = [
-                (group.panics, "panics of rules"),
-                (group.dead_letters, "set aside"),
+                (group.panics, "rule panics"),
+                (group.dead_letters, "dead letters"),
                 (group.skipped_entries, "entries skipped"),
             ];
             let counts: Vec<String> =

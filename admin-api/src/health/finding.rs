@@ -278,30 +278,30 @@ impl Finding {
             Self::Starts { .. } => "the node has not started yet".into(),
             Self::NoMajority { groups, .. } => format!("no majority: {groups}"),
             Self::Failed { group, .. } => format!("{group} stopped on this node"),
-            Self::Halted { group, entry, .. } => format!("{group} halts at entry {entry}"),
+            Self::Halted { group, entry, .. } => format!("{group} is halted at entry {entry}"),
             Self::Diverged { groups } => format!("a replica differs from the others: {groups}"),
             Self::Rebuilding { groups } => format!("a replica is being rebuilt: {groups}"),
-            Self::Unregistered => "the directory does not know this node yet".into(),
+            Self::Unregistered => "this node is not registered with the directory yet".into(),
             Self::Outside => "the node is drained, removed, or not added yet".into(),
             Self::NotBegun { groups } => format!("no tick yet: {groups}"),
-            Self::StandsStill { groups, .. } => format!("no tick for some seconds: {groups}"),
+            Self::StandsStill { groups, .. } => format!("no tick for several seconds: {groups}"),
             Self::NobodyHasRules { groups } => format!("no node has the rules of {groups}"),
             Self::AwaitsRules { groups, .. } => format!("the node waits for other rules: {groups}"),
-            Self::CutOff { .. } => "the edge reaches no owner".into(),
-            Self::CertificateEnded { certificate, .. } => format!("a certificate has ended: {}", certificate.key()),
+            Self::CutOff { .. } => "the edge cannot reach any region owner".into(),
+            Self::CertificateEnded { certificate, .. } => format!("a certificate has expired: {}", certificate.key()),
             Self::CertificateNotYet { certificate, .. } => {
-                format!("a certificate does not count yet: {}", certificate.key())
+                format!("a certificate is not valid yet: {}", certificate.key())
             }
-            Self::CertificateEnds { certificate, .. } => format!("a certificate ends soon: {}", certificate.key()),
+            Self::CertificateEnds { certificate, .. } => format!("a certificate expires soon: {}", certificate.key()),
             Self::RealmAway => "the realm has no majority".into(),
-            Self::Silent { .. } => "a node does not answer".into(),
-            Self::Unreached { peers, .. } => format!("no answer from {}", numbered(peers)),
+            Self::Silent { .. } => "a node is not responding".into(),
+            Self::Unreached { peers, .. } => format!("no response from {}", numbered(peers)),
             Self::Behind { groups, .. } => format!("a replica is far behind: {groups}"),
             Self::ClockOff { .. } => "a clock is wrong".into(),
             Self::DiskFull { .. } => "the disk is full".into(),
             Self::DiskLow { .. } => "the disk is nearly full".into(),
             Self::DescriptorsLow { .. } => "nearly all file descriptors are in use".into(),
-            Self::Rot { .. } => "stored data has rotted".into(),
+            Self::Rot { .. } => "stored data is corrupt".into(),
             Self::NotReady { .. } => "the node is not ready".into(),
         }
     }
@@ -310,45 +310,46 @@ impl Finding {
     #[must_use]
     pub fn cause(&self) -> String {
         match self {
-            Self::Starts { waits_for } => format!("the node has not started yet: it waits for {waits_for}"),
+            Self::Starts { waits_for } => format!("the node has not started yet: waiting for {waits_for}"),
             Self::NoMajority { groups, for_ms } => {
                 let since = for_ms.map_or_else(String::new, |ms| format!(", for {}", time(ms)));
-                format!("{groups}: no leader that a majority of the replicas follows{since}")
+                format!("{groups}: no leader backed by a majority of replicas{since}")
             }
             Self::Failed { group, reason } => format!("{group} stopped: {reason}"),
-            Self::Halted { group, entry, reason } => format!("{group} halts at entry {entry}: {reason}"),
-            Self::Diverged { groups } => format!("{groups}: the state here is not that of the other replicas"),
+            Self::Halted { group, entry, reason } => format!("{group} is halted at entry {entry}: {reason}"),
+            Self::Diverged { groups } => format!("{groups}: this replica's state differs from the others"),
             Self::Rebuilding { groups } => format!("{groups}: being rebuilt from a peer"),
             Self::Unregistered | Self::Outside => self.summary(),
             Self::NotBegun { groups } => format!("{groups}: no tick since the node started"),
             Self::StandsStill { groups, for_ms } => format!("{groups}: no tick for {}", time(*for_ms)),
             Self::NobodyHasRules { groups } => {
-                format!("{groups}: no tick, because no node that runs has the rules of the world")
+                format!("{groups}: no tick, because no running node has the world's rules")
             }
             Self::AwaitsRules { groups, refused } => {
-                let why = refused.as_ref().map_or_else(String::new, |why| format!("; its rules were tried, and {why}"));
-                format!("{groups}: the node's build has other rules than the world{why}")
+                let why =
+                    refused.as_ref().map_or_else(String::new, |why| format!("; switching to its rules failed: {why}"));
+                format!("{groups}: the rules in this node's build differ from the world's{why}")
             }
             Self::CutOff { for_ms } => match for_ms {
-                Some(ms) => format!("the edge has heard no owner for {}", time(*ms)),
-                None => "the edge has reached no node since it started".into(),
+                Some(ms) => format!("the edge has not heard from any region owner for {}", time(*ms)),
+                None => "the edge has not reached any node since it started".into(),
             },
             Self::CertificateEnded { certificate, ago_ms } => {
-                format!("the certificate in {} ended {} ago", certificate.key(), time(*ago_ms))
+                format!("the certificate in {} expired {} ago", certificate.key(), time(*ago_ms))
             }
             Self::CertificateNotYet { certificate, in_ms } => {
-                format!("the certificate in {} counts only in {}", certificate.key(), time(*in_ms))
+                format!("the certificate in {} is not valid for another {}", certificate.key(), time(*in_ms))
             }
             Self::CertificateEnds { certificate, in_ms } => {
-                format!("the certificate in {} ends in {}", certificate.key(), time(*in_ms))
+                format!("the certificate in {} expires in {}", certificate.key(), time(*in_ms))
             }
             Self::RealmAway => {
-                "the realm has no majority: worlds go on, but no lost data folder can be replaced".into()
+                "the realm has no majority: worlds keep running, but lost data folders cannot be replaced".into()
             }
-            Self::Silent { address, reason } => format!("the node at {address} does not answer: {reason}"),
-            Self::Unreached { peers, for_ms } => format!("no answer from {} for {}", numbered(peers), time(*for_ms)),
+            Self::Silent { address, reason } => format!("the node at {address} is not responding: {reason}"),
+            Self::Unreached { peers, for_ms } => format!("no response from {} for {}", numbered(peers), time(*for_ms)),
             Self::Behind { groups, entries: 0 } => {
-                format!("{groups}: the replica here applies nothing, while others go on")
+                format!("{groups}: this replica is not applying entries, but the others are")
             }
             Self::Behind { groups, entries } => format!("{groups}: {entries} entries behind the other replicas"),
             Self::ClockOff { ahead_ms } => {
@@ -356,15 +357,15 @@ impl Finding {
                 format!("the clock is {} {way} the other nodes' clocks", time(ahead_ms.unsigned_abs()))
             }
             Self::DiskFull { free_bytes } => {
-                format!("the disk of the data folder has {} free: the node takes no new work", size(*free_bytes))
+                format!("the data folder's disk has {} free: the node is not accepting new work", size(*free_bytes))
             }
             Self::DiskLow { free_bytes, reserve_bytes } => {
                 let (free, reserve) = (size(*free_bytes), size(*reserve_bytes));
-                format!("the disk of the data folder has {free} free, less than storage.reserve_mb ({reserve})")
+                format!("the data folder's disk has {free} free, less than storage.reserve_mb ({reserve})")
             }
             Self::DescriptorsLow { open, limit } => format!("{open} of {limit} file descriptors are in use"),
             Self::Rot { times } => {
-                format!("what was stored well had changed on the disk, {times} times since the node started")
+                format!("data corruption was detected on disk {times} times since the node started")
             }
             Self::NotReady { reason } => reason.clone(),
         }
@@ -375,56 +376,74 @@ impl Finding {
     pub fn remedy(&self) -> String {
         match self {
             Self::Starts { .. } => {
-                "Start the nodes that it waits for. A new world needs all of its nodes once, later a majority.".into()
+                "Start the nodes that it is waiting for. A new world needs all of its nodes to bootstrap; after \
+                 that, a majority is enough."
+                    .into()
             }
-            Self::NoMajority { .. } => "Start the nodes that are away, or repair the network between them.".into(),
-            Self::Failed { .. } => "Restart the node. If it comes again, keep the data folder and report it.".into(),
+            Self::NoMajority { .. } => "Start the nodes that are down, or repair the network between them.".into(),
+            Self::Failed { .. } => "Restart the node. If it happens again, keep the data folder and report it.".into(),
             Self::Halted { group, entry, .. } if group.kind() == Some(GroupKind::Region) => {
                 let region = group.serial();
                 format!(
-                    "Run a build with the mistake corrected on all nodes, or go on without the entry: \
-                     marchland admin … region skip-entry --region {region} --index {entry}"
+                    "Run a build that fixes the bug on all nodes, or skip the entry: marchland admin … region \
+                     skip-entry --region {region} --index {entry}"
                 )
             }
             Self::Halted { .. } => "Run a build that can apply the entry, on all nodes.".into(),
-            Self::Diverged { .. } => "None if a majority of the nodes is there: the replica is rebuilt by itself.".into(),
-            Self::Rebuilding { .. } => "Wait. If it lasts, start the nodes that are away.".into(),
-            Self::Unregistered => "Wait. If it lasts, start the nodes that are away.".into(),
+            Self::Diverged { .. } => {
+                "No action is needed if a majority of nodes is up: the replica is rebuilt automatically.".into()
+            }
+            Self::Rebuilding { .. } => "Wait. If it persists, start the nodes that are down.".into(),
+            Self::Unregistered => "Wait. If it persists, start the nodes that are down.".into(),
             Self::Outside => "Stop it, or add it: marchland admin … node add NODE".into(),
-            Self::NotBegun { .. } => "Wait. If it lasts, start the nodes that are away, and look into the log.".into(),
+            Self::NotBegun { .. } => "Wait. If it persists, start the nodes that are down and check the log.".into(),
             Self::StandsStill { .. } => {
-                "Look for another finding: a full disk, a halt, a node that is away. If there is none, report it.".into()
+                "Look for another finding: a full disk, a halt, a node that is down. If there is none, report it."
+                    .into()
             }
             Self::NobodyHasRules { .. } => "Start the build that ran the world on one of the nodes.".into(),
             Self::AwaitsRules { refused: Some(_), .. } => {
-                "Correct the rules, start the new build with --await-rules, and run marchland admin … world upgrade again.".into()
-            }
-            Self::AwaitsRules { .. } => {
-                "To give the world the rules of the new build: marchland admin … world upgrade. Has it got them \
-                 already, start that build on this node, too, with --await-rules."
+                "Fix the rules, start the new build with --await-rules, and run marchland admin … world upgrade again."
                     .into()
             }
-            Self::CutOff { .. } => "Start the nodes that are away, or repair the network between them and this edge.".into(),
-            Self::CertificateEnded { certificate, .. } | Self::CertificateEnds { certificate, .. } => match certificate {
-                Certificate::Node => "Make a new one with marchland certs node, and restart the node.".into(),
-                Certificate::Authority => "Make a new authority and new certificates for all nodes.".into(),
-                Certificate::Players => "Renew it where it came from, and restart the node.".into(),
+            Self::AwaitsRules { .. } => {
+                "To upgrade the world to the new build's rules, run marchland admin … world upgrade. If the world is \
+                 already upgraded, start that build on this node too, with --await-rules."
+                    .into()
+            }
+            Self::CutOff { .. } => {
+                "Start the nodes that are down, or repair the network between them and this edge.".into()
+            }
+            Self::CertificateEnded { certificate, .. } | Self::CertificateEnds { certificate, .. } => match certificate
+            {
+                Certificate::Node => "Issue a new certificate with marchland certs node, and restart the node.".into(),
+                Certificate::Authority => {
+                    "Create a new certificate authority and issue new certificates for all nodes.".into()
+                }
+                Certificate::Players => "Renew it with its issuer, and restart the node.".into(),
             },
-            Self::CertificateNotYet { .. } => "Set the clock of the machine. If it is right, make a new certificate.".into(),
-            Self::RealmAway => "Start the nodes that realm.nodes names.".into(),
-            Self::Silent { .. } => "Start it, or repair the network between it and here.".into(),
+            Self::CertificateNotYet { .. } => {
+                "Check the system clock. If it is correct, issue a new certificate.".into()
+            }
+            Self::RealmAway => "Start the nodes listed in realm.nodes.".into(),
+            Self::Silent { .. } => "Start the node, or repair the network between it and this machine.".into(),
             Self::Unreached { .. } => {
-                "Start the nodes that do not answer, or repair the network between them and this one.".into()
+                "Start the nodes that are not responding, or repair the network between them and this one.".into()
             }
-            Self::Behind { .. } => "Wait. If it grows, the node's disk or processor is too slow, or a disk hangs.".into(),
-            Self::ClockOff { .. } => "Set the clock of the machine, and keep it set (NTP).".into(),
-            Self::DiskFull { .. } => "Make room. If there is some, raise the quota. The node goes on by itself.".into(),
-            Self::DiskLow { .. } => "Make room. The node goes on by itself.".into(),
+            Self::Behind { .. } => {
+                "Wait. If the lag grows, the node's disk or CPU is too slow, or a disk is hung.".into()
+            }
+            Self::ClockOff { .. } => "Correct the system clock and keep it synchronised (NTP).".into(),
+            Self::DiskFull { .. } => {
+                "Free up disk space. If the disk has free space, raise the quota. The node recovers automatically."
+                    .into()
+            }
+            Self::DiskLow { .. } => "Free up disk space. The node recovers automatically.".into(),
             Self::DescriptorsLow { .. } => {
-                "Raise the limit of open files (ulimit -n, LimitNOFILE), or lower edge.connections_max.".into()
+                "Raise the open file limit (ulimit -n, LimitNOFILE), or lower edge.connections_max.".into()
             }
-            Self::Rot { .. } => "Look after the disk. The log of the node names the files.".into(),
-            Self::NotReady { .. } => "Look into the log of the node.".into(),
+            Self::Rot { .. } => "Check the disk. The node's log lists the affected files.".into(),
+            Self::NotReady { .. } => "Check the node's log.".into(),
         }
     }
 

@@ -124,17 +124,17 @@ fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {
 /// The answer in one line, as the page of a node has it.
 fn line(health: &WorldHealth) -> String {
     let WorldHealth { nodes, serving, may_fail, findings, .. } = health;
-    let serves = format!("{serving} of {nodes} {} players", if *nodes == 1 { "node serves" } else { "nodes serve" });
+    let serves = format!("{serving} of {nodes} {} serving players", if *nodes == 1 { "node" } else { "nodes" });
     let Some(worst) = findings.first() else {
         let spare = match may_fail {
-            0 => "none may fail".to_owned(),
-            1 => "1 may fail".to_owned(),
-            more => format!("{more} may fail"),
+            0 => "cannot tolerate a node failure".to_owned(),
+            1 => "can tolerate 1 failure".to_owned(),
+            more => format!("can tolerate {more} failures"),
         };
-        return format!("well: {serves}, {spare}");
+        return format!("healthy: {serves}, {spare}");
     };
     let verdict = match worst.level {
-        Level::NotServed => "NOT WELL",
+        Level::NotServed => "UNHEALTHY",
         Level::AtRisk => "at risk",
     };
     let more = match findings.len() - 1 {

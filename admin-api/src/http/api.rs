@@ -64,7 +64,7 @@ impl FromRequestParts<Arc<dyn AdminBackend>> for Operator {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, backend: &Arc<dyn AdminBackend>) -> Result<Self, Problem> {
-        let why = "no valid ticket: `marchland admin dashboard sign-in` makes one";
+        let why = "no valid ticket: create one with `marchland admin dashboard sign-in`";
         signed_in(&**backend, &parts.headers).ok_or_else(|| Problem(StatusCode::UNAUTHORIZED, why.into()))
     }
 }
@@ -161,14 +161,14 @@ async fn order(
 ) -> Answer<OperationView> {
     let Json(Order { change, reason, key, dry_run }) = body.map_err(|bad| malformed(bad.body_text()))?;
     let change = match change {
-        Wanted::Split { x: Some(_), z: Some(_), .. } => return Err(malformed("a split has one line: x or z")),
+        Wanted::Split { x: Some(_), z: Some(_), .. } => return Err(malformed("a split takes either x or z, not both")),
         Wanted::Split { region, x, z } => {
             Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) })
         }
         Wanted::Merge { region, into } => Change::Merge(RegionMerge { region, into }),
         Wanted::Move { region, to } => Change::Relocate(RegionMove { region, to: to.unwrap_or(0), from: 0 }),
         Wanted::Nodes { drain: Some(_), remove: Some(_), .. } => {
-            return Err(malformed("one node leaves at a time: drain or remove"));
+            return Err(malformed("only one node can leave at a time: set either drain or remove"));
         }
         Wanted::Nodes { add, drain, remove, ignore_zones } => Change::Nodes(NodeChange {
             add: add.unwrap_or(0),
@@ -183,5 +183,5 @@ async fn order(
     };
     let order = OperationOrder { key, reason, change: Some(change), ..OperationOrder::default() };
     let begun = ask(&*backend, &operator, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?.pop();
-    begun.map(Json).ok_or_else(|| Problem(StatusCode::SERVICE_UNAVAILABLE, "the leader's answer is empty".into()))
+    begun.map(Json).ok_or_else(|| Problem(StatusCode::SERVICE_UNAVAILABLE, "the leader's response is empty".into()))
 }

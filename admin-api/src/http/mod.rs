@@ -73,7 +73,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
 async fn bounded(request: Request, next: Next) -> Response {
     let mut response = match tokio::time::timeout(RESPOND_WITHIN, next.run(request)).await {
         Ok(response) => response,
-        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, "the node did not answer in time\n").into_response(),
+        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, "the node did not respond in time\n").into_response(),
     };
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -101,9 +101,9 @@ async fn dashboard(State(backend): Backend) -> Response {
 /// How this node is, until the page has asked the others.
 fn health_line(findings: &[Finding]) -> String {
     match findings.first() {
-        None => "well: this node serves its players".to_owned(),
-        Some(worst) if worst.level() == Level::NotServed => format!("NOT WELL: {}", worst.summary()),
-        Some(worst) => format!("at risk: {}; this node serves its players", worst.summary()),
+        None => "healthy: this node is serving players".to_owned(),
+        Some(worst) if worst.level() == Level::NotServed => format!("UNHEALTHY: {}", worst.summary()),
+        Some(worst) => format!("at risk: {}; this node is serving players", worst.summary()),
     }
 }
 
@@ -189,17 +189,17 @@ async fn token(
     // U+FFFD is what undecodable bytes were turned into.
     let odd = name.contains(|c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER);
     if name.is_empty() || name.len() > NAME_MAX_BYTES || odd {
-        let reason = format!("name must have 1 to {NAME_MAX_BYTES} bytes of printable text\n");
+        let reason = format!("name must be 1 to {NAME_MAX_BYTES} bytes of printable text\n");
         return (StatusCode::BAD_REQUEST, reason).into_response();
     }
     match backend.mint_token(name) {
         Some(_) if !backend.mints_for_anyone() && !caller.is_here(&headers) => {
-            let reason = "sign-in tokens are handed out on the node's own machine alone, unless its configuration has \
-                          development.tokens_for = \"anyone\"\n";
+            let reason = "sign-in tokens are only issued to clients on the node's own machine, unless its \
+                configuration sets development.tokens_for = \"anyone\"\n";
             (StatusCode::FORBIDDEN, reason).into_response()
         }
         Some(minted) => Json(minted).into_response(),
-        None => (StatusCode::NOT_FOUND, "tokens are handed out in development clusters only\n").into_response(),
+        None => (StatusCode::NOT_FOUND, "tokens are issued in development clusters only\n").into_response(),
     }
 }
 

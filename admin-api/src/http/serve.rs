@@ -152,7 +152,7 @@ where
         tokio::select! {
             ended = connection.as_mut() => {
                 if let Err(error) = ended {
-                    tracing::debug!(%error, "pages: connection ended");
+                    tracing::debug!(%error, "http: connection ended");
                 }
                 return;
             }

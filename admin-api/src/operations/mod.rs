@@ -34,7 +34,7 @@ pub enum OperateError {
     #[error(transparent)]
     Call(#[from] CallError),
     /// An order may or may not have been taken.
-    #[error("no answer: {0}. If this was an order, `operation list` will show whether it was taken")]
+    #[error("no response: {0}; if you requested a change, `operation list` will show whether it was accepted")]
     Unknown(String),
     /// It was never ordered, or is forgotten.
     #[error("there is no operation {0}")]
@@ -73,18 +73,18 @@ pub async fn order(
     dry_run: bool,
 ) -> Result<OperationView, OperateError> {
     let mut reply = ask(cluster, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?;
-    reply.operations.pop().map(Into::into).ok_or_else(|| OperateError::Unknown("the answer is empty".into()))
+    reply.operations.pop().map(Into::into).ok_or_else(|| OperateError::Unknown("the response is empty".into()))
 }
 
 /// Puts a direct change into the audit log. Returns its operation's id, or why there is none.
 pub async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64, String> {
     match timeout(2 * RECORD_FOR, ask_for(cluster, What::Order(order), RECORD_FOR)).await {
         Ok(Ok(reply)) => {
-            reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the answer is empty".into())
+            reply.operations.first().map(|operation| operation.id).ok_or_else(|| "the response is empty".into())
         }
         Ok(Err(OperateError::Refused(why) | OperateError::Unknown(why))) => Err(why),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err("the directory does not answer: see `health`".into()),
+        Err(_) => Err("the directory is not responding: see `health`".into()),
     }
 }
 

@@ -32,10 +32,10 @@ pub fn describe(change: Option<Change>) -> String {
             Some(What::Moved(moved)) => describe_move(moved),
             Some(What::MapEpoch(epoch)) => format!("move borders: map epoch {epoch}"),
             Some(What::Rules(RulesChanged { version, content, regions })) => {
-                format!("give {regions} regions rules {}", Rules { version, content })
+                format!("upgrade {regions} regions to rules {}", Rules { version, content })
             }
             Some(What::Skipped(EntrySkipped { region, index })) => format!("skip entry {index} of region {region}"),
-            Some(What::Characters(count)) => format!("make {count} characters"),
+            Some(What::Characters(count)) => format!("create {count} characters"),
             None => describe(None),
         },
         Change::Nodes(NodeChange { add, remove: 0, .. }) => format!("add node {add}"),

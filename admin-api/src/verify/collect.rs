@@ -49,7 +49,7 @@ pub enum VerifyError {
         group: GroupId,
     },
     /// The owner could not take the cut.
-    #[error("{group} took no cut: code {code}, {reason}")]
+    #[error("{group} did not take a cut: code {code}, {reason}")]
     NoCut {
         /// The group that it is about.
         group: GroupId,
@@ -59,7 +59,7 @@ pub enum VerifyError {
         reason: String,
     },
     /// A replica has no state to show.
-    #[error("replica {replica} of {group} cannot be looked at: {reason}")]
+    #[error("replica {replica} of {group} cannot be inspected: {reason}")]
     NoReplica {
         /// Its group.
         group: GroupId,
@@ -103,7 +103,7 @@ pub async fn verify(cluster: &AdminCluster, within: Duration) -> Result<VerifyRe
         if refused || Instant::now() + PAUSE >= end {
             return Err(error);
         }
-        tracing::debug!(%error, "verify: once more");
+        tracing::debug!(%error, "verify: retrying");
         sleep(PAUSE).await;
     }
 }
@@ -133,9 +133,11 @@ pub(crate) async fn look_at_all(
 pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -> Result<(), VerifyError> {
     let is_new = |group: &GroupId| group.kind() == Some(GroupKind::Region) && !before.groups.contains_key(group);
     match survey(cluster).await?.groups.into_keys().find(is_new) {
-        Some(group) => {
-            Err(VerifyError::NoCut { group, code: Code::Unavailable as u32, reason: "it was made meanwhile".into() })
-        }
+        Some(group) => Err(VerifyError::NoCut {
+            group,
+            code: Code::Unavailable as u32,
+            reason: "it was created in the meantime".into(),
+        }),
         None => Ok(()),
     }
 }
@@ -189,13 +191,13 @@ async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError>
         match taken.iter().find(|(_, cut)| **cut != asked) {
             None => return Ok(asked),
             Some((_, other)) => {
-                tracing::debug!(%asked, %other, "verify: another tool takes cuts, too");
+                tracing::debug!(%asked, %other, "verify: another tool is also taking cuts");
                 highest = taken.into_values().max().unwrap_or(highest);
             }
         }
     }
     let group = survey.groups.keys().next().copied().unwrap_or_default();
-    let reason = format!("cut {highest} was taken by another tool, again and again");
+    let reason = format!("cut {highest} was taken by another tool, as were earlier attempts");
     Err(VerifyError::NoCut { group, code: Code::Ok as u32, reason })
 }
 
@@ -259,7 +261,7 @@ async fn look_at(
     let unseen = |reason: String| VerifyError::NoReplica { group, replica, reason };
     let (node, (reported, fault)) = match (survey.nodes.get(&replica.node()), survey.present.get(&(group, replica))) {
         (Some(node), Some(present)) => (node, present),
-        (None, _) => return Err(unseen(format!("node {} was not asked", replica.node()))),
+        (None, _) => return Err(unseen(format!("node {} was not queried", replica.node()))),
         (_, None) => return Err(unseen(format!("node {} does not have it", replica.node()))),
     };
     loop {

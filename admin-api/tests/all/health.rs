@@ -235,7 +235,7 @@ fn word(said: Result<NodeFacts, String>, ahead_ms: i64) -> NodeWord {
 fn a_world_is_well_when_all_its_nodes_are() {
     let health = judge_world(&[1, 2, 3].map(|node| word(Ok(well(node)), i64::from(node))));
     assert!(health.well && health.findings.is_empty(), "{health:?}");
-    assert_eq!(health.line, "well: 3 of 3 nodes serve players, 1 may fail");
+    assert_eq!(health.line, "healthy: 3 of 3 nodes serving players, can tolerate 1 failure");
 }
 
 #[test]
@@ -243,7 +243,7 @@ fn a_node_that_is_away_is_named_and_the_others_are_judged() {
     let away = || word(Err("connection refused".into()), 0);
     let health = judge_world(&[word(Ok(well(1)), 0), away(), word(Ok(well(3)), 0)]);
     assert_eq!((health.well, health.answered, health.serving, health.may_fail), (false, 2, 2, 0));
-    assert_eq!(health.line, "at risk: a node does not answer; 2 of 3 nodes serve players");
+    assert_eq!(health.line, "at risk: a node is not responding; 2 of 3 nodes serving players");
     assert!(
         health.findings[0].cause.contains("10.0.0.1:7101") && health.findings[0].cause.contains("connection refused")
     );
@@ -251,11 +251,11 @@ fn a_node_that_is_away_is_named_and_the_others_are_judged() {
     let mut alone = well(3);
     alone.groups.iter_mut().for_each(|group| group.majority = ago(30));
     let health = judge_world(&[away(), away(), word(Ok(alone), 0)]);
-    assert!(health.line.starts_with("NOT WELL: no majority: directory(1,1), region(1,1)"), "{}", health.line);
-    assert!(health.line.ends_with("; 0 of 3 nodes serve players"), "{}", health.line);
+    assert!(health.line.starts_with("UNHEALTHY: no majority: directory(1,1), region(1,1)"), "{}", health.line);
+    assert!(health.line.ends_with("; 0 of 3 nodes serving players"), "{}", health.line);
 
     let nobody = judge_world(&[away(), away(), away()]);
-    assert!(nobody.line.starts_with("NOT WELL: a node does not answer"), "{}", nobody.line);
+    assert!(nobody.line.starts_with("UNHEALTHY: a node is not responding"), "{}", nobody.line);
 }
 
 #[test]

@@ -119,11 +119,11 @@ async fn maps_that_are_none_of_this_world_are_refused() {
         (refused(|regions| regions[4].region = 9).await, "the world has no region 9"),
         (
             refused(|regions| regions.truncate(4)).await,
-            "the new map lacks region 5: only `region merge` takes one away",
+            "the new map is missing region 5: only `region merge` can remove a region",
         ),
         (refused(|regions| regions[4].region = 1).await, "region 1 is on the map twice"),
-        (refused(|regions| regions[1].min_x = 200.0).await, "region 2 would have no ground"),
-        (refused(|regions| regions[1].min_x = f32::NAN).await, "region 2 would have no ground"),
+        (refused(|regions| regions[1].min_x = 200.0).await, "region 2 would have no area"),
+        (refused(|regions| regions[1].min_x = f32::NAN).await, "region 2 would have no area"),
     ] {
         assert_eq!(error.to_string(), says);
     }
@@ -186,8 +186,8 @@ fn a_border_moves_if_it_is_a_whole_edge_of_both_and_ground_is_left() {
         (1, 4, 1.0, "regions 1 and 4 do not share a whole edge"),
         (1, 1, 1.0, "regions 1 and 1 do not share a whole edge"),
         (1, 9, 1.0, "the world has no region 9"),
-        (1, 2, 100.0, "region 2 would have no ground"),
-        (1, 2, -100.5, "region 1 would have no ground"),
+        (1, 2, 100.0, "region 2 would have no area"),
+        (1, 2, -100.5, "region 1 would have no area"),
         (1, 2, 0.0, "a border cannot be moved by 0 m"),
         (1, 2, 1e-9, "a border cannot be moved by 0.000000001 m"),
         (1, 2, f32::NAN, "a border cannot be moved by NaN m"),
@@ -235,9 +235,9 @@ fn a_file_is_a_map_as_it_was_printed_or_refused_in_one_line() {
         (
             "endless",
             format!(r#"{{"epoch":1,"regions":[{}]}}"#, region.replace("x\":1", "x\":1e60")).as_bytes(),
-            "no ground",
+            "no area",
         ),
-        ("too-much", &too_much, "it has more than 2097152 bytes"),
+        ("too-much", &too_much, "it is larger than 2097152 bytes"),
     ] {
         let error = WorldMap::from_file(&file(name, text)).unwrap_err().to_string();
         assert!(error.contains(says) && error.lines().count() == 1, "{name}: {error}");

@@ -10,6 +10,7 @@ use marchland_admin::health::Finding;
 use marchland_admin::http::{CONNECTIONS_MAX, WAITING_MAX, router, serve};
 use marchland_proto::net::Listener;
 use marchland_types::LogIndex;
+use marchland_types::soak::latency_bound;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
@@ -53,7 +54,7 @@ async fn every_page_answers() {
         ("/status.json", 200, "\"group\":\"region(1,1)\""),
         ("/metrics?old_names=no", 200, "\r\n\r\nmarchland_clients 3\n"),
         ("/", 200, "<title>Marchland cluster</title>"),
-        ("/", 200, "<p id=\"health\" role=\"status\">well: this node serves its players</p>"),
+        ("/", 200, "<p id=\"health\" role=\"status\">healthy: this node is serving players</p>"),
         ("/dashboard.js", 200, "status.json"),
         ("/dashboard.css", 200, "color-scheme"),
         ("/play", 200, "<title>Marchland</title>"),
@@ -65,8 +66,8 @@ async fn every_page_answers() {
             200,
             "{\"token\":\"t-Ada\",\"world\":\"aurora\",\"ws\":\"ws://127.0.0.1:1\",\"edges\":",
         ),
-        ("/play/token?name=", 400, "name must have"),
-        ("/play/token?name=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 400, "name must have"),
+        ("/play/token?name=", 400, "name must be"),
+        ("/play/token?name=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 400, "name must be"),
         ("/play/token?name=%ff%00", 400, ""),
         ("/play/../../Cargo.toml", 404, "no such page"),
         ("/play/test/codec.test.mjs", 404, "no such page"),
@@ -93,15 +94,15 @@ async fn a_node_that_is_not_ready_says_why_and_still_lives() {
     node.mints = false;
     let (address, _stop, _) = start(node).await;
     let (code, answer) = ask(&address, "GET", "/readyz", "X-Forwarded-For: 203.0.113.9\r\n").await;
-    assert!(code == 503 && answer.ends_with("\r\n\r\nregion(1,1) halts at entry 7\n"), "to a stranger: {answer}");
+    assert!(code == 503 && answer.ends_with("\r\n\r\nregion(1,1) is halted at entry 7\n"), "to a stranger: {answer}");
     let (code, answer) = get(&address, "/readyz").await;
     assert!(
-        code == 503 && answer.contains("halts at entry 7") && answer.contains("rules.rs:7"),
+        code == 503 && answer.contains("is halted at entry 7") && answer.contains("rules.rs:7"),
         "on this machine: {answer}"
     );
     for page in ["/", "/status.json"] {
         let (_, answer) = get(&address, page).await;
-        assert!(answer.contains("region(1,1) halts at entry 7") && !answer.contains("rules.rs"), "{answer}");
+        assert!(answer.contains("region(1,1) is halted at entry 7") && !answer.contains("rules.rs"), "{answer}");
     }
     assert_eq!(get(&address, "/healthz").await.0, 200);
     assert_eq!(get(&address, "/play/token?name=Ada").await.0, 404, "only in development");
@@ -211,7 +212,7 @@ async fn what_needs_a_person_does_not_keep_players_out() {
     node.findings = vec![Finding::Rot { times: 1 }];
     let (address, _stop, _) = start(node).await;
     assert_eq!(get(&address, "/readyz").await.0, 200);
-    assert!(get(&address, "/").await.1.contains("at risk: stored data has rotted"));
+    assert!(get(&address, "/").await.1.contains("at risk: stored data is corrupt"));
 }
 
 #[tokio::test]
@@ -232,7 +233,7 @@ async fn idle_strangers_hold_their_places_for_five_seconds_only() {
     for probe in ["/healthz", "/readyz"] {
         assert_eq!(get(&address, probe).await.0, 200);
     }
-    assert!(begun.elapsed() < Duration::from_secs(1), "probes have room of their own");
+    assert!(begun.elapsed() < latency_bound(1000), "probes have room of their own");
     let (code, _) = get(&address, "/status.json").await;
     assert_eq!(code, 200, "served once the idle ones are gone");
     assert!(begun.elapsed() > Duration::from_secs(2), "all places were taken");
@@ -244,5 +245,5 @@ async fn shutdown_ends_idle_connections_too() {
     let _idle = TcpStream::connect(&address).await.unwrap();
     tokio::time::sleep(Duration::from_millis(50)).await;
     stop.send(()).unwrap();
-    timeout(Duration::from_secs(3), served).await.expect("stops within its drain time").unwrap();
+    timeout(latency_bound(3000), served).await.expect("stops within its drain time").unwrap();
 }

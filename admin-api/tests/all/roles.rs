@@ -31,7 +31,7 @@ async fn a_viewer_looks_and_gives_no_orders() {
     let refusals = [
         (node.move_owner(group(), Some(NodeId(2))).await.map(drop), "moving a region"),
         (node.skip_entry(skip).await.map(drop), "skipping an entry"),
-        (node.seed(seed).await.map(drop), "making characters"),
+        (node.seed(seed).await.map(drop), "creating characters"),
         (node.change_map(map).await.map(drop), "changing the map"),
     ];
     for (refused, what) in refusals {

@@ -151,7 +151,7 @@ async fn silence_is_an_error() {
     let mut nodes = three(&world());
     nodes.pop();
     let error = verdict(nodes, 300).await.unwrap_err();
-    assert!(error.to_string().contains("node 3 was not asked"), "{error}");
+    assert!(error.to_string().contains("node 3 was not queried"), "{error}");
     // A node that is not there.
     let cluster = endpoint(vec!["127.0.0.1:1".into()]).connect(&TokioTransport).unwrap();
     let error = verify(&cluster, Duration::from_millis(300)).await.unwrap_err();

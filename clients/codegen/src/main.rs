@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, bail};
 use marchland_codegen::{game, generate, stale, workspace_root};
 
-const USAGE: &str = "expected nothing, --check, or --gdscript SCHEMA CLASS SCRIPT";
+const USAGE: &str = "expected no arguments, --check, or --gdscript SCHEMA CLASS SCRIPT";
 
 fn run() -> Result<()> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();

@@ -231,7 +231,7 @@ impl Session {
             return;
         }
         if bytes.len() > CLIENT_MESSAGE_MAX_BYTES {
-            let reason = format!("message of {} bytes, at most {CLIENT_MESSAGE_MAX_BYTES}", bytes.len());
+            let reason = format!("message of {} bytes exceeds the limit of {CLIENT_MESSAGE_MAX_BYTES}", bytes.len());
             return self.refuse(Refusal::new(Code::TooLarge, reason), out);
         }
         let body = match ClientMessage::decode(bytes) {
@@ -285,7 +285,7 @@ impl Session {
         }
         match &mut self.state {
             State::Fresh { until } if now >= *until => {
-                self.refuse(Refusal::new(Code::IdleTimeout, "no Hello in time"), out);
+                self.refuse(Refusal::new(Code::IdleTimeout, "timed out waiting for Hello"), out);
             }
             State::Joining { joining, until } => {
                 if now >= *until {
@@ -299,7 +299,7 @@ impl Session {
             }
             State::Playing(playing) => {
                 if now.saturating_sub(self.heard_at) >= config.idle_timeout {
-                    self.refuse(Refusal::new(Code::IdleTimeout, "nothing was heard from the client"), out);
+                    self.refuse(Refusal::new(Code::IdleTimeout, "the client was idle for too long"), out);
                 } else if let Some(transit) = &playing.transit {
                     if transit.is_lost(now, config.join_deadline) {
                         self.refuse(Refusal::new(Code::Unavailable, "no region has this character"), out);

@@ -9,13 +9,13 @@ use super::ClientError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadFrame {
     /// A field or message ends early.
-    #[error("message is cut short")]
+    #[error("message is truncated")]
     Truncated,
     /// A field of another type than the schema's, or a number that no field has.
     #[error("field {0} has an unexpected type")]
     Type(u64),
     /// A packed record that no version of the protocol has, or a name that is not UTF-8.
-    #[error("packed records are not readable")]
+    #[error("packed records cannot be decoded")]
     Records,
 }
 

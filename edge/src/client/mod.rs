@@ -87,13 +87,13 @@ pub enum ClientError {
     #[error("refused with code {} ({:?}): {}", .0.code, Code::from_u32(.0.code), .0.reason)]
     Refused(Refused),
     /// The socket ended, or could not be made.
-    #[error("socket lost: {0}")]
+    #[error("connection lost: {0}")]
     Lost(String),
     /// The server sent what it must not.
     #[error("protocol: {0}")]
     Protocol(String),
     /// As many inputs are on their way as may be.
-    #[error("{UNACKED_COMMANDS_MAX} inputs are on their way")]
+    #[error("{UNACKED_COMMANDS_MAX} inputs are still unacknowledged")]
     Window,
 }
 
@@ -317,7 +317,7 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
                 // Its turn will come.
                 decode::Said::Waiting | decode::Said::Unknown => {}
                 decode::Said::Frame(_) | decode::Said::Pong(_) => {
-                    return Err(ClientError::Protocol("something else before Welcome".into()));
+                    return Err(ClientError::Protocol("unexpected message before Welcome".into()));
                 }
             }
         }

@@ -125,7 +125,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 }
             }
             Look::CutOff => {
-                tracing::warn!(regions = silent.len(), "no other node answers: clients are sent to other edges");
+                tracing::warn!(
+                    regions = silent.len(),
+                    "no other node is responding: redirecting clients to other edges"
+                );
                 self.shared.counters.cut_off();
                 self.send_away(|session, other, out| session.handle_cut_off(other, out));
             }
@@ -145,7 +148,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             }
             region.sessions.values().cloned().collect()
         };
-        tracing::warn!(%group, %owner, "the region goes on at a node that does not answer: its clients are sent to other edges");
+        tracing::warn!(
+            %group, %owner,
+            "the region is running on an unreachable node: redirecting its clients to other edges"
+        );
         self.shared.counters.cut_off();
         self.send_these_away(&conns, |session, other, out| session.handle_cut_off(other, out));
     }

@@ -29,20 +29,21 @@ const ASK_EVERY: Duration = Duration::from_millis(500);
 const LOG_BYTES_A_SECOND: u64 = 3_000;
 const LOG_BYTES_AT_A_START: u64 = 100_000;
 
-/// Random operator's mishaps against a world of three nodes with players in it. As root; needs ip, nft and libfaketime.
+/// Chaos test: injects random operational faults into a three-node world with connected players. Requires root, ip, nft
+/// and libfaketime.
 #[derive(Parser, Clone, Debug)]
 #[command(after_help = "Example: MARCHLAND_BIN=target/release/marchland target/debug/marchland-mishaps --minutes 10")]
 pub struct Wanted {
-    /// For how long. A mishap that has begun is played to its end.
+    /// How long to run, in minutes. A fault that has started always runs to completion.
     #[arg(long, value_name = "N", default_value_t = 10)]
     minutes: u64,
-    /// Which mishaps, in which order. The default comes from the time.
+    /// Seed that selects the faults and their order. Defaults to the current time.
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Players in the world.
+    /// Number of players.
     #[arg(long, value_name = "N", default_value_t = 50)]
     players: usize,
-    /// Only mishaps whose name contains this: "partition", "disk".
+    /// Inject only faults whose name contains this text, such as "partition" or "disk".
     #[arg(long, value_name = "WORD")]
     only: Option<String>,
 }

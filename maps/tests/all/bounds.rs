@@ -90,14 +90,14 @@ fn huge_maps_are_refused_for_what_they_declare_or_hold() {
     let chunks = |chunks: &str| infinite.replace("csv\">1<", &format!("csv\">{chunks}<"));
     let deep = "<group>".repeat(100_000);
     let cases = [
-        (with(&bomb(small, 1 << 30)), "there are more where there should be 256"),
-        (with(&format!("{}{end}", layer.repeat(5))), "the layers have more than 68 million tiles together"),
+        (with(&bomb(small, 1 << 30)), "expected 256 tiles, found more"),
+        (with(&format!("{}{end}", layer.repeat(5))), "the layers have more than 68 million tiles in total"),
         (text.replacen("width=\"1\"", "width=\"4294967295\"", 1), "4294967295 columns and 1 rows"),
         (
             text.replace("width=\"1\" height=\"1\"", "width=\"4294967295\" height=\"4294967295\""),
             "4294967295 columns and 4294967295 rows",
         ),
-        (text.replace("width=\"1\" height=\"1\"", largest), "there are 1 where there should be 16777216"),
+        (text.replace("width=\"1\" height=\"1\"", largest), "expected 16777216 tiles, found 1"),
         (
             chunks(
                 "<chunk x=\"-2147483648\" y=\"0\" width=\"1\" height=\"1\">1</chunk><chunk x=\"9\" y=\"0\" width=\"1\" height=\"1\">1</chunk>",
@@ -110,13 +110,13 @@ fn huge_maps_are_refused_for_what_they_declare_or_hold() {
         ),
         (text.replace("tilecount=\"4\"", "tilecount=\"4294967295\""), ""),
         (with(&format!("{deep}{}</map>", "</group>".repeat(100_000))), "nested more than 50 groups deep"),
-        (with(&deep), "damaged or cut off"),
+        (with(&deep), "damaged or truncated"),
         (with(&format!("{}</map>", "<object/>".repeat(2_000_001))), "more than 2000000 XML elements"),
-        (with(&format!("{}</map>", "<tileset firstgid=\"1\" source=\"map.tmx\"/>".repeat(100_000))), "64 MiB together"),
-        (with(&format!("{}</map>", " ".repeat(64 << 20))), "64 MiB together"),
+        (with(&format!("{}</map>", "<tileset firstgid=\"1\" source=\"map.tmx\"/>".repeat(100_000))), "64 MiB in total"),
+        (with(&format!("{}</map>", " ".repeat(64 << 20))), "64 MiB in total"),
         (
             with(&"<objectgroup name=\"ore\"><object x=\"y\"/></objectgroup>".repeat(10_000)) + "</map>",
-            "and more of the kind",
+            "and more errors",
         ),
     ];
     for (text, word) in cases {

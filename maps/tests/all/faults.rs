@@ -37,8 +37,8 @@ fn everything_is_told_at_once_by_file_line_layer_and_tile() {
         "  maps/gone.tsx: the file cannot be read (entity not found); ",
         "  maps/map.tmx, line 6: the property solid of tile 1 of tileset \"town\" is \"maybe\"; ",
         "  maps/map.tmx, line 9, layer \"floor\": tile 2 of tileset \"town\" does not exist, but is drawn 3 times, first at column 1, row 0; ",
-        "  maps/map.tmx, line 12, layer \"walls\": the tiles do not read (there are 3 where there should be 6); ",
-        "  maps/map.tmx, line 13, layer \"roofs\": the tiles are stored as base64, lzma, which is not known; ",
+        "  maps/map.tmx, line 12, layer \"walls\": the tile data cannot be decoded (expected 6 tiles, found 3); ",
+        "  maps/map.tmx, line 13, layer \"roofs\": the tiles are stored as base64, lzma, which is not supported; ",
         "  maps/map.tmx, line 14, layer \"ore\": <object> needs a number in y, and has \"east\"; ",
         "  maps/map.tmx, line 2: there is no object on an object layer named \"spawn\"; ",
     ];
@@ -69,10 +69,10 @@ fn other_maps_and_files_are_refused_by_name() {
         assert!(error.to_string().contains(&format!("the map is {orientation}; only orthogonal maps")), "{error}");
     }
     for (text, word) in [
-        ("", "damaged or cut off"),
-        ("\u{feff}", "damaged or cut off"),
-        ("hello", "damaged or cut off"),
-        (&text[..text.len() / 2], "damaged or cut off"),
+        ("", "damaged or truncated"),
+        ("\u{feff}", "damaged or truncated"),
+        ("hello", "damaged or truncated"),
+        (&text[..text.len() / 2], "damaged or truncated"),
         ("{\"type\":\"map\"}", "JSON format"),
         ("<tileset name=\"a\"/>", "holds a <tileset> where a <map> belongs"),
         ("<map/>", "<map> needs a number in tilewidth, and has none"),
@@ -82,7 +82,7 @@ fn other_maps_and_files_are_refused_by_name() {
     let missing = TiledMap::load("nowhere/map.tmx", &[]).unwrap_err().to_string();
     assert!(missing.contains("nowhere/map.tmx: the file cannot be read"), "{missing}");
     let folder = TiledMap::load("src", &[]).unwrap_err().to_string();
-    assert!(folder.contains("it is no regular file"), "{folder}");
+    assert!(folder.contains("not a regular file"), "{folder}");
 }
 
 #[test]
@@ -92,16 +92,16 @@ fn a_ground_needs_tiles_to_stand_on_and_a_scale() {
         ("1,\n2", "0,0", "no tile layer has a tile"),
         ("1,\n2", "2,2", "every tile is solid"),
         ("1,\n2", "1,2,", ""),
-        ("1,\n2", "1,two", "\"two\" is no tile"),
+        ("1,\n2", "1,two", "\"two\" is not a tile number"),
         ("value=\"2\"", "value=\"2,5\"", "tile_m is \"2,5\"; it must be a number of metres from 0.7 to 64"),
         ("value=\"2\"", "value=\"NaN\"", "tile_m is \"NaN\""),
         ("value=\"2\"", "value=\"0.5\"", "tile_m is \"0.5\""),
-        ("tilewidth=\"16\"", "tilewidth=\"0\"", "needs a number in tilewidth, and has \"0\""),
+        ("tilewidth=\"16\"", "tilewidth=\"0\"", "needs a number in tilewidth, but has \"0\""),
         ("<layer name=\"a\"", "<layer name=\"a\" offsetx=\"32\"", "no tile layer has a tile"),
         (
             "<layer name=\"a\"",
             "<layer name=\"a\" offsety=\"4\"",
-            "shifted by a part of a tile, and has a solid one at column 1, row 0",
+            "offset by a fraction of a tile and has a solid tile at column 1, row 0",
         ),
     ] {
         assert!(text.contains(from), "{from}");
@@ -126,7 +126,7 @@ fn the_example_of_the_page_is_a_map() {
     let map = load_text(example).unwrap();
     assert_eq!(rows(&map), ["..#.", "..#.", "...."]);
     // What it shows of a refusal is what is said.
-    for remedy in ["for example 2", "bring the tileset's old image back", "a point on it with Insert Point"] {
+    for remedy in ["for example 2", "restore the tileset's old image", "a point on it with Insert Point"] {
         assert!(page.contains(&format!("{remedy}\n")), "{remedy}");
     }
 }

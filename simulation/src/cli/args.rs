@@ -10,68 +10,68 @@ use simulation::trace::Detail;
 
 const EXAMPLES: &str = "\
 Examples:
-  cargo run --release -p simulation -- --seeds 200             # a sweep of the standard scenario
-  cargo run --release -p simulation -- --minutes 30            # as many seeds as half an hour has time for
-  cargo run --release -p simulation -- --seed 7 --trace 7.txt  # one seed, and what happened in it
-  cargo run --release -p simulation -- --seed 7 --shrink       # a failing seed's plan, as small as it gets
-  cargo run --release -p simulation -- --seed 7 --plan 7.json  # the same world, with another plan
-  cargo run --release -p simulation -- list                    # all scenarios
+  cargo run --release -p simulation -- --seeds 200             # run 200 seeds of the standard scenario
+  cargo run --release -p simulation -- --minutes 30            # run as many seeds as fit in 30 minutes
+  cargo run --release -p simulation -- --seed 7 --trace 7.txt  # run one seed and write its trace
+  cargo run --release -p simulation -- --seed 7 --shrink       # minimise a failing seed's fault plan
+  cargo run --release -p simulation -- --seed 7 --plan 7.json  # run the same seed with a different plan
+  cargo run --release -p simulation -- list                    # list all scenarios
 
-Exit codes: 0 nothing was found; 1 an invariant was violated, or something that a sweep of this length must have
-met never happened; 2 wrong use.";
+Exit codes: 0 no failures; 1 an invariant was violated, or an event expected in a sweep of this length
+never happened; 2 usage error.";
 
-/// Runs Marchland's own code, a whole cluster in one process, under a seed.
+/// Runs a whole Marchland cluster in one process, deterministically from a seed.
 #[derive(Debug, Parser)]
 #[command(name = "simulation", after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
 pub(super) struct Args {
     #[command(subcommand)]
     pub(super) command: Option<Command>,
-    /// One seed alone.
+    /// Run only this seed.
     #[arg(long, conflicts_with_all = ["seeds", "from", "minutes"])]
     pub(super) seed: Option<u64>,
-    /// How many seeds; 20, or with --minutes as many as there is time for.
+    /// Number of seeds. Defaults to 20, or with --minutes to as many as fit in that time.
     #[arg(long)]
     pub(super) seeds: Option<u64>,
-    /// The first of them.
+    /// First seed.
     #[arg(long, default_value_t = 1)]
     pub(super) from: u64,
-    /// Begins seeds for this long.
+    /// Keep starting new seeds for this many minutes.
     #[arg(long, value_name = "M")]
     pub(super) minutes: Option<f64>,
-    /// Processes at a time; as many as there are processors unless given.
+    /// Number of parallel processes. Defaults to the number of CPUs.
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// What is simulated; `list` names them all.
+    /// Scenario to run; `list` shows all scenarios.
     #[arg(long, default_value = scenario::ALL[0].name)]
     pub(super) scenario: String,
-    /// What goes wrong, from a file, instead of what the scenario draws from the seed.
+    /// Read the fault plan from a file instead of generating it from the seed.
     #[arg(long, value_name = "FILE")]
     pub(super) plan: Option<PathBuf>,
-    /// So many faults, instead of the few that the scenario draws.
+    /// Number of faults to inject, instead of the few that the scenario generates.
     #[arg(long, value_name = "N", conflicts_with = "plan")]
     pub(super) faults: Option<usize>,
-    /// Where the plans of failing seeds are written.
+    /// Folder to write the plans of failing seeds to.
     #[arg(long, value_name = "DIR", default_value = "target/simulation")]
     pub(super) plans: PathBuf,
-    /// Makes the plan of the first failing seed as small as it gets.
+    /// Minimise the plan of the first failing seed.
     #[arg(long)]
     pub(super) shrink: bool,
-    /// Writes the trace of a single seed to a file.
+    /// Write the trace of a single seed to a file.
     #[arg(long, value_name = "FILE", requires = "seed")]
     pub(super) trace: Option<PathBuf>,
-    /// How much is in the trace and its hash.
+    /// Level of detail in the trace and its hash.
     #[arg(long, value_enum, default_value_t)]
     pub(super) detail: Detail,
-    /// One JSON document on standard output.
+    /// Print one JSON document to standard output.
     #[arg(long)]
     pub(super) json: bool,
-    /// Prints the hash of every seed's trace.
+    /// Print the hash of every seed's trace.
     #[arg(long, conflicts_with = "json")]
     pub(super) hashes: bool,
-    /// Plants a bug: shows that it is found.
+    /// Plant a bug, to check that it is detected.
     #[arg(long, value_name = "NAME", hide = true)]
     pub(super) bug: Option<String>,
-    /// Leaves the thread its real clock or entropy: shows that a run then does not repeat.
+    /// Use the real clock or entropy source, to check that the run then becomes nondeterministic.
     #[arg(long, value_delimiter = ',', hide = true)]
     pub(super) leave: Vec<Seam>,
 }
@@ -79,9 +79,9 @@ pub(super) struct Args {
 /// Something else than running seeds.
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Names all scenarios.
+    /// List all scenarios.
     List,
-    /// Looks for every planted bug: shows that the instrument finds what it should.
+    /// Search for every planted bug, to check that the simulator detects them.
     Planted(planted::search::Args),
 }
 

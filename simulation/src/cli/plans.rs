@@ -9,7 +9,8 @@ use super::args::Args;
 
 /// Reads a plan.
 pub(super) fn read(path: &Path) -> Result<Plan, Failure> {
-    let unusable = |reason: &dyn std::fmt::Display| Failure::Use(format!("no plan in {}: {reason}", path.display()));
+    let unusable =
+        |reason: &dyn std::fmt::Display| Failure::Use(format!("cannot read a plan from {}: {reason}", path.display()));
     let text = marchland_types::text::read(path).map_err(|error| unusable(&error))?;
     serde_json::from_str(&text).map_err(|error| unusable(&error))
 }

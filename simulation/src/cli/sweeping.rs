@@ -18,7 +18,7 @@ const SEEDS: u64 = 20;
 
 /// `true` if nothing was found, and everything expected was met.
 pub(super) fn sweep(args: &Args) -> Result<bool, Failure> {
-    let unknown = || Failure::Use(format!("no scenario {:?}; `simulation list` names them all", args.scenario));
+    let unknown = || Failure::Use(format!("unknown scenario {:?}; see `simulation list`", args.scenario));
     let scenario = scenario::by_name(&args.scenario).ok_or_else(unknown)?;
     let options = options(args)?;
     let jobs = args.jobs.unwrap_or_else(jobs_of_this_machine);
@@ -84,7 +84,7 @@ fn options(args: &Args) -> Result<RunOptions, Failure> {
     let planted = match &args.bug {
         None => None,
         Some(name) => {
-            Some(planted::by_name(name).ok_or_else(|| Failure::Use(format!("no planted bug is called {name:?}")))?.name)
+            Some(planted::by_name(name).ok_or_else(|| Failure::Use(format!("unknown planted bug {name:?}")))?.name)
         }
     };
     Ok(RunOptions {

@@ -16,7 +16,7 @@ pub(super) fn print(summary: &Summary, elapsed: Duration) {
     }
     let points = summary.points();
     if !points.is_empty() {
-        let columns = ["owner", "follower", "edge", "anyone", "met"];
+        let columns = ["owner", "follower", "edge", "any", "reached"];
         let rows = points.iter().map(|(name, p)| (*name, vec![p.owner, p.follower, p.edge, p.anyone, p.met]));
         println!("{}", counts("crash point", &columns, rows));
     }
@@ -28,7 +28,8 @@ pub(super) fn print(summary: &Summary, elapsed: Duration) {
         println!("NEVER HAPPENED in {} seeds: {name}", summary.seeds);
     }
     println!(
-        "{} seeds, {} violations; {:.0} simulated s, {:.1} s of processor ({:.0} simulated s a second of it); {:.1} s of wall time, {:.0} seeds a minute",
+        "{} seeds, {} violations; {:.0} simulated s, {:.1} s of CPU time ({:.0} simulated s per CPU second); {:.1} s \
+         of wall time, {:.0} seeds a minute",
         summary.seeds,
         summary.violations.len(),
         summary.simulated_s,

@@ -18,36 +18,36 @@ use crate::sweep::{FirstFailure, Sweep, find, jobs_of_this_machine};
 /// From the first seed of one try to that of the next: far more than any budget.
 const SEEDS_BETWEEN_TRIES: u64 = 1_000_000;
 
-/// What is looked for.
+/// Options for the planted bug search.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Args {
-    /// Only this bug; may be given several times.
+    /// Search only for this bug; may be repeated.
     #[arg(long, value_name = "NAME")]
     bug: Vec<String>,
-    /// Most seeds for each bug and try, instead of the bug's own budget.
+    /// Maximum number of seeds per bug and attempt, instead of the bug's own budget.
     #[arg(long, value_name = "MAX")]
     seeds: Option<u64>,
-    /// How often each bug is looked for, each time from another first seed.
+    /// Number of attempts per bug, each starting from a different seed.
     #[arg(long, default_value_t = 1)]
     tries: u64,
-    /// A seed that has found a bug before, and is tried before the others of its budget; may be given several times.
+    /// A seed that found the bug before, to try ahead of the other seeds in its budget; may be repeated.
     #[arg(long, value_name = "NAME=SEED", value_parser = hint)]
     first: Vec<(&'static str, u64)>,
-    /// Processes at a time; as many as there are processors unless given.
+    /// Number of parallel processes. Defaults to the number of CPUs.
     #[arg(long)]
     jobs: Option<usize>,
-    /// One JSON document on standard output.
+    /// Print one JSON document to standard output.
     #[arg(long)]
     json: bool,
-    /// Only names the bugs.
+    /// List the bugs without searching for them.
     #[arg(long)]
     list: bool,
 }
 
 fn hint(text: &str) -> Result<(&'static str, u64), String> {
     let (name, seed) = text.split_once('=').ok_or("expected a bug and a seed, such as late-frame=245")?;
-    let bug = by_name(name).ok_or_else(|| format!("no planted bug {name:?}; `planted --list` names them"))?;
-    Ok((bug.name, seed.parse().map_err(|_| format!("{seed:?} is no seed"))?))
+    let bug = by_name(name).ok_or_else(|| format!("no planted bug {name:?}; see `planted --list`"))?;
+    Ok((bug.name, seed.parse().map_err(|_| format!("{seed:?} is not a valid seed"))?))
 }
 
 /// One search.
@@ -114,7 +114,7 @@ pub fn main(args: &Args) -> ExitCode {
     let mut bugs = Vec::new();
     for name in &args.bug {
         let Some(bug) = by_name(name) else {
-            eprintln!("no planted bug {name:?}; `planted --list` names them");
+            eprintln!("no planted bug {name:?}; see `planted --list`");
             return ExitCode::from(2);
         };
         bugs.push(bug);

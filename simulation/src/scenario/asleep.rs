@@ -19,7 +19,8 @@ use crate::studio::{Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "asleep",
-    purpose: "the whole stack: a row of regions that sleep and wake, few players who leave, return and cross, the standard faults",
+    purpose: "full stack: a row of regions that sleep and wake as a few players leave, return and cross; standard \
+        faults",
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: SLEEP_POINTS })
     },

@@ -23,7 +23,7 @@ use crate::studio::{Action, Code, Deeds, Moment, Move, Player, RegionInvariant, 
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "borders",
-    purpose: "the whole stack: four regions around a corner, players who cross from one to the other, the standard faults",
+    purpose: "full stack: players cross between four regions that meet at a corner; standard faults",
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: BORDER_POINTS })
     },

@@ -38,7 +38,7 @@ use crate::world::{Boot, NetworkOptions, World};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "echo",
-    purpose: "instrument: tonic and tungstenite under faults, without the cluster",
+    purpose: "self-test: tonic and tungstenite under faults, without the cluster",
     draw,
     run,
     expects: nothing,

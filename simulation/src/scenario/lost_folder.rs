@@ -11,7 +11,7 @@ use crate::seed::Seed;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "lost-folder",
-    purpose: "the whole stack: a node loses its data folder, and others may lose power, stand still or be cut off",
+    purpose: "full stack: a node loses its data folder, and others may lose power, stall or be partitioned",
     draw,
     run: |seed, plan, outcome| {
         run(seed, plan, outcome, &Variation { players_leave: true, verified: true, ..Variation::SMALL })

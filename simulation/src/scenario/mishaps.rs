@@ -23,7 +23,8 @@ use crate::seed::Seed;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "mishaps",
-    purpose: "the whole stack: full and hanging disks, no descriptors, stalls, wrong clocks, days of darkness, missing disks; seconds to minutes of each",
+    purpose: "full stack: full, hung and missing disks, file descriptor exhaustion, stalls, clock skew, multi-day \
+        outages; seconds to minutes of each",
     draw,
     run: |seed, plan, outcome| {
         let phases = Phases { load_ms: end_of(&plan), quiet_ms: QUIET_MS };

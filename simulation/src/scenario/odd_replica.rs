@@ -11,7 +11,7 @@ use crate::seed::Seed;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "odd-replica",
-    purpose: "the whole stack: a replica's state goes wrong, and a node may lose power",
+    purpose: "full stack: a replica's state diverges, and a node may lose power",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, &Variation { one_goes_wrong: true, ..Variation::SMALL }),
     expects,

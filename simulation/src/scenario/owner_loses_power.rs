@@ -11,7 +11,7 @@ use crate::seed::Seed;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "owner-loses-power",
-    purpose: "the whole stack: three nodes, an edge, four players; the region's owner loses power",
+    purpose: "full stack: three nodes, an edge, four players; the region's owner loses power",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, &Variation::SMALL),
     expects: nothing,
@@ -20,7 +20,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 /// The same on disks that say that they have synced, and have not: the invariants must notice.
 pub(super) const ON_LYING_DISKS: Scenario = Scenario {
     name: "owner-loses-power-lying-disks",
-    purpose: "instrument: the whole stack on disks that never sync; some seed must notice",
+    purpose: "self-test: the full stack on disks that never sync; at least one seed must detect it",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, &Variation { lying_disks: true, ..Variation::SMALL }),
     expects: nothing,

@@ -15,7 +15,7 @@ use crate::studio::{Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "rebalance",
-    purpose: "the whole stack: regions are split, merged and moved and nodes come and go under the players, the standard faults",
+    purpose: "full stack: regions split, merge and move, and nodes join and leave, during play; standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 1, points: OPERATION_POINTS }),
     run: |seed, plan, outcome| run_game::<Plain>(seed, plan, outcome, &VARIATION),
     expects,

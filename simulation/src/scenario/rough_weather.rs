@@ -12,7 +12,7 @@ use crate::seed::Seed;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "rough-weather",
-    purpose: "the whole stack: any few faults on nodes, edge and network",
+    purpose: "full stack: a few random faults in nodes, edge and network",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, &Variation::SMALL),
     expects: nothing,

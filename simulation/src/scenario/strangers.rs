@@ -6,7 +6,7 @@ use super::{Expected, Scenario, standard};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "strangers",
-    purpose: "the whole stack: strangers resume players' sessions without their secrets, the standard faults",
+    purpose: "full stack: other clients try to resume players' sessions without their secrets; standard faults",
     draw: standard::draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, &VARIATION),
     expects,

@@ -10,7 +10,7 @@ use crate::world::{NetworkOptions, World};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "thread-leak",
-    purpose: "instrument: a machine starts a thread, and the run must be aborted",
+    purpose: "self-test: a machine starts a thread, and the run must be aborted",
     draw: |_, _| Plan::default(),
     run,
     expects: nothing,

@@ -10,7 +10,7 @@ use super::{Expected, Scenario};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "upgrade",
-    purpose: "the whole stack: two regions get other rules while one node after the other is replaced, the standard faults",
+    purpose: "full stack: two regions upgrade their rules while nodes are replaced one at a time; standard faults",
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: UPGRADE_POINTS })
     },

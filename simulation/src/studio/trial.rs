@@ -74,21 +74,21 @@ impl Trial {
                 };
                 sweep.run(heard).map_err(io)?;
                 if violations.is_empty() {
-                    return Ok(format!("held under {seeds} seeds from {from} on, {simulated_s:.0} simulated s"));
+                    return Ok(format!("passed {seeds} seeds starting at {from}, {simulated_s:.0} simulated s"));
                 }
                 Err(violations.join("\n"))
             }
             Expects::Finds(invariant, _) => {
                 let found = find(&sweep, |report| report.violation.is_some()).map_err(io)?;
                 let Some(found) = found else {
-                    return Err(format!("{invariant} was not found to be violated in {seeds} seeds from {from} on"));
+                    return Err(format!("no violation of {invariant} found in {seeds} seeds starting at {from}"));
                 };
                 let (seed, Some(violation)) = (found.report.seed, found.report.violation) else {
-                    return Err("a find without a violation".to_owned());
+                    return Err("the search returned a seed without a violation".to_owned());
                 };
                 if violation.invariant != invariant {
                     return Err(format!(
-                        "seed {seed} was to violate {invariant}: {violation}\n  {}",
+                        "seed {seed} was expected to violate {invariant}, but failed with: {violation}\n  {}",
                         self.repeat(seed)
                     ));
                 }
@@ -114,11 +114,11 @@ struct Asked {
 }
 
 const USE: &str = "\
-  --trial NAME   this one alone
-  --seed N       this seed alone
+  --trial NAME   run only this trial
+  --seed N       run only this seed
   --from N       the first seed
-  --seeds N      so many seeds
-  --trace FILE   writes the trace of a single seed: a page if the name ends in .html, else text";
+  --seeds N      the number of seeds
+  --trace FILE   write the trace of a single seed: HTML if the name ends in .html, otherwise text";
 
 impl Asked {
     fn from_arguments(mut arguments: impl Iterator<Item = String>) -> Result<Self, String> {
@@ -139,7 +139,7 @@ impl Asked {
             }
         }
         if asked.trace.is_some() && asked.seeds != Some(1) {
-            return Err(format!("--trace is for a single --seed\n{USE}"));
+            return Err(format!("--trace requires a single --seed\n{USE}"));
         }
         Ok(asked)
     }

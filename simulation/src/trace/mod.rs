@@ -32,10 +32,10 @@ pub use text::BLACKOUT;
 /// How much is recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Detail {
-    /// What a person wants to read.
+    /// High-level events only.
     #[default]
     Domain,
-    /// Every event of every library as well.
+    /// Also include every library event.
     Everything,
 }
 

@@ -27,7 +27,7 @@ function showNode(body, { node, http, status, error }) {
   const row = body.insertRow();
   cell(row, node);
   if (!status) {
-    cell(row, `no answer: ${error}`, 'bad').colSpan = 4;
+    cell(row, `no response: ${error}`, 'bad').colSpan = 4;
   } else {
     cell(row, status.ready ? 'ready' : status.not_ready_because || 'not ready', status.ready ? 'good' : 'bad');
     cell(row, status.clients);
@@ -59,13 +59,17 @@ function health(nodes) {
   const there = nodes.filter((n) => n.status);
   const found = new Map();
   for (const { level, summary } of there.flatMap((n) => n.status.findings ?? [])) found.set(summary, level);
-  if (there.length < nodes.length) found.set('a node does not answer', 'at_risk');
+  if (there.length < nodes.length) found.set('a node is not responding', 'at_risk');
   const serves = there.filter((n) => n.status.ready).length;
-  const served = `${serves} of ${nodes.length} ${nodes.length === 1 ? 'node serves' : 'nodes serve'} players`;
+  const served = `${serves} of ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} serving players`;
   const [worst] = [...found].sort((a, b) => (b[1] === 'not_served') - (a[1] === 'not_served'));
-  if (!worst) return { text: `well: ${served}, ${spare(there) || 'none'} may fail`, kind: 'good' };
+  if (!worst) {
+    const count = spare(there);
+    const margin = count ? `can tolerate ${count} failure${count === 1 ? '' : 's'}` : 'cannot tolerate a node failure';
+    return { text: `healthy: ${served}, ${margin}`, kind: 'good' };
+  }
   const more = found.size > 1 ? ` (and ${found.size - 1} more)` : '';
-  return { text: `${worst[1] === 'not_served' ? 'NOT WELL' : 'at risk'}: ${worst[0]}${more}; ${served}`, kind: 'bad' };
+  return { text: `${worst[1] === 'not_served' ? 'UNHEALTHY' : 'at risk'}: ${worst[0]}${more}; ${served}`, kind: 'bad' };
 }
 
 // Nodes that may fail before the first group of a world has no majority.
@@ -110,7 +114,7 @@ async function refresh() {
   const there = nodes.filter((n) => n.status);
   const players = there.reduce((sum, n) => sum + n.status.clients, 0);
   const trouble = nodes.length - there.filter((n) => n.status.ready).length;
-  const scope = own.members.length ? `${nodes.length} nodes` : `node ${own.node} alone`;
+  const scope = own.members.length ? `${nodes.length} nodes` : `node ${own.node} only`;
   return `${scope}${trouble ? `, ${trouble} not ready` : ''} · ${committed.size} groups · ${players} players`;
 }
 
@@ -126,7 +130,7 @@ async function run() {
     try {
       show('summary', await refresh(), '');
     } catch (error) {
-      show('health', `This node does not answer: ${error.message}`, 'bad');
+      show('health', `This node is not responding: ${error.message}`, 'bad');
     }
     await new Promise((wake) => setTimeout(wake, document.hidden ? 5 * PERIOD_MS : PERIOD_MS));
   }

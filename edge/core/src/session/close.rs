@@ -18,7 +18,7 @@ impl Session {
 
     /// A message larger than the WebSocket layer takes.
     pub fn handle_too_large(&mut self, out: &mut Vec<Effect>) {
-        self.refuse(Refusal::new(Code::TooLarge, format!("message above {CLIENT_MESSAGE_MAX_BYTES} bytes")), out);
+        self.refuse(Refusal::new(Code::TooLarge, format!("message exceeds {CLIENT_MESSAGE_MAX_BYTES} bytes")), out);
     }
 
     /// The socket ended, or cannot be written to any more.
@@ -39,7 +39,7 @@ impl Session {
 
     /// This edge reaches nobody who could serve the client; `other_edge` may.
     pub fn handle_cut_off(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
-        let refusal = Refusal::new(Code::Unavailable, "this edge does not reach the world");
+        let refusal = Refusal::new(Code::Unavailable, "this edge cannot reach the world");
         self.refuse(Refusal { other_edge: other_edge.to_owned(), ..refusal }, out);
     }
 
@@ -47,13 +47,13 @@ impl Session {
     pub fn handle_superseded(&mut self, out: &mut Vec<Effect>) {
         if !self.is_closed() {
             self.state = State::Closed;
-            out.push(Effect::Close(Refusal::new(Code::Superseded, "the session goes on over another connection")));
+            out.push(Effect::Close(Refusal::new(Code::Superseded, "the session was taken over by another connection")));
         }
     }
 
     /// No room for another client: refused at once.
     pub fn handle_full(&mut self, out: &mut Vec<Effect>) {
-        self.refuse(Refusal::new(Code::Full, "no room for another connection"), out);
+        self.refuse(Refusal::new(Code::Full, "too many connections"), out);
     }
 
     pub(super) fn refuse(&mut self, refusal: Refusal, out: &mut Vec<Effect>) {

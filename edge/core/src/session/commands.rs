@@ -97,7 +97,7 @@ impl Session {
         playing.acked_reply_seq = playing.acked_reply_seq.max(acked);
         let count = commands.inputs.len();
         if count > INPUTS_PER_MESSAGE_MAX {
-            let reason = format!("{count} inputs in a message, at most {INPUTS_PER_MESSAGE_MAX}");
+            let reason = format!("{count} inputs in one message, the limit is {INPUTS_PER_MESSAGE_MAX}");
             return self.refuse(Refusal::new(Code::TooLarge, reason), out);
         }
         let mut refusal = None;
@@ -107,12 +107,12 @@ impl Session {
                 continue;
             }
             if input.seq > expected {
-                let reason = format!("input {}, {expected} expected", input.seq);
+                let reason = format!("got input {}, expected {expected}", input.seq);
                 refusal = Some(Refusal::new(Code::SequenceGap, reason));
                 break;
             }
             if playing.unacked.len() >= UNACKED_COMMANDS_MAX {
-                let reason = format!("more than {UNACKED_COMMANDS_MAX} inputs on their way");
+                let reason = format!("more than {UNACKED_COMMANDS_MAX} unacknowledged inputs");
                 refusal = Some(Refusal::new(Code::TooMany, reason));
                 break;
             }
@@ -141,7 +141,7 @@ fn stored(input: Input) -> (StoredInput, Option<String>) {
     let Input { seq, client_tick, duration_ms, what } = input;
     let empty = StoredInput { seq, client_tick, duration_ms: 0, what: None };
     if duration_ms > INPUT_MAX_MS {
-        return (empty, Some(format!("input of {duration_ms} ms, at most {INPUT_MAX_MS}")));
+        return (empty, Some(format!("input of {duration_ms} ms exceeds the limit of {INPUT_MAX_MS}")));
     }
     let what = match what {
         None => None,
@@ -151,7 +151,7 @@ fn stored(input: Input) -> (StoredInput, Option<String>) {
             Some(stored_input::What::Move(StoredMove { x, z, yaw: step.yaw & 0xff }))
         }
         Some(What::Action(action)) if action.body.len() > ACTION_MAX_BYTES => {
-            let reason = format!("action of {} bytes, at most {ACTION_MAX_BYTES}", action.body.len());
+            let reason = format!("action of {} bytes exceeds the limit of {ACTION_MAX_BYTES}", action.body.len());
             return (empty, Some(reason));
         }
         // Copied, or the body would keep the whole message alive.

@@ -31,7 +31,7 @@ const RESUME_PATIENCE: Duration = Duration::from_secs(2);
 const ADMIT_PATIENCE: Duration = Duration::from_secs(1);
 
 /// All that a client is told whose `Resume` is refused. Which of its parts was wrong would help whoever guesses.
-const NOT_KNOWN: &str = "no session is known by these numbers and this secret";
+const NOT_KNOWN: &str = "no session matches these identifiers and this secret";
 
 /// Where a character is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -179,15 +179,23 @@ impl Joining {
 impl Session {
     pub(super) fn join(&mut self, now: Duration, config: &SessionConfig, hello: Hello, out: &mut Vec<Effect>) {
         if hello.protocol_version != PROTOCOL_VERSION {
-            let reason = format!("protocol version {}, {PROTOCOL_VERSION} expected", hello.protocol_version);
+            let reason = format!("protocol version {}, expected {PROTOCOL_VERSION}", hello.protocol_version);
             return self.refuse(Refusal::new(Code::Version, reason), out);
         }
         if hello.client_name.len() > CLIENT_NAME_MAX_BYTES {
-            let reason = format!("client name of {} bytes, at most {CLIENT_NAME_MAX_BYTES}", hello.client_name.len());
+            let reason = format!(
+                "client name of {} bytes exceeds the limit of {CLIENT_NAME_MAX_BYTES}",
+                hello.client_name.len()
+            );
             return self.refuse(Refusal::new(Code::TooLarge, reason), out);
         }
         let joining = match hello.how {
-            None => return self.refuse(Refusal::new(Code::Malformed, "hello neither signs in nor resumes"), out),
+            None => {
+                return self.refuse(
+                    Refusal::new(Code::Malformed, "Hello contains neither a sign-in nor a resume request"),
+                    out,
+                );
+            }
             Some(How::SignIn(sign_in)) => self.begin_sign_in(sign_in, out),
             Some(How::Resume(resume)) => begin_resume(&resume, out),
         };
@@ -204,7 +212,7 @@ impl Session {
         let SignIn { token, character_name } = sign_in;
         if character_name.is_empty() || character_name.len() > TYPED_NAME_MAX_BYTES {
             // The directory measures it as it is shown.
-            let reason = format!("name of {} bytes, 1 to {NAME_MAX_BYTES} expected", character_name.len());
+            let reason = format!("name of {} bytes, expected 1 to {NAME_MAX_BYTES}", character_name.len());
             return Err(Refusal::new(Code::BadName, reason));
         }
         let secret_hash = secret_hash(&self.secret);
@@ -297,7 +305,7 @@ impl Session {
             // Its admission is on its way there.
             (Whereabouts::Nowhere | Whereabouts::Unknown, Some(known)) if !joining.resumes => known,
             (Whereabouts::Unknown, None) if joining.missed_since.is_none() => {
-                return self.refuse(Refusal::new(Code::Unavailable, "no region answers for this character"), out);
+                return self.refuse(Refusal::new(Code::Unavailable, "no region is responding for this character"), out);
             }
             (Whereabouts::Nowhere | Whereabouts::Unknown, known) => return self.missed(now, who, known, out),
         };
@@ -405,7 +413,7 @@ impl Session {
 
 fn begin_resume(resume: &Resume, out: &mut Vec<Effect>) -> Result<Joining, Refusal> {
     if resume.resume_secret.len() != RESUME_SECRET_BYTES {
-        let reason = format!("resume secret of {} bytes, {RESUME_SECRET_BYTES} expected", resume.resume_secret.len());
+        let reason = format!("resume secret of {} bytes, expected {RESUME_SECRET_BYTES}", resume.resume_secret.len());
         return Err(Refusal::new(Code::BadResume, reason));
     }
     // Epochs begin with 1.

@@ -29,7 +29,7 @@ use crate::world::{NetworkOptions, World};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "counter",
-    purpose: "raft and its log: three replicas of a counter under power losses, kills and isolations",
+    purpose: "raft and its log: three replicas of a counter under power losses, kills and network isolation",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, false),
     expects: nothing,
@@ -38,7 +38,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 /// The same on disks that say that they have synced, and have not: the invariants must notice.
 pub(super) const ON_LYING_DISKS: Scenario = Scenario {
     name: "counter-lying-disks",
-    purpose: "instrument: the counter on disks that never sync; some seed must find lost acknowledgements",
+    purpose: "self-test: the counter on disks that never sync; at least one seed must detect lost acknowledgements",
     draw,
     run: |seed, plan, outcome| run(seed, plan, outcome, true),
     expects: nothing,

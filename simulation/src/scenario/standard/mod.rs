@@ -22,7 +22,7 @@ use marchland_types::GroupId;
 #[cfg(feature = "demo")]
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "standard",
-    purpose: "the whole stack: three nodes, two edges, eight players, an operator; each seed its own few kinds of faults",
+    purpose: "full stack: three nodes, two edges, eight players, an operator; each seed picks a few fault types",
     draw,
     run: |seed, plan, outcome| super::stack::run(seed, plan, outcome, &VARIATION),
     expects,
