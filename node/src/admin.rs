@@ -38,7 +38,7 @@ use super::sleepers::Sleepers;
 /// How long a development token is valid.
 const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
 /// What a node waits for at first.
-pub(super) const OPENS_FOLDER: &str = "its own data folder, which is being opened";
+pub(super) const OPENS_FOLDER: &str = "its data folder to open";
 
 /// Writes metrics, given what is known of the node.
 pub type Metrics = Box<dyn Fn(&NodeFacts, MetricNames) -> String + Send + Sync>;
@@ -253,7 +253,7 @@ impl<C: Clock> NodeAdmin<C> {
             ..SkipEntryReply::default()
         };
         let Some((raft, region)) = self.region(group) else {
-            return refuse(Code::NotLeader, 0, format!("no replica of {group} is here"));
+            return refuse(Code::NotLeader, 0, format!("this node has no replica of {group}"));
         };
         match raft.skip(index, Bytes::from(order)).await {
             Ok(done) => SkipEntryReply {
@@ -282,7 +282,7 @@ impl<C: Clock> NodeAdmin<C> {
             return keyed.take_cut(number).await;
         }
         let Some((raft, region)) = self.region(group) else {
-            return refuse(Code::NotLeader, 0, format!("no replica of {group} is here"));
+            return refuse(Code::NotLeader, 0, format!("this node has no replica of {group}"));
         };
         let facts = region.facts();
         if !facts.owner {
@@ -291,7 +291,7 @@ impl<C: Clock> NodeAdmin<C> {
         }
         if region.rules().borrow().state.is_none() {
             // An entry before the genesis would stop the region.
-            return refuse(Code::Unavailable, 0, format!("{group} has not begun"));
+            return refuse(Code::Unavailable, 0, format!("{group} is not initialised yet"));
         }
         let number = if number == CutNumber(0) { facts.cut.next() } else { number };
         if number <= facts.cut {
@@ -421,7 +421,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             };
             let group = GroupId(request.group);
             let (Some(groups), Some(keyed)) = (self.groups.get(), self.keyed(group)) else {
-                return refuse(Code::NotLeader, format!("no replica of {group} is here"));
+                return refuse(Code::NotLeader, format!("this node has no replica of {group}"));
             };
             match (group.kind(), &groups.template) {
                 (Some(GroupKind::Vault), Err(reason)) => refuse(Code::Refused, reason.clone()),
@@ -445,7 +445,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
                         self.groups.get().map_or(0, |groups| groups.sleepers.count(reply.map_epoch, &reply.map));
                     ChangeMapReply { waiting: reply.waiting.saturating_sub(unconcerned), ..reply }
                 }
-                None => refuse(Code::NotLeader, format!("no replica of {group} is here")),
+                None => refuse(Code::NotLeader, format!("this node has no replica of {group}")),
             }
         })
     }

@@ -216,8 +216,8 @@ async fn persist_all(groups: Vec<Group>) {
     let end = tokio::time::Instant::now() + PERSIST_WITHIN;
     let persist = async |group: Group| match tokio::time::timeout_at(end, group.persist_now()).await {
         Ok(Ok(_)) => {}
-        Ok(Err(error)) => tracing::warn!(group = %group.id(), %error, "no last checkpoint"),
-        Err(_) => tracing::warn!(group = %group.id(), "the last checkpoint takes too long"),
+        Ok(Err(error)) => tracing::warn!(group = %group.id(), %error, "final checkpoint failed"),
+        Err(_) => tracing::warn!(group = %group.id(), "final checkpoint timed out"),
     };
     futures::stream::iter(groups).for_each_concurrent(PERSIST_AT_ONCE, persist).await;
 }

@@ -191,13 +191,14 @@ impl Warning {
                 self.said = Some((offset_ms, now));
                 tracing::warn!(
                     offset_ms,
-                    "this node's clock is {:.1} s {} the other nodes' clocks; the world goes by theirs. Set it, and let a time server keep it",
+                    "this node's clock is {:.1} s {} the other nodes' clocks; the world uses their time. Correct the \
+                     clock and keep it synchronised with a time server",
                     offset_ms.unsigned_abs() as f64 / 1000.0,
                     if offset_ms > 0 { "ahead of" } else { "behind" }
                 );
             }
             false if self.said.take().is_some() => {
-                tracing::info!(offset_ms, "this node's clock agrees with the others again")
+                tracing::info!(offset_ms, "this node's clock is back in sync with the other nodes")
             }
             _ => {}
         }

@@ -20,9 +20,10 @@ pub enum NodeError {
     Folder(#[from] FolderError),
     /// The node was part of a world, and has nothing of it any more.
     #[error(
-        "data folder {data} is empty, but this node was part of world {world:?}, which no other node that answers knows any more ({heard}). \
-         Is a disk not mounted? Mount it, or restore a backup (marchland restore), and start again. To give that world up and \
-         found a new one: marchland node --config FILE --found-anew, for each node"
+        "data folder {data} is empty, but this node was part of world {world:?}, and no reachable node knows that \
+         world ({heard}). If a disk is not mounted, mount it; otherwise restore a backup (marchland restore). Then \
+         start the node again. To abandon that world and bootstrap a new one, run on each node: marchland node \
+         --config FILE --found-anew"
     )]
     LostWorld {
         /// The folder.
@@ -33,7 +34,7 @@ pub enum NodeError {
         heard: String,
     },
     /// `marchland restore` did not come to its end.
-    #[error("data folder {0} holds a restore that was not finished: empty it, and restore again")]
+    #[error("data folder {0} holds an unfinished restore: empty it and restore again")]
     HalfRestored(PathBuf),
     /// The raft log is not usable.
     #[error(transparent)]

@@ -90,7 +90,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
             self.initialise_others().await
         };
         if let Err(Unfounded(reason)) = founded.await {
-            self.fatal.send_replace(Some(format!("the world cannot be founded: {reason}")));
+            self.fatal.send_replace(Some(format!("cannot bootstrap the world: {reason}")));
         }
     }
 
@@ -113,15 +113,17 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
         loop {
             match self.realm.record_world(self.world.clone(), RECORD_WITHIN).await {
                 Ok(()) => {
-                    tracing::info!(world = %self.world.world, "the realm has recorded the world: its directory is initialised");
+                    tracing::info!(
+                        world = %self.world.world, "world registered with the realm; initialising its directory"
+                    );
                     return initialise(group.clone(), self.voters.clone()).await;
                 }
                 Err(RealmError::Refused { code, reason }) => {
-                    tracing::error!(?code, %reason, "the realm does not record this world as configured");
+                    tracing::error!(?code, %reason, "the realm refused to register this world as configured");
                     sleep(REFUSED_PAUSE).await;
                 }
                 Err(error @ RealmError::Unknown { .. }) => {
-                    tracing::info!(%error, "a new world waits for the realm to record it");
+                    tracing::info!(%error, "waiting for the realm to register the new world");
                     sleep(PAUSE).await;
                 }
             }
@@ -183,7 +185,7 @@ pub(super) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own:
     if is_pristine(&group.status()) {
         sleep(OPENED_WITHIN + LED_WITHIN * turn as u32).await;
         if let Err(Unfounded(reason)) = initialise(group.clone(), members).await {
-            tracing::error!(group = %group.id(), reason, "a new region cannot be initialised here");
+            tracing::error!(group = %group.id(), reason, "cannot initialise a new region on this node");
         }
     }
 }
@@ -234,7 +236,8 @@ pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
                     replicas.map(|id| ReplicaId(*id).node().to_string()).collect::<Vec<_>>().join(", ")
                 };
                 fatal.send_replace(Some(format!(
-                    "the realm of cluster {:?} began on nodes {}, this node is configured for cluster {:?} and nodes {}: see realm.nodes",
+                    "the realm of cluster {:?} was bootstrapped on nodes {}, but this node is configured for cluster \
+                     {:?} and nodes {}: check realm.nodes",
                     begun.cluster,
                     hosts(&begun),
                     genesis.cluster,
@@ -246,20 +249,20 @@ pub(super) async fn propose_realm_genesis<K: KeyedStore, C: Clock>(
             Ok(None) if matches!(role, Role::Leader(_)) => {
                 // Two leaders may both try: the first one begins it.
                 match service.order(realm_entry::Body::Genesis(genesis.clone())).await {
-                    Ok(answer) if answer.code == 0 => tracing::info!("the realm has begun"),
+                    Ok(answer) if answer.code == 0 => tracing::info!("realm bootstrapped"),
                     Ok(answer) => {
                         tracing::error!(
                             code = answer.code,
                             reason = answer.reason,
-                            "the realm cannot begin as configured"
+                            "cannot bootstrap the realm as configured"
                         );
                         sleep(REFUSED_PAUSE).await;
                     }
-                    Err(error) => tracing::warn!(%error, "the realm could not begin yet"),
+                    Err(error) => tracing::warn!(%error, "cannot bootstrap the realm yet"),
                 }
             }
             Ok(None) => {}
-            Err(error) => tracing::error!(%error, "the realm cannot be read"),
+            Err(error) => tracing::error!(%error, "cannot read the realm"),
         }
         // A change of role, or a while: a follower sees the genesis when its leader made it.
         let _ = timeout(PAUSE * 4, status.changed()).await;

@@ -99,12 +99,12 @@ impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
 
     async fn register(&self, request: Request<RegisterRequest>) -> Result<Response<RegisterReply>, Status> {
         if self.past.get().is_none() {
-            return Err(Status::unavailable("it has not opened its own data folder yet"));
+            return Err(Status::unavailable("the node has not opened its data folder yet"));
         }
         let world = WorldId(request.get_ref().world);
         if !self.is_born(world).await {
             peer_of(&request)?;
-            let reason = format!("world {world} is not made yet, as far as this node knows");
+            let reason = format!("world {world} has not been created yet, as far as this node knows");
             return Ok(Response::new(RegisterReply { code: Code::Unborn as u32, incarnation: 0, leader: 0, reason }));
         }
         self.directories.register(request).await

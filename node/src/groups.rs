@@ -76,7 +76,7 @@ impl<S: Seams> Opening<'_, S> {
         // A later incarnation founds nothing: whoever leads a group takes it in.
         let founds = raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed();
         if !founds && !members.have_changed() {
-            tracing::warn!(replica = %raft.replica(), "not a founding replica: waits to be a member of its groups");
+            tracing::warn!(replica = %raft.replica(), "not a bootstrap replica; waiting to be added to its groups");
         }
         let realm_replica = self.open_realm(keyed.namespace(GroupId::realm()), front, founds, tasks).await?;
         let realm = Arc::new(RealmClient::new((*peers).clone(), members.realm_hosts(), 0, ClientOptions::default()));

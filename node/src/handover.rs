@@ -40,12 +40,12 @@ pub(super) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerRe
         leader: leader.map_or(0, |l| l.0),
     };
     if !leads(group) {
-        return answer(Code::NotLeader, status.leader, format!("{} is not led here", group.id()));
+        return answer(Code::NotLeader, status.leader, format!("this node does not lead {}", group.id()));
     }
     let Some(node) = to else {
         return match timeout(MOVE_WITHIN, find_heir(group)).await {
             Ok(heir) => answer(Code::Ok, Some(heir), String::new()),
-            Err(_) => answer(Code::Refused, status.leader, "no other replica answers and has caught up".into()),
+            Err(_) => answer(Code::Refused, status.leader, "no other replica is reachable and caught up".into()),
         };
     };
     let Some(heir) = status.voters.iter().copied().find(|id| id.node() == node) else {
@@ -54,7 +54,7 @@ pub(super) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerRe
     match group.transfer_leadership(heir).await {
         Ok(()) => answer(Code::Ok, Some(heir), String::new()),
         Err(ProposeError::NotLeader { leader, .. }) => {
-            answer(Code::NotLeader, leader, format!("{} is not led here", group.id()))
+            answer(Code::NotLeader, leader, format!("this node does not lead {}", group.id()))
         }
         Err(error @ ProposeError::Refused { .. }) => answer(Code::Refused, status.leader, error.to_string()),
         Err(error) => answer(Code::Unavailable, None, error.to_string()),
@@ -88,8 +88,10 @@ async fn hand_over(groups: Vec<Group>) -> HandedOver {
     let outcomes = join_all(led.map(|group| async move {
         let taken = timeout_at(end, find_heir(&group)).await;
         match &taken {
-            Ok(heir) => tracing::info!(group = %group.id(), %heir, "handed over"),
-            Err(_) => tracing::warn!(group = %group.id(), "nobody could take this group over: its members will elect a leader"),
+            Ok(heir) => tracing::info!(group = %group.id(), %heir, "leadership transferred"),
+            Err(_) => tracing::warn!(
+                group = %group.id(), "no replica could take over this group; its members will elect a leader"
+            ),
         }
         taken.is_ok()
     }))
@@ -108,28 +110,28 @@ pub(super) async fn make_way(raft: RaftNode) {
         // All of them write to one log.
         if !groups.first().is_some_and(Group::is_short_of_room) {
             if short_since.take().is_some() {
-                tracing::info!("the disk of the data folder has room again: new work is taken on");
+                tracing::info!("the data folder's disk has free space again; accepting new work");
                 metrics::gauge!("marchland_disk_short").set(0.0);
             }
         } else if short_since.is_none() {
             short_since = Some(Instant::now());
-            tracing::error!("the disk of the data folder is nearly full: new work is refused here until there is room");
+            tracing::error!("the data folder's disk is nearly full; this node refuses new work until space is freed");
             metrics::gauge!("marchland_disk_short").set(1.0);
         }
         let lacks = match short_since {
-            Some(since) if since.elapsed() >= SHORT_FOR => Some("room"),
-            _ if raft.is_short_of_descriptors() => Some("file descriptors"),
+            Some(since) if since.elapsed() >= SHORT_FOR => Some("disk full"),
+            _ if raft.is_short_of_descriptors() => Some("out of file descriptors"),
             _ => None,
         };
         for group in groups.iter().filter(|group| (lacks.is_some() || is_stalled(group)) && leads(group)) {
-            let lacks = lacks.unwrap_or("a state that has caught up");
+            let lacks = lacks.unwrap_or("replica is lagging");
             for heir in group.heirs() {
                 match group.transfer_leadership(heir).await {
                     Ok(()) => {
-                        tracing::warn!(group = %group.id(), %heir, "handed over for want of {lacks}");
+                        tracing::warn!(group = %group.id(), %heir, "leadership transferred: {lacks}");
                         break;
                     }
-                    Err(error) => tracing::debug!(group = %group.id(), %heir, %error, "not taken over"),
+                    Err(error) => tracing::debug!(group = %group.id(), %heir, %error, "leadership transfer failed"),
                 }
             }
         }
@@ -157,7 +159,7 @@ async fn find_heir(group: &Group) -> ReplicaId {
         for heir in group.heirs() {
             match group.transfer_leadership(heir).await {
                 Ok(()) => return heir,
-                Err(error) => tracing::info!(group = %group.id(), %heir, %error, "not taken over"),
+                Err(error) => tracing::info!(group = %group.id(), %heir, %error, "leadership transfer failed"),
             }
         }
         sleep(PAUSE).await;

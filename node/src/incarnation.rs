@@ -96,10 +96,11 @@ pub(super) async fn find_world<S: Seams>(
     }
     tracing::error!(
         data = %settings.data.display(), world = settings.world_name,
-        "the data folder is empty, but this node was part of the world: is its disk mounted? Looking for a node that knows the world"
+        "the data folder is empty, but this node was part of the world: is its disk mounted? Looking for a node that \
+         knows the world"
     );
     waits(format!(
-        "a node that knows world {:?}: this one was part of it, and its data folder {} is empty. Is the disk not mounted?",
+        "a node that knows world {:?}: this node was part of it, but its data folder {} is empty. Is the disk mounted?",
         settings.world_name,
         settings.data.display()
     ));
@@ -111,15 +112,15 @@ pub(super) async fn find_world<S: Seams>(
             let request = RegisterRequest { world: settings.world.0, node: None };
             match ask::<S>(peers, (node, &address), request).await {
                 Heard::Issued(_) | Heard::Known(_) => {
-                    tracing::warn!(%node, "the world is still there: this node joins it as a new replica");
+                    tracing::warn!(%node, "the world still exists; joining it as a new replica");
                     return Ok(());
                 }
-                Heard::Unborn => heard.push(format!("node {node} has nothing of it")),
+                Heard::Unborn => heard.push(format!("node {node} has no data for it")),
                 Heard::Nothing(reason) => heard.push(format!("node {node}: {reason}")),
             }
         }
         if !FolderOwner::is_new(disk, &settings.data)? {
-            tracing::info!("the data folder is there now");
+            tracing::info!("the data folder is now present");
             return Ok(());
         }
         // Alone, there is nobody to be waited for.
@@ -162,9 +163,11 @@ pub(super) async fn learn<S: Seams>(
             // It was of a world once: it founds none over what may have been lost.
             // Planted: an empty folder is that of a new world, whatever the node was part of.
             (None, true) if folder.is_anew() || settings.world_exists && !planted!("world-founded-anew") => {
-                waiting_for.push("nobody knows the world that this node was part of".into())
+                waiting_for.push("a node that knows the world this node was part of".into())
             }
-            (None, true) if settings.joins => waiting_for.push("a world to join: none of its members has one".into()),
+            (None, true) if settings.joins => {
+                waiting_for.push("a world to join: none of the configured members has one".into())
+            }
             (None, true) => break Incarnation::FIRST,
             (None, false) => {}
         }
@@ -173,11 +176,8 @@ pub(super) async fn learn<S: Seams>(
             tracing::info!(waiting_for, "new data folder: waiting to learn its incarnation");
         }
         let is_lost = settings.world_exists && !folder.is_anew();
-        let doubt = if is_lost {
-            ". Its data folder is empty, but it was part of the world: is the disk not mounted?"
-        } else {
-            ""
-        };
+        let doubt =
+            if is_lost { ". Its data folder is empty, but it was part of the world: is the disk mounted?" } else { "" };
         waits(format!("{waiting_for}{doubt}"));
         round = round.wrapping_add(1);
         sleep(PAUSE).await;
@@ -186,10 +186,10 @@ pub(super) async fn learn<S: Seams>(
         if !error.is_refusal() {
             return Err(error.into());
         }
-        tracing::error!(%error, "the data folder's incarnation cannot be recorded for now: it is tried again");
+        tracing::error!(%error, "cannot record the data folder's incarnation; retrying");
         sleep(PAUSE).await;
     }
-    tracing::info!(folder = %folder.id(), incarnation = %issued, "data folder has its incarnation");
+    tracing::info!(folder = %folder.id(), incarnation = %issued, "incarnation assigned to the data folder");
     Ok(issued)
 }
 
@@ -209,7 +209,7 @@ async fn ask<S: Seams>(
             }
         }
         Ok(Err(status)) => Heard::Nothing(status.message().to_owned()),
-        Err(_) => Heard::Nothing("no answer".into()),
+        Err(_) => Heard::Nothing("no response".into()),
     }
 }
 
@@ -230,7 +230,7 @@ pub(super) async fn register<S: Seams>(
             Ok(incarnation) if incarnation == own => return,
             Ok(other) => {
                 fatal.send_replace(Some(format!(
-                    "the directory knows this data folder as incarnation {other}, it says {own}"
+                    "the directory has this data folder as incarnation {other}, but the folder records {own}"
                 )));
                 return;
             }
@@ -295,7 +295,8 @@ pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
             Ok(Some((has, world))) if is_of_another_map(has, &world, &genesis.map) => {
                 let told = genesis.map.len();
                 fatal.send_replace(Some(format!(
-                    "the world was made with another map ({has} regions) than this node is configured for ({told}): see world.grid and world.ground"
+                    "the world was created with a different map ({has} regions) from the one this node is configured \
+                     for ({told}): check world.grid and world.ground"
                 )));
                 return;
             }
@@ -303,20 +304,20 @@ pub(super) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
             Ok(None) if matches!(role, Role::Leader(_)) => {
                 // Two leaders may both try: the first one makes it.
                 match service.order(Body::Genesis(genesis.clone())).await {
-                    Ok(answer) if answer.code == 0 => tracing::info!("the world is made"),
+                    Ok(answer) if answer.code == 0 => tracing::info!("world created"),
                     Ok(answer) => {
                         tracing::error!(
                             code = answer.code,
                             reason = answer.reason,
-                            "the world cannot be made as configured"
+                            "cannot create the world as configured"
                         );
                         sleep(REFUSED_PAUSE).await;
                     }
-                    Err(error) => tracing::warn!(%error, "the world could not be made yet"),
+                    Err(error) => tracing::warn!(%error, "cannot create the world yet"),
                 }
             }
             Ok(None) => {}
-            Err(error) => tracing::error!(%error, "the directory cannot be read"),
+            Err(error) => tracing::error!(%error, "cannot read the directory"),
         }
         // A change of role, or a while: a follower sees the world when its leader made it.
         let _ = timeout(PAUSE * 4, status.changed()).await;

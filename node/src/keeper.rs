@@ -74,7 +74,7 @@ pub(super) async fn open_with_state(
         match raft.rebuild_group(group, machine.clone(), &members.replicas()).await {
             Err(error @ OpenError::NoSnapshot { .. }) => {
                 if attempt.is_multiple_of(TELL_EVERY) {
-                    tracing::warn!(%group, %error, "the state is lost here, and no peer has given its own yet: waiting");
+                    tracing::warn!(%group, %error, "local state is lost; waiting for a snapshot from a peer");
                 }
                 attempt = attempt.wrapping_add(1);
                 sleep(RETRY_PAUSE).await;
@@ -108,7 +108,7 @@ impl<T: Transport> Keeper<T> {
             };
             metrics::counter!("marchland_replicas_odd_total", "group" => id.to_string()).increment(1);
             if let Err(error) = self.machine.judged(false).await {
-                tracing::error!(group = %id, %error, "a diverged replica cannot be taken out of service");
+                tracing::error!(group = %id, %error, "cannot take a diverged replica out of service");
                 return;
             }
             give_up_leadership(&group, &sound).await;
@@ -117,14 +117,18 @@ impl<T: Transport> Keeper<T> {
             again = if rebuilt_at.is_some_and(|at| at.elapsed() < AGAIN_WITHIN) { again + 1 } else { 0 };
             if again > 0 {
                 let pause = AGAIN_PAUSE * 2u32.pow((again - 1).min(AGAIN_DOUBLINGS));
-                tracing::error!(group = %id, again, ?pause, "this replica diverged again: look at the machine and the build");
+                tracing::error!(
+                    group = %id, again, ?pause, "this replica diverged again: check the machine and the build"
+                );
                 sleep(pause).await;
             }
             let Some(opened) = self.rebuilt(&group, &sound).await else { return };
             group = opened;
             rebuilt_at = Some(Instant::now());
             metrics::counter!("marchland_replicas_rebuilt_total", "group" => id.to_string()).increment(1);
-            tracing::warn!(group = %id, applied = ?group.applied(), "replica has the state of the majority again");
+            tracing::warn!(
+                group = %id, applied = ?group.applied(), "replica rebuilt; its state matches the majority again"
+            );
         }
     }
 
@@ -149,19 +153,22 @@ impl<T: Transport> Keeper<T> {
                 (Verdict::Diverged(majority), sound) if !planted!("odd-leader-obeyed") => {
                     tracing::error!(
                         group = %group.id(), tick = %suspicion.tick, own = suspicion.own, majority, ?sound,
-                        "this replica's state is not the majority's: it is taken out of service and rebuilt"
+                        "this replica diverged from the majority; taking it out of service to rebuild it"
                     );
                     return sound;
                 }
                 (Verdict::Sound | Verdict::Diverged(_), _) => {
-                    tracing::warn!(group = %group.id(), tick = %suspicion.tick, "this replica has the majority's state, another one not");
+                    tracing::warn!(
+                        group = %group.id(), tick = %suspicion.tick,
+                        "another replica diverged; this replica matches the majority"
+                    );
                     // A worker that takes no work has failed, which the group's status shows.
                     let _ = self.machine.judged(true).await;
                 }
                 (Verdict::Open, _) => {
                     tracing::error!(
                         group = %group.id(), tick = %suspicion.tick,
-                        "replicas differ, and no majority of them says whose state is right"
+                        "replicas diverged, and no majority agrees on the correct state"
                     );
                     sleep(OPEN_PAUSE).await;
                 }
@@ -218,7 +225,7 @@ impl<T: Transport> Keeper<T> {
         // Whichever replicas their nodes have now.
         let sound: Vec<_> = sound.iter().map(|id| ReplicaId::new(id.node(), Incarnation(0))).collect();
         if let Err(error) = self.machine.reopen().await {
-            tracing::error!(group = %id, %error, "a diverged replica cannot be rebuilt");
+            tracing::error!(group = %id, %error, "cannot rebuild a diverged replica");
             return None;
         }
         let mut attempt: u32 = 0;
@@ -229,11 +236,13 @@ impl<T: Transport> Keeper<T> {
                 Err(OpenError::Stopping(_)) => return None,
                 Err(error @ (OpenError::NoSnapshot { .. } | OpenError::StateLost { .. })) => {
                     if attempt.is_multiple_of(TELL_EVERY) {
-                        tracing::warn!(group = %id, %error, "no replica of the majority has given its state yet: waiting");
+                        tracing::warn!(group = %id, %error, "waiting for a snapshot from a replica in the majority");
                     }
                 }
                 Err(error @ (OpenError::AlreadyOpen(_) | OpenError::Machine(_) | OpenError::Recovery { .. })) => {
-                    tracing::error!(group = %id, %error, "a diverged replica cannot be rebuilt; the next start of this node tries again");
+                    tracing::error!(
+                        group = %id, %error, "cannot rebuild a diverged replica; will retry when this node restarts"
+                    );
                     return None;
                 }
             }
@@ -262,7 +271,7 @@ async fn give_up_leadership(group: &Group, sound: &[ReplicaId]) {
                 tracing::warn!(group = %group.id(), %heir, "a diverged replica gave up leadership");
                 return;
             }
-            Err(error) => tracing::warn!(group = %group.id(), %heir, %error, "leadership was not taken over"),
+            Err(error) => tracing::warn!(group = %group.id(), %heir, %error, "leadership transfer failed"),
         }
     }
 }

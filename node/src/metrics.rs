@@ -41,25 +41,37 @@ const fn counted(name: &'static str, of: Of, help: &'static str) -> Counted {
 
 /// What is counted since the process started.
 const COUNTERS: &[Counted] = &[
-    counted("marchland_edge_accepted_total", Of::Node, "Connections of players accepted."),
+    counted("marchland_edge_accepted_total", Of::Node, "Player connections accepted."),
     counted("marchland_edge_refusals_total", Of::Codes, "Clients refused, by code."),
     counted("marchland_edge_frames_total", Of::Node, "Frames sent to players."),
     counted("marchland_edge_frame_bytes_total", Of::Node, "Bytes of frames sent to players."),
-    counted("marchland_edge_frames_skipped_total", Of::Node, "Frames not made because a client's socket took nothing."),
-    counted("marchland_edge_stale_batches_total", Of::Node, "Batches of an owner that had been replaced."),
+    counted(
+        "marchland_edge_frames_skipped_total",
+        Of::Node,
+        "Frames skipped because a client's socket was not writable.",
+    ),
+    counted(
+        "marchland_edge_stale_batches_total",
+        Of::Node,
+        "Batches received from an owner that had already been replaced.",
+    ),
     counted(
         "marchland_edge_cut_off_total",
         Of::Node,
-        "Times that players were sent to other edges because no other node answered.",
+        "Times that players were redirected to other edges because no other node responded.",
     ),
-    counted("marchland_leaderships_total", Of::Groups, "Times that this node began to lead the group."),
+    counted("marchland_leaderships_total", Of::Groups, "Times that this node became leader of the group."),
+    counted("marchland_replicas_replaced_total", Of::Groups, "Lost replicas replaced while this node led the group."),
     counted(
-        "marchland_replicas_replaced_total",
-        Of::Groups,
-        "Replicas that took the place of a lost one, where the group was led.",
+        "marchland_replicas_odd_total",
+        Of::Regions,
+        "Times that a replica on this node diverged from the majority.",
     ),
-    counted("marchland_replicas_odd_total", Of::Regions, "Replicas here that had not the majority's state."),
-    counted("marchland_replicas_rebuilt_total", Of::Regions, "Replicas here that were given the majority's state."),
+    counted(
+        "marchland_replicas_rebuilt_total",
+        Of::Regions,
+        "Times that a replica on this node was rebuilt from the majority's state.",
+    ),
     counted(
         "marchland_folders_started_anew_total",
         Of::Node,
@@ -68,7 +80,7 @@ const COUNTERS: &[Counted] = &[
     counted(
         "marchland_rot_found_total",
         Of::Each("in", &["checkpoint", "log", "journal"]),
-        "Rot found in what is stored.",
+        "Corruptions detected in stored data.",
     ),
     counted(
         "marchland_region_step_overruns_total",
@@ -76,7 +88,7 @@ const COUNTERS: &[Counted] = &[
         "Entries that took longer to apply than rules.step_budget_ms.",
     ),
     counted("marchland_region_standby_waits_total", Of::Regions, "Ticks that waited for the other replicas."),
-    counted("process_cpu_seconds_total", Of::Node, "Processor time that the process used, in seconds."),
+    counted("process_cpu_seconds_total", Of::Node, "CPU time used by the process, in seconds."),
 ];
 
 /// What is so at the moment.
@@ -85,46 +97,50 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     (
         "marchland_edge_unserved_seconds",
         Unit::Seconds,
-        "For how long players here have heard no owner, in seconds; 0 when all do.",
+        "How long players on this node have had no updates from an owner, in seconds; 0 when all are served.",
     ),
     (
         "marchland_group_term",
         Unit::Count,
-        "The group's term: every election, and every transfer of leadership, raises it.",
+        "The group's raft term, which increases with every election and leadership transfer.",
     ),
     (
         "marchland_group_majority_age_seconds",
         Unit::Seconds,
-        "Time since the last sign that the group has a majority, in seconds.",
+        "Time since the group was last known to have a majority, in seconds.",
     ),
     (
         "marchland_region_tick_age_seconds",
         Unit::Seconds,
-        "Time since the region's last tick here, in seconds; 0 while it is asleep.",
+        "Time since the region's last tick on this node, in seconds; 0 while it is asleep.",
     ),
-    ("marchland_replica_lag_entries", Unit::Count, "Entries that are committed and not applied here yet."),
+    ("marchland_replica_lag_entries", Unit::Count, "Entries committed but not yet applied on this node."),
     ("marchland_replica_halted", Unit::Count, "1 while the replica cannot apply an entry."),
-    ("marchland_replica_failed", Unit::Count, "1 when the replica has stopped for good."),
-    ("marchland_replica_diverged", Unit::Count, "1 while the replica's state is not the majority's."),
-    ("marchland_ready", Unit::Count, "1 while the node serves its players, as /readyz says."),
-    ("marchland_findings", Unit::Count, "What is wrong with the node, counted; 0 when it is well."),
+    ("marchland_replica_failed", Unit::Count, "1 when the replica has stopped permanently."),
+    ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs from the majority's."),
+    ("marchland_ready", Unit::Count, "1 while the node is serving its players, as reported by /readyz."),
+    ("marchland_findings", Unit::Count, "Number of health findings for the node; 0 when it is healthy."),
     (
         "marchland_clock_offset_seconds",
         Unit::Seconds,
-        "By how much the clock is ahead of the other nodes' clocks, in seconds.",
+        "How far this node's clock is ahead of the other nodes' clocks, in seconds.",
     ),
     (
         "marchland_certificate_expiry_timestamp_seconds",
         Unit::Seconds,
-        "When the certificate ends, in seconds since 1970.",
+        "When the certificate expires, in seconds since the Unix epoch.",
     ),
-    ("marchland_disk_short", Unit::Count, "1 while the disk of the data folder has no room for new work."),
-    ("marchland_disk_free_bytes", Unit::Bytes, "Bytes free on the disk of the data folder."),
-    ("marchland_disk_reserve_bytes", Unit::Bytes, "Bytes that should be free there: storage.reserve_mb."),
-    ("marchland_build_info", Unit::Count, "Always 1; the label says which version runs."),
-    ("process_resident_memory_bytes", Unit::Bytes, "Memory that the process has, in bytes."),
+    ("marchland_disk_short", Unit::Count, "1 while the data folder's disk is too full to accept new work."),
+    ("marchland_disk_free_bytes", Unit::Bytes, "Free bytes on the data folder's disk."),
+    (
+        "marchland_disk_reserve_bytes",
+        Unit::Bytes,
+        "Bytes that should stay free on the data folder's disk (storage.reserve_mb).",
+    ),
+    ("marchland_build_info", Unit::Count, "Always 1; the label gives the running version."),
+    ("process_resident_memory_bytes", Unit::Bytes, "Resident memory of the process, in bytes."),
     ("process_open_fds", Unit::Count, "Open file descriptors."),
-    ("process_max_fds", Unit::Count, "Most file descriptors that may be open."),
+    ("process_max_fds", Unit::Count, "Maximum number of open file descriptors."),
 ];
 
 const TICK_TO_FLUSH: &str = "marchland_edge_tick_to_flush_seconds";
@@ -156,9 +172,13 @@ pub(super) fn install() -> Result<PrometheusHandle, BuildError> {
     describe_histogram!(
         TICK_TO_FLUSH,
         Unit::Seconds,
-        "From a tick's arrival until all frames were written, in seconds."
+        "Time from a tick's arrival until all frames were written, in seconds."
     );
-    describe_histogram!(OLD[0], Unit::Milliseconds, "The same in milliseconds; its old name.");
+    describe_histogram!(
+        OLD[0],
+        Unit::Milliseconds,
+        "Time from a tick's arrival until all frames were written, in milliseconds (old name)."
+    );
     let (_, _) = (histogram!(TICK_TO_FLUSH), histogram!(OLD[0]));
     for name in ["marchland_edge_clients", "marchland_disk_short"] {
         gauge!(name).set(0.0);
@@ -304,11 +324,11 @@ mod tests {
         let known = named();
         let unknown: Vec<_> = used.iter().filter(|name| !known.contains(name.as_str())).collect();
         assert!(unknown.is_empty(), "without a help text: {unknown:?}");
-        let docs = mentioned(&std::fs::read_to_string(root.join("docs/operations.md")).unwrap(), "`");
+        let docs = mentioned(&std::fs::read_to_string(root.join("docs/metrics.md")).unwrap(), "`");
         let missing: Vec<_> = known.iter().filter(|name| !docs.contains(**name)).collect();
-        assert!(missing.is_empty(), "not in docs/operations.md: {missing:?}");
+        assert!(missing.is_empty(), "not in docs/metrics.md: {missing:?}");
         let gone: Vec<_> = docs.iter().filter(|name| !known.contains(name.as_str())).collect();
-        assert!(gone.is_empty(), "in docs/operations.md alone: {gone:?}");
+        assert!(gone.is_empty(), "in docs/metrics.md alone: {gone:?}");
     }
 
     #[test]

@@ -103,7 +103,7 @@ impl<T: Transport> Neighbours<T> {
         match timeout(SHOW_WITHIN, client.show_ghosts(GhostRequest { posts })).await {
             Ok(Ok(answer)) => Some(answer.into_inner()),
             Ok(Err(status)) => {
-                tracing::debug!(%address, %status, "ghosts were not taken");
+                tracing::debug!(%address, %status, "ghost delivery failed");
                 None
             }
             Err(_) => None,

@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 use crate::config::NodeConfig;
 
 const ABOUT: &str = "\
-# Written by the node, which has been part of this world: with an empty data folder it does not found the world anew.
-# To have a new world in its place: marchland node --config FILE --found-anew
+# Written by the node to record that it is part of this world, so that an empty data folder does not start a new one.
+# To replace the world with a new one: marchland node --config FILE --found-anew
 ";
 
 /// Which node was part of which world.
@@ -58,8 +58,8 @@ pub(crate) fn leave(file: &Path, config: &NodeConfig) {
     if let Err(error) = left {
         tracing::warn!(
             path = %path.display(), %error,
-            "this node cannot note that it is part of a world: if its disk is missing one day, it takes itself for new. \
-             Write `exists = true` into the section [world] of its configuration"
+            "cannot note that this node is part of a world: if its disk is ever missing, it will start as a new node. \
+             Add `exists = true` to the [world] section of its configuration"
         );
     }
 }
@@ -72,11 +72,14 @@ pub fn take_away(file: &Path, config: &NodeConfig) -> anyhow::Result<()> {
     match FolderOwner::read(&RealDisk, &config.data) {
         Err(FolderError::Absent { .. }) => {}
         Ok(owner) if owner.incarnation.is_none() => {}
-        Ok(_) => bail!("data folder {} has its world: there is nothing to be founded anew", config.data.display()),
+        Ok(_) => bail!(
+            "data folder {} still holds its world: --found-anew is only for a world whose data is lost",
+            config.data.display()
+        ),
         Err(error) => return Err(error.into()),
     }
     if config.world.exists {
-        bail!("{} says that the world exists: remove `exists` from its section [world]", file.display());
+        bail!("{} declares that the world exists: remove `exists` from its [world] section", file.display());
     }
     match std::fs::remove_file(path(file)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -110,7 +113,7 @@ mod tests {
 
         let mut data = DataFolder::open(RealDisk, &config.data, config.node_id(), 0, &SystemEntropy).unwrap();
         data.set_incarnation(Incarnation(1)).unwrap();
-        assert!(take_away(file, config).unwrap_err().to_string().contains("has its world"));
+        assert!(take_away(file, config).unwrap_err().to_string().contains("still holds its world"));
         drop(data);
         std::fs::remove_dir_all(&config.data).unwrap();
         take_away(file, config).unwrap();

@@ -37,7 +37,7 @@ impl PagesServer {
             runtime.block_on(async {
                 let listener = match tokio::net::TcpListener::from_std(listener) {
                     Ok(listener) => listener,
-                    Err(error) => return tracing::error!(%error, "the pages cannot be served"),
+                    Err(error) => return tracing::error!(%error, "cannot serve HTTP"),
                 };
                 let router = marchland_admin::http::router(backend);
                 marchland_admin::http::serve(listener, router, async {
@@ -57,7 +57,7 @@ impl PagesServer {
         // The thread may have ended by itself.
         let _ = self.stop.send(());
         if tokio::time::timeout(END_WITHIN, self.ended).await.is_err() {
-            tracing::warn!("HTTP connections were cut off");
+            tracing::warn!("remaining HTTP connections were closed forcibly");
         }
     }
 }
@@ -102,10 +102,10 @@ fn warn_of_development(config: &NodeConfig, mints_for_anyone: bool) {
     if config.development.is_none() {
         return;
     }
-    let who = if mints_for_anyone { "whoever reaches it" } else { "whoever is on this machine" };
+    let who = if mints_for_anyone { "any client that can reach this port" } else { "any user of this machine" };
     tracing::warn!(
         http = config.listen.http,
-        "the configuration has the section [development]: {who} can sign in as anyone, by /play/token. Remove it before \
-         the world is open to players"
+        "the configuration has a [development] section: {who} can sign in as anyone through /play/token. Remove the \
+         section before opening the world to players"
     );
 }

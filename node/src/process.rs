@@ -34,22 +34,24 @@ const STILL_FOR: Duration = Duration::from_secs(10);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland node --config node-1/node.toml")]
 pub struct NodeArgs {
-    /// The node's configuration.
+    /// Path to the node's configuration file.
     #[arg(long)]
     pub config: PathBuf,
-    /// Check the configuration and the files that it names, certificates above all, and end.
+    /// Check the configuration and the files it refers to, especially certificates, then exit.
     #[arg(long)]
     pub check: bool,
-    /// Put aside everything that the node keeps, and end: its next start rejoins the cluster as a new replica. For a log that is
-    /// damaged. Never on more than a minority of the nodes at a time: what only they had is lost.
+    /// Move all of the node's data aside, then exit. On its next start the node rejoins the cluster as a new replica.
+    /// Use this when the log is damaged. Never use it on more than a minority of the nodes at a time: data that only
+    /// those nodes had is lost.
     #[arg(long, conflicts_with = "check")]
     pub rejoin: bool,
-    /// Forget that the node was part of a world, and end: its next start may found a new one in its place. For a world whose data is lost on
-    /// every node; to be done on each. Refused while the data folder has anything of it.
+    /// Forget that the node was part of a world, then exit. On its next start the node may bootstrap a new world. Use
+    /// this on every node when the world's data is lost on all of them. Refused while the data folder still holds
+    /// any of the world's data.
     #[arg(long, conflicts_with_all = ["check", "rejoin"])]
     pub found_anew: bool,
-    /// Do not end if the world has other rules than this build, but keep its log and wait until it gets these: for nodes with new rules for a
-    /// world that runs, before `marchland admin … world upgrade`.
+    /// If the world's rules differ from this build's, keep its log and wait for the upgrade instead of exiting. Use
+    /// this to start nodes with new rules in a running world, before `marchland admin … world upgrade`.
     #[arg(long, conflicts_with_all = ["check", "rejoin", "found_anew"])]
     pub await_rules: bool,
 }
@@ -83,7 +85,8 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
     if args.found_anew {
         note::take_away(&args.config, &config)?;
         println!(
-            "node {} has forgotten its world: start it again, and it founds a new one if no other node knows one",
+            "node {} has forgotten its world: on its next start it will bootstrap a new one, unless another node knows \
+             one",
             config.node
         );
         return Ok(ExitCode::SUCCESS);
@@ -106,7 +109,7 @@ fn check(path: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> {
     }
     anyhow::ensure!(
         flaws.is_empty(),
-        "{} cannot be used: {} of what it names must be mended",
+        "{} cannot be used: fix {} problem(s) in the files it refers to",
         path.display(),
         flaws.len()
     );
@@ -126,7 +129,7 @@ fn start_anew(config: &NodeConfig) -> anyhow::Result<ExitCode> {
     let aside =
         DataFolder::open(RealDisk, &config.data, config.node_id(), 0, &entropy)?.start_anew("rejoin", &entropy)?;
     println!(
-        "what node {} kept is in {} now; start it again, and it takes its place as a new replica",
+        "the data of node {} was moved to {}; start the node again to rejoin as a new replica",
         config.node,
         aside.display()
     );
@@ -148,7 +151,7 @@ fn give_memory_back() {
     {
         // SAFETY: plain call; called before any other thread is started.
         if unsafe { libc::mallopt(option, value) } == 0 {
-            tracing::warn!(option, value, "the allocator does not take an option");
+            tracing::warn!(option, value, "cannot set an allocator option");
         }
     }
 }
@@ -204,7 +207,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let node = tokio::select! {
         biased;
         kind = signals.stop() => {
-            tracing::info!(node = number, ?kind, "node stops before it has started");
+            tracing::info!(node = number, ?kind, "node is stopping before startup completed");
             pages.stop().await;
             return Ok(ExitCode::SUCCESS);
         }
@@ -218,10 +221,10 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
         kind = signals.stop() => (kind, None),
         reason = node.fatal() => (StopKind::AtOnce, Some(reason)),
     };
-    tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node stops");
+    tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node is stopping");
     if kind == StopKind::HandOver {
         let groups = node.hand_over().await;
-        tracing::info!(node = number, groups.handed_over, groups.kept, "what this node led is with others");
+        tracing::info!(node = number, groups.handed_over, groups.kept, "leadership handover finished");
     }
     if kind == StopKind::Together {
         let still = async {
@@ -229,12 +232,12 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
             signals.stop().await
         };
         if tokio::time::timeout(STILL_FOR, still).await.is_err() {
-            tracing::warn!(node = number, "no second request to stop has come");
+            tracing::warn!(node = number, "timed out waiting for a second stop request");
         }
     }
     let stopped = tokio::time::timeout(STOP_WITHIN, node.stop_as(kind)).await;
     pages.stop().await;
-    anyhow::ensure!(fault.is_none(), "node {number} cannot go on: {}", fault.unwrap_or_default());
+    anyhow::ensure!(fault.is_none(), "node {number} cannot continue: {}", fault.unwrap_or_default());
     stopped.with_context(|| format!("node {number} did not stop within {} s", STOP_WITHIN.as_secs()))??;
     tracing::info!(node = number, "node has stopped");
     Ok(ExitCode::SUCCESS)
@@ -246,7 +249,7 @@ fn edge_limits(settings: &NodeSettings) -> EdgeLimits {
     let open_files = match open_files::raise_limit() {
         Ok(limit) => limit,
         Err(error) => {
-            tracing::warn!(%error, "the limit of open files is not known");
+            tracing::warn!(%error, "cannot determine the open file limit");
             return asked;
         }
     };
@@ -255,8 +258,9 @@ fn edge_limits(settings: &NodeSettings) -> EdgeLimits {
         tracing::warn!(
             open_files,
             connections = limits.connections_max,
-            "edge.connections_max is {}, and this process may not have as many files open: it takes fewer connections. Start it with a \
-             limit of {needed} open files (ulimit -n, LimitNOFILE), or lower edge.connections_max",
+            "edge.connections_max is {}, which the open file limit does not allow; the node will accept fewer \
+             connections. Start it with a limit of {needed} open files (ulimit -n, LimitNOFILE), or lower \
+             edge.connections_max",
             asked.connections_max
         );
     }

@@ -39,7 +39,7 @@ pub(super) fn first_map<S: Seams>(settings: &NodeSettings, served: &AnyServed<S>
     let bounds = served.game.bounds(&served.parameters).map_err(NodeError::Settings)?;
     let list = grid(settings.world, bounds, settings.grid.columns, settings.grid.rows);
     RegionMap::parse(settings.world, MapEpoch(1), &list)
-        .map_err(|bad| NodeError::Settings(format!("a grid of {} does not fit the ground: {bad}", settings.grid)))
+        .map_err(|bad| NodeError::Settings(format!("a grid of {} does not fit the world's area: {bad}", settings.grid)))
 }
 
 /// What is needed to open a region and keep it in service.
@@ -133,7 +133,7 @@ impl<S: Seams> RegionOpener<S> {
         tokio::select! {
             () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => {}
             Err(error) = self.follow(opened, changed, &mut tasks) => {
-                self.fatal.send_replace(Some(format!("a region that a split made cannot be opened: {error}")));
+                self.fatal.send_replace(Some(format!("cannot open a region created by a split: {error}")));
             }
         }
         while tasks.join_next().await.is_some() {}

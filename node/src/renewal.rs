@@ -60,7 +60,7 @@ impl Watched {
         }
         match (self.take)() {
             Ok(()) => {
-                tracing::info!("{} read again: what the files hold is in use", self.what);
+                tracing::info!("reloaded {}", self.what);
                 (self.in_use, self.refused) = (found, None);
             }
             Err(error) => self.refuse(found, asked, &error),
@@ -73,7 +73,7 @@ impl Watched {
         let tells = asked || (before.is_some() && !told);
         if tells {
             let error = format!("{error:#}");
-            tracing::error!(error, "{} cannot be replaced: the node goes on with what it has", self.what);
+            tracing::error!(error, "cannot reload {}; keeping the previous version", self.what);
         }
         self.refused = Some(Refused { contents, told: told || tells });
     }
@@ -116,7 +116,7 @@ fn of_cluster<C: Clock>(config: &NodeConfig, security: ClusterSecurity, admin: A
 fn of_players<C: Clock>(config: &NodeConfig, players: PlayersTls, admin: Arc<NodeAdmin<C>>) -> Option<Watched> {
     let (config, files) = (config.clone(), config.edge.tls.clone()?);
     let all = vec![files.certificate.clone(), files.key.clone()];
-    Some(Watched::new("the certificate for players", all, move || {
+    Some(Watched::new("the player-facing certificate", all, move || {
         worth_it(flaws_for_players(&files.certificate, &files.key, super::process::now()), &admin)?;
         players.replace(&text::read_unmarked(&files.certificate)?, &text::read_unmarked(&files.key)?)?;
         admin.set_certificates(certificates(&config)?);
@@ -126,7 +126,7 @@ fn of_players<C: Clock>(config: &NodeConfig, players: PlayersTls, admin: Arc<Nod
 
 fn of_site(config: &NodeConfig, accounts: Accounts) -> Option<Watched> {
     let file = config.accounts.as_ref()?.keys_file.clone()?;
-    Some(Watched::new("the keys of the site", vec![file.clone()], move || {
+    Some(Watched::new("the site's keys", vec![file.clone()], move || {
         accounts.keys().publish(site_keys::read(&file)?);
         Ok(())
     }))

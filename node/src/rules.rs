@@ -12,8 +12,8 @@ use marchland_types::{GroupId, ReplicaId, point};
 use super::admin::NodeAdmin;
 
 /// Why nobody can take a region over that no build with its own rules runs.
-const UNFINISHED: &str = "its log has entries that only the build that ran the world can apply: the nodes were not stopped together. Start \
-                          that build once more, and stop it with Ctrl-C";
+const UNFINISHED: &str = "its log has entries that only the build that ran the world can apply, because the nodes were \
+    not stopped together. Start that build again, then stop it with Ctrl-C";
 
 /// As it is written to operators' tools.
 pub(super) fn told(rules: RulesId) -> cluster::RulesId {
@@ -34,7 +34,7 @@ impl<C: Clock> NodeAdmin<C> {
     pub(super) async fn rules(&self, request: ChangeRulesRequest) -> ChangeRulesReply {
         let group = GroupId(request.group);
         let Some(wanted) = request.rules.map(|rules| RulesId::from((rules.rules_version, rules.content_hash))) else {
-            return refuse(Code::Malformed, "no rules are named");
+            return refuse(Code::Malformed, "the request specifies no rules");
         };
         let Some((raft, region)) = self.region(group) else {
             return refuse(Code::Refused, format!("node {} has no replica of {group}", self.node));
@@ -81,7 +81,7 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
         return ChangeRulesReply::default();
     }
     if rules.awaited.is_some() {
-        return refuse(Code::Unavailable, "the region waits for other rules at the moment");
+        return refuse(Code::Unavailable, "the region is currently waiting for different rules");
     }
     if rules.waits && !rules.complete {
         if !raft.heirs().is_empty() {
@@ -95,7 +95,7 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
     if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
         return refuse(
             Code::Unavailable,
-            "no replica waits for other rules, as far as the owner of the region was told",
+            "as far as the region's owner knows, no replica is waiting for different rules",
         );
     }
     point!("rules.ordered");

@@ -77,7 +77,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
                         self.checkpoint(info).await;
                     }
                 }
-                Err(error) => tracing::warn!(%error, "checkpoints cannot be looked at"),
+                Err(error) => tracing::warn!(%error, "cannot scrub checkpoints"),
             }
             match finished_segments(&self.disk, &self.log_dir) {
                 Ok(segments) => {
@@ -88,7 +88,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
                     }
                     told.retain(|number| segments.iter().any(|segment| segment.number == *number));
                 }
-                Err(error) => tracing::warn!(%error, "the log cannot be looked at"),
+                Err(error) => tracing::warn!(%error, "cannot scrub the log"),
             }
         }
     }
@@ -96,7 +96,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
     fn rotten(&self, what: &'static str, reason: &str) {
         self.found.0.fetch_add(1, Ordering::Relaxed);
         metrics::counter!("marchland_rot_found_total", "in" => what).increment(1);
-        tracing::error!(%reason, "rot: data that was written well has changed on the disk");
+        tracing::error!(%reason, "corruption detected: data changed on disk after it was written");
     }
 
     /// Runs a step in the background, and then pauses for as long as what it read costs.
@@ -117,18 +117,18 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         match look {
             Look::Sound => {}
             Look::Unknown(reason) => {
-                tracing::debug!(path = %info.path.display(), reason, "checkpoint was not looked at")
+                tracing::debug!(path = %info.path.display(), reason, "checkpoint was not scrubbed")
             }
             Look::Rot(reason) => {
                 self.rotten("checkpoint", &reason);
                 match self.checkpoints.set_one_aside(&info, "rotten") {
-                    Ok(to) => tracing::warn!(to = %to.display(), "the rotten checkpoint is put aside"),
-                    Err(error) => return tracing::error!(%error, "the rotten checkpoint cannot be put aside"),
+                    Ok(to) => tracing::warn!(to = %to.display(), "corrupt checkpoint moved aside"),
+                    Err(error) => return tracing::error!(%error, "cannot move the corrupt checkpoint aside"),
                 }
                 let Some(group) = self.raft.group(info.group) else { return };
                 match group.persist_now().await {
-                    Ok(durable) => tracing::warn!(group = %info.group, ?durable, "a new checkpoint is written"),
-                    Err(error) => tracing::error!(group = %info.group, %error, "no new checkpoint could be written"),
+                    Ok(durable) => tracing::warn!(group = %info.group, ?durable, "new checkpoint written"),
+                    Err(error) => tracing::error!(group = %info.group, %error, "cannot write a new checkpoint"),
                 }
             }
         }
@@ -161,7 +161,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         match self.look_at_segment(segments, at).await {
             Look::Sound => {}
             Look::Unknown(reason) => {
-                tracing::debug!(path = %segment.path.display(), reason, "segment was not looked at")
+                tracing::debug!(path = %segment.path.display(), reason, "segment was not scrubbed")
             }
             Look::Rot(reason) => {
                 self.rotten(if segment.live { "log" } else { "journal" }, &reason);
@@ -178,7 +178,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         let last = self.log_dir.join(format!("{:012}.log", segments.last().map_or(0, |last| last.number + 1)));
         let mut scrub = match SegmentScrub::begin(&self.disk, segments, at, &last) {
             Ok(Some(scrub)) => scrub,
-            Ok(None) => return Look::Unknown("it went meanwhile".into()),
+            Ok(None) => return Look::Unknown("it was removed in the meantime".into()),
             Err(error) => return of_segment(error),
         };
         loop {
@@ -202,13 +202,18 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         let mut left = SUPERSEDE_WITHIN.as_millis() / pause.as_millis();
         while self.disk.exists(&segment.path).unwrap_or(true) {
             if left == 0 {
-                tracing::error!(path = %segment.path.display(), "the rotten segment is still needed: looked at again");
+                tracing::error!(
+                    path = %segment.path.display(), "the corrupt segment is still needed; will check it again"
+                );
                 return;
             }
             left -= 1;
             sleep(pause).await;
         }
-        tracing::warn!(path = %segment.path.display(), "what lived in the rotten segment is written anew; it is needed no more");
+        tracing::warn!(
+            path = %segment.path.display(),
+            "live data of the corrupt segment was rewritten; the segment is no longer needed"
+        );
     }
 }
 

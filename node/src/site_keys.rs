@@ -116,11 +116,11 @@ impl Source {
 
     fn fetch(&self, agent: &Agent, last: &mut Option<String>) -> anyhow::Result<()> {
         let mut answer = agent.get(&self.url).call()?;
-        ensure!(answer.status() == 200, "it answers {}", answer.status());
+        ensure!(answer.status() == 200, "the site returned {}", answer.status());
         let jwks = answer.body_mut().with_config().limit(ANSWER_MAX_BYTES).read_to_string()?;
         let keys = KeySet::parse(jwks.as_bytes())?;
         if last.as_ref() != Some(&jwks) {
-            tracing::info!(url = self.url, "the site publishes other keys than before: they count from here on");
+            tracing::info!(url = self.url, "the site published new keys; using them from now on");
             self.keys.publish(keys);
             self.keep(&jwks);
             *last = Some(jwks);
@@ -133,7 +133,10 @@ impl Source {
         let written = serde_json::to_vec(&kept).map_err(io::Error::other);
         if let Err(error) = written.and_then(|bytes| replace_file(&RealDisk, &self.kept, &bytes)) {
             let path = self.kept.display();
-            tracing::warn!(%path, %error, "the site's keys cannot be kept: a start while the site is down lets nobody sign in");
+            tracing::warn!(
+                %path, %error,
+                "the site's keys cannot be kept on disk: if this node starts while the site is down, nobody can sign in"
+            );
         }
     }
 
@@ -145,10 +148,10 @@ impl Source {
                 tracing::error!(
                     url = self.url,
                     error,
-                    "the site gives no keys: those that were fetched before go on counting"
+                    "cannot fetch the site's keys; previously fetched keys remain valid"
                 );
             }
-            (Some(_), None) => tracing::info!(url = self.url, "the site gives its keys again"),
+            (Some(_), None) => tracing::info!(url = self.url, "the site's keys are available again"),
             _ => {}
         }
         self.told = wrong;

@@ -69,9 +69,9 @@ pub(super) async fn spread(raft: RaftNode, members: Members) {
             due.into_iter().map(|(group, to)| async move { (group.id(), to, group.transfer_leadership(to).await) });
         for (group, to, outcome) in join_all(handed).await {
             match outcome {
-                Ok(()) => tracing::info!(%group, %to, "leadership is spread: handed over"),
+                Ok(()) => tracing::info!(%group, %to, "leadership transferred to balance leaders across nodes"),
                 Err(error) => {
-                    tracing::debug!(%group, %to, %error, "not taken over");
+                    tracing::debug!(%group, %to, %error, "leadership transfer failed");
                     watched.entry(group).or_default().refused(Instant::now());
                 }
             }

@@ -164,7 +164,10 @@ impl<'a, S: Seams> Start<'a, S> {
         if folder.has_lost_log()? {
             // It has forgotten its votes, so it must not speak as who it was.
             let aside = folder.start_anew("lost-log", &seams.entropy())?;
-            tracing::error!(aside = %aside.display(), "the raft log is lost: what is left is put aside, and the node rejoins");
+            tracing::error!(
+                aside = %aside.display(),
+                "the raft log is lost; the remaining data was moved aside and the node will rejoin"
+            );
             metrics::counter!("marchland_folders_started_anew_total").increment(1);
         }
         self.members.load(&disk, folder.id())?;
@@ -205,7 +208,7 @@ impl<'a, S: Seams> Start<'a, S> {
         raft: &RaftNode,
         served: AnyServed<S>,
     ) -> Result<(), NodeError> {
-        self.source.waits(Some("its groups, which are being opened".into()));
+        self.source.waits(Some("its groups to open".into()));
         let opening = Opening {
             seams: self.seams,
             settings: self.settings,

@@ -59,7 +59,7 @@ pub struct MachineFault {
 pub enum PersistError {
     /// The system refuses for now, for want of room or of descriptors. Nothing is lost: it is tried again until that
     /// passes.
-    #[error("refused for now: {0}")]
+    #[error("temporarily refused: {0}")]
     Refused(String),
     /// The machine cannot go on.
     #[error(transparent)]
@@ -251,7 +251,7 @@ pub struct Committed {
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ProposeError {
     /// Refused before anything was done: this replica does not lead.
-    #[error("{group} is not led here")]
+    #[error("this node does not lead {group}")]
     NotLeader {
         /// The group.
         group: GroupId,
@@ -259,7 +259,7 @@ pub enum ProposeError {
         leader: Option<ReplicaId>,
     },
     /// Refused before anything was done: too large, too many in flight, or no room on disk.
-    #[error("{group} refuses the proposal: {reason}")]
+    #[error("{group} refused the proposal: {reason}")]
     Refused {
         /// The group.
         group: GroupId,

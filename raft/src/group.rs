@@ -139,7 +139,7 @@ impl GroupInner {
         self.check_lag(behind.now())?;
         let held = self.store.memory_bytes();
         if behind.is_led() && held > self.limits.log_memory_bytes.saturating_mul(2) {
-            return Err(format!("{held} bytes of log wait for a checkpoint"));
+            return Err(format!("{held} bytes of log are waiting for a checkpoint"));
         }
         Ok(())
     }
@@ -148,13 +148,13 @@ impl GroupInner {
         if lag.entries < self.limits.unapplied_entries {
             return Ok(());
         }
-        Err(format!("{} entries wait to be applied here, the first of them for {:?}", lag.entries, lag.waits))
+        Err(format!("{} entries are waiting to be applied on this node, the oldest for {:?}", lag.entries, lag.waits))
     }
 
     /// Makes the state durable and purges the log below it, but for what lagging followers may need.
     pub(crate) async fn persist(&self) -> Result<Option<Position>, String> {
         let Some(applied) = self.state.applied() else { return Ok(None) };
-        let stands_still = |index: LogIndex| format!("stands still at entry {index}");
+        let stands_still = |index: LogIndex| format!("stalled at entry {index}");
         if let Some(index) = self.state.halts().stuck() {
             return Err(stands_still(index));
         }
@@ -380,7 +380,7 @@ impl Group {
             let inner = &self.0;
             if command.len() > LOG_ENTRY_MAX_BYTES - RECORD_BYTES {
                 return Err(
-                    self.refused(format!("command of {} bytes, at most {LOG_ENTRY_MAX_BYTES} fit", command.len()))
+                    self.refused(format!("command is {} bytes, the maximum is {LOG_ENTRY_MAX_BYTES}", command.len()))
                 );
             }
             self.check_running()?;
@@ -388,7 +388,7 @@ impl Group {
                 return Err(self.refused(format!("halted at entry {}: {}", halt.index, halt.reason)));
             }
             if inner.state.waits() && !inner.state.machine().calls(&command) {
-                return Err(self.refused("the state is another build's".into()));
+                return Err(self.refused("the state belongs to a different build".into()));
             }
             let Ok(_permit) = inner.proposals.try_acquire() else {
                 return Err(self.refused(format!("{} proposals are in flight", inner.limits.proposals_in_flight)));
@@ -400,7 +400,7 @@ impl Group {
             inner.wake_and_be_heard().await;
             let held = inner.store.memory_bytes();
             if held + command.len() as u64 > inner.limits.log_memory_bytes {
-                return Err(self.refused(format!("{held} bytes of log wait for a checkpoint")));
+                return Err(self.refused(format!("{held} bytes of log are waiting for a checkpoint")));
             }
             let write = inner.raft.client_write(record::command(&command));
             drop(command);
@@ -433,12 +433,12 @@ impl Group {
                 Some(halt) if halt.index == index => {}
                 Some(halt) => {
                     return Err(
-                        self.refused(format!("entry {index} is not where it halts, which is entry {}", halt.index))
+                        self.refused(format!("the group is not halted at entry {index} but at entry {}", halt.index))
                     );
                 }
                 None => {
                     return Err(self.refused(format!(
-                        "it does not halt; entry {} is applied",
+                        "the group is not halted; entry {} is applied",
                         status.applied.unwrap_or_default()
                     )));
                 }
@@ -447,7 +447,7 @@ impl Group {
             match tokio::time::timeout(deadline, self.0.raft.client_write(record::command(&order))).await {
                 Ok(Ok(done)) => Ok(Committed { position: position(&done.log_id), answer: done.data.0 }),
                 Ok(Err(error)) => Err(self.write_error(error)),
-                Err(_) => Err(self.unknown(format!("it did not go on within {deadline:?}"))),
+                Err(_) => Err(self.unknown(format!("the group did not resume within {deadline:?}"))),
             }
         })
     }
@@ -589,7 +589,7 @@ impl Group {
                     Err(self.refused(error.to_string()))
                 }
                 Ok(Err(RaftError::Fatal(fatal))) => Err(self.stopped(self.0.reason(&fatal))),
-                Err(_) => Err(self.refused(format!("no majority answered within {:?}", self.0.propose))),
+                Err(_) => Err(self.refused(format!("no majority responded within {:?}", self.0.propose))),
             }
         })
     }
@@ -620,13 +620,13 @@ impl Group {
                 return Err(ProposeError::NotLeader { group: self.id(), leader: status.leader });
             }
             if !status.voters.contains(&to) {
-                return Err(self.refused(format!("replica {to} is no voter")));
+                return Err(self.refused(format!("replica {to} is not a voter")));
             }
             if status.leader == Some(to) {
                 return Ok(());
             }
             if self.0.standby.fit(to).waits() {
-                return Err(self.refused(format!("replica {to} has a build that cannot go on from the state")));
+                return Err(self.refused(format!("replica {to} runs a build that is incompatible with the state")));
             }
             let matched = status.matched.iter().find(|(id, _)| *id == to).and_then(|(_, matched)| *matched);
             let last = status.last.map_or(0, |last| last.0);
@@ -637,7 +637,7 @@ impl Group {
             let metrics = self.0.raft.metrics();
             let heard = metrics.borrow_watched().heartbeat.as_ref().and_then(|h| h.get(&to.0).copied().flatten());
             if heard.is_none_or(|at| at.into_inner().elapsed() > quiet) {
-                return Err(self.refused(format!("replica {to} was not heard for {quiet:?}")));
+                return Err(self.refused(format!("replica {to} has not responded for {quiet:?}")));
             }
             self.0.raft.trigger().transfer_leader(to.0).await.map_err(|e| self.stopped(self.0.reason(&e)))?;
             let arrived = |m: &RaftMetrics<TypeConfig>| m.current_leader == Some(to.0);
@@ -704,7 +704,7 @@ impl Group {
             ForwardReason::NotLeader | ForwardReason::LeadershipTransfer => {
                 ProposeError::NotLeader { group: self.id(), leader: forward.leader_id.map(ReplicaId) }
             }
-            ForwardReason::LeaseExpired => self.refused("no majority was heard of late; try again".into()),
+            ForwardReason::LeaseExpired => self.refused("no recent contact with a majority; try again".into()),
         }
     }
 

@@ -159,10 +159,11 @@ impl Halts {
 
     /// Waits for the way on. A machine that failed without saying that it halts waits for a peer's state alone.
     pub(crate) async fn park(&self, halt: &Halt, has_failed: bool, mut recovered: BoxFuture<'static, ()>) -> Way {
-        let waits_for = if has_failed { "" } else { "an order to skip it, or " };
+        let waits_for = if has_failed { "" } else { "a command to skip it, or for " };
         tracing::error!(
             group = %self.group, entry = %halt.index, reason = halt.reason,
-            "group halts on this node: its state machine cannot apply an entry; it waits for {waits_for}the state of a replica that could"
+            "group halted on this node: its state machine cannot apply an entry; waiting for {waits_for}a snapshot \
+             from a replica that applied it"
         );
         self.stuck.send_if_modified(|stuck| stuck.replace(halt.index) != Some(halt.index));
         if !has_failed {
@@ -189,7 +190,7 @@ impl Halts {
             }
             committed.mark_unchanged();
             if self.is_skipped(halt.index) {
-                tracing::warn!(group = %self.group, entry = %halt.index, "an order to skip the entry is committed");
+                tracing::warn!(group = %self.group, entry = %halt.index, "a command to skip the entry was committed");
                 return Way::Again;
             }
             // The senders are this object's own: none of them goes while it waits.
@@ -208,7 +209,7 @@ impl Halts {
     pub(crate) fn resumed(&self) {
         self.stuck.send_if_modified(|stuck| stuck.take().is_some());
         if self.halted.send_if_modified(|halt| halt.take().is_some()) {
-            tracing::warn!(group = %self.group, "group goes on on this node");
+            tracing::warn!(group = %self.group, "group resumed on this node");
         }
     }
 

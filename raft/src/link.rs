@@ -61,7 +61,7 @@ pub(crate) enum LinkError {
     #[error("unreachable: {0}")]
     Unreachable(String),
     /// No answer in time.
-    #[error("no answer within {0:?}")]
+    #[error("no response within {0:?}")]
     Timeout(Duration),
     /// The peer's state is not as far as was asked for.
     #[error("its state is at {at}, {needed} is needed")]
@@ -334,7 +334,7 @@ fn to_rider(result: &Result<Body, LinkError>) -> Result<Body, LinkError> {
             Ok(Body::AppendAnswer(RaftAppendAnswer { outcome: 1, matched: None, vote: None, ..*answer }))
         }
         Ok(Body::AppendAnswer(answer)) if answer.outcome == 4 => Ok(Body::AppendAnswer(*answer)),
-        Ok(_) => Err(LinkError::Unreachable("the append behind it found a conflict".into())),
+        Ok(_) => Err(LinkError::Unreachable("a later append in the same request found a conflict".into())),
         Err(error) => Err(error.clone()),
     }
 }
@@ -354,7 +354,7 @@ impl Waiting {
             let result = match envelope.body {
                 Some(Body::Error(error)) => Err(LinkError::Refused(error)),
                 Some(body) => Ok(body),
-                None => Err(LinkError::Refused(refusal(RaftRefusal::Malformed, "answer without a body"))),
+                None => Err(LinkError::Refused(refusal(RaftRefusal::Malformed, "response has no body"))),
             };
             for rider in riders {
                 let _ = rider.send(to_rider(&result));

@@ -370,7 +370,7 @@ pub(crate) async fn reconcile(store: &LogStore, applied: Position) -> io::Result
     }
     tracing::warn!(
         group = %store.group, last = ?state.last, restored = %applied,
-        "log does not hold the entry that the state machine was restored to; it starts anew behind it"
+        "log does not contain the entry that the state machine was restored to; restarting the log after that entry"
     );
     if state.last.is_some() && state.last != state.purged {
         store.perform(LogOp::TruncateAfter(state.purged.map(|p| p.index))).await?;

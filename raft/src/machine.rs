@@ -177,7 +177,7 @@ impl MachineState {
             first
         });
         if first {
-            tracing::error!(group = %self.group, %reason, "group stops: its state machine failed");
+            tracing::error!(group = %self.group, %reason, "group stopped: its state machine failed");
         }
         io::Error::other(reason)
     }
@@ -255,7 +255,7 @@ impl MachineState {
         let passed = self.passed.lock().or(self.applied().map(|applied| applied.index)).unwrap_or_default();
         let snapshot = tokio::select! {
             biased;
-            () = self.halts.closed() => return Err("the group stops here".into()),
+            () = self.halts.closed() => return Err("the group is stopping on this node".into()),
             fetched = fetch(passed) => fetched.map_err(|error| error.to_string())?,
         };
         let state = snapshot.applied.clone();
@@ -303,7 +303,7 @@ impl MachineState {
         let mut rest = entries;
         while let Some(next) = rest.first() {
             if self.halts.is_skipped(next.position.index) {
-                tracing::warn!(group = %self.group, entry = %next.position, "entry is skipped, as was ordered");
+                tracing::warn!(group = %self.group, entry = %next.position, "skipping entry as requested");
                 answers.push(self.guarded(self.machine.skip(self.group, next.clone())).await?);
                 rest = &rest[1..];
                 continue;
@@ -368,7 +368,7 @@ impl MachineState {
             biased;
             // Who applies has the gate, and may need what is held here.
             Ok(index) = halts.wait_for(Option::is_some) => {
-                return Err(format!("the group stands still at entry {}", index.unwrap_or_default()));
+                return Err(format!("the group is stalled at entry {}", index.unwrap_or_default()));
             }
             gate = self.gate.lock() => gate,
         };

@@ -39,7 +39,7 @@ use crate::wire::{self, Malformed};
 /// Appends of one group to one follower that are under way at once.
 const PIPELINE: usize = 16;
 /// Why a heartbeat is not sent.
-const STILL: &str = "no majority was heard of late: this leader keeps still for a while";
+const STILL: &str = "no recent contact with a majority: this leader is pausing its heartbeats";
 /// The library offers a snapshot twice a second, for each group that the peer lacks.
 const WARN_EVERY: Duration = Duration::from_secs(20);
 
@@ -233,7 +233,7 @@ impl Network {
 }
 
 fn unexpected(body: &Body) -> Malformed {
-    Malformed(format!("answer of another kind, about {} bytes", wire::size_of(body)))
+    Malformed(format!("unexpected response type, about {} bytes", wire::size_of(body)))
 }
 
 /// What a stream of appends knows of its follower.
@@ -410,7 +410,7 @@ impl NetSnapshot<TypeConfig> for Network {
                 Ok(vote) => Ok(SnapshotResponse::new(vote)),
                 Err(error) => {
                     if links.warns_of(self.to) {
-                        tracing::warn!(group = %self.group, to = %self.to, %error, "snapshot was not taken");
+                        tracing::warn!(group = %self.group, to = %self.to, %error, "peer did not accept the snapshot");
                     }
                     Err(self.failure(error, RPCTypes::InstallSnapshot).into())
                 }

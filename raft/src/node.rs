@@ -39,7 +39,7 @@ const LOOK_BACK: u64 = 8;
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// It is open already.
-    #[error("{0} is open already")]
+    #[error("{0} is already open")]
     AlreadyOpen(GroupId),
     /// The node is stopping.
     #[error("{0} cannot be opened: node is stopping")]
@@ -162,8 +162,8 @@ impl NodeInner {
         if is_new {
             tracing::error!(
                 %replica, reason,
-                "a replica of another world speaks to this one: its node was founded anew, or this one was. Nothing is taken from it. \
-                 Decide which world is to stay, and put away the data folders of the other"
+                "contacted by a replica of a different world: either its node or this one was bootstrapped again. Its \
+                 messages are ignored. Decide which world to keep, and move the other world's data folders away"
             );
         }
         Err(refusal(RaftRefusal::OtherReplica, reason))
@@ -391,7 +391,9 @@ impl RaftNode {
         let purged = self.0.log.state(id).purged.map_or(LogIndex(0), |purged| purged.index);
         let opened = match self.fetch_any(id, peers, purged).await {
             Ok((peer, snapshot)) => {
-                tracing::warn!(group = %id, %peer, at = ?snapshot.applied.position, "state replaced by a peer's");
+                tracing::warn!(
+                    group = %id, %peer, at = ?snapshot.applied.position, "state replaced with a peer's snapshot"
+                );
                 let installed = match discard() {
                     Ok(()) => machine.install(snapshot).await,
                     Err(fault) => Err(fault),

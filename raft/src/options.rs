@@ -197,7 +197,7 @@ impl NodeOptions {
         let t = &self.timings;
         let bad = |text: String| Err(BadOptions(text));
         if self.node.0 == 0 || self.incarnation.0 == 0 {
-            return bad(format!("node {} and incarnation {} count from 1", self.node, self.incarnation));
+            return bad(format!("node {} and incarnation {} must both be at least 1", self.node, self.incarnation));
         }
         if t.election_ms < 2 * t.heartbeat_ms {
             return bad(format!(
@@ -206,7 +206,7 @@ impl NodeOptions {
             ));
         }
         if t.heartbeat_ms < 30 || t.election_step_ms < 1 {
-            return bad("heartbeat_ms is at least 30, election_step_ms at least 1".into());
+            return bad("heartbeat_ms must be at least 30, and election_step_ms at least 1".into());
         }
         if t.append_ms < t.heartbeat_ms
             || t.propose_ms == 0
@@ -214,11 +214,11 @@ impl NodeOptions {
             || t.install_ms == 0
             || t.persist_check_ms == 0
         {
-            return bad("append_ms is at least heartbeat_ms, and no deadline is 0".into());
+            return bad("append_ms must be at least heartbeat_ms, and no deadline may be 0".into());
         }
         let l = &self.limits;
         if [l.proposals_in_flight, l.snapshots_at_once, l.link_queue, l.requests_at_once].contains(&0) {
-            return bad("a limit of 0 lets nothing through".into());
+            return bad("limits must be greater than 0".into());
         }
         if !(1..=CHANNEL / 16).contains(&l.unapplied_entries) {
             return bad(format!("unapplied_entries is {}, expected 1..={}", l.unapplied_entries, CHANNEL / 16));

@@ -87,7 +87,10 @@ pub(crate) fn change(status: &GroupStatus, voters: BTreeSet<ReplicaId>) -> Repla
     }
     let there = voters.iter().filter(|id| has(id)).count();
     if there <= voters.len() / 2 {
-        return Replacement::Wait(format!("{there} of {} voters are there and caught up: no majority", voters.len()));
+        return Replacement::Wait(format!(
+            "{there} of {} voters are reachable and caught up: no majority",
+            voters.len()
+        ));
     }
     Replacement::ChangeVoters(voters)
 }

@@ -68,14 +68,21 @@ async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Rescue {
             Ok(_) if matches!(group.status().role, Role::Leader(_)) => {
                 match Group(group.clone()).transfer_leadership(peer).await {
                     Ok(()) => {
-                        tracing::warn!(group = %group.id(), heir = %peer, "handed over: only this replica stands still")
+                        tracing::warn!(
+                            group = %group.id(), heir = %peer, "leadership transferred: only this replica is stalled"
+                        )
                     }
-                    Err(error) => tracing::info!(group = %group.id(), heir = %peer, %error, "not taken over"),
+                    Err(error) => {
+                        tracing::info!(group = %group.id(), heir = %peer, %error, "leadership transfer failed")
+                    }
                 }
                 return Rescue::Later;
             }
             Ok(snapshot) => {
-                tracing::warn!(group = %group.id(), %peer, at = ?snapshot.applied.position, "a peer's state is taken: only this replica stands still");
+                tracing::warn!(
+                    group = %group.id(), %peer, at = ?snapshot.applied.position,
+                    "installing a peer's snapshot: only this replica is stalled"
+                );
                 group.state.halts().give(snapshot);
                 return Rescue::Helped;
             }

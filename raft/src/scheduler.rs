@@ -82,7 +82,7 @@ pub(crate) async fn run(node: Weak<NodeInner>) {
                         tracing::debug!(group = %id, ?durable, "persisted");
                     }
                     Err(reason) => {
-                        tracing::warn!(group = %id, %reason, "not persisted");
+                        tracing::warn!(group = %id, %reason, "cannot persist the group's state");
                         failed = true;
                     }
                 }

@@ -79,7 +79,7 @@ impl Caller {
 fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, group: GroupId) -> Result<(), RaftError> {
     let peer = &caller.peer;
     if !may_speak(node, peer, group) {
-        return Err(refusal(RaftRefusal::Forbidden, format!("{peer} may not speak raft for {group}")));
+        return Err(refusal(RaftRefusal::Forbidden, format!("{peer} may not send raft messages for {group}")));
     }
     if from.node() != peer.node {
         return Err(refusal(
@@ -95,7 +95,7 @@ fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, grou
         Standing::Issued => Ok(()),
         Standing::Superseded => Err(refusal(
             RaftRefusal::OtherReplica,
-            format!("replica {from} was superseded: its node has another data folder now, or has left the world"),
+            format!("replica {from} was superseded: its node now has a different data folder, or has left the world"),
         )),
         // From their own logs this node learns who was issued: it cannot know that before it is told.
         Standing::Unknown if matches!(group.kind(), Some(GroupKind::Realm | GroupKind::Directory)) => Ok(()),
@@ -105,7 +105,8 @@ fn admit(node: &NodeInner, caller: &Caller, from: ReplicaId, to: ReplicaId, grou
 }
 
 fn group(node: &NodeInner, id: GroupId) -> Result<Arc<GroupInner>, RaftError> {
-    let group = node.group(id).ok_or_else(|| refusal(RaftRefusal::UnknownGroup, format!("{id} is not open here")))?;
+    let group =
+        node.group(id).ok_or_else(|| refusal(RaftRefusal::UnknownGroup, format!("{id} is not open on this node")))?;
     match group.fault() {
         None => Ok(group),
         Some(reason) => Err(refusal(RaftRefusal::Stopped, reason)),
@@ -160,7 +161,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
         }
         Some(Body::Rest(rest)) => {
             let (Some(last), vote) = (&rest.last, wire::vote_in(&rest.vote)?) else {
-                return Err(refusal(RaftRefusal::Malformed, "rest without a last entry"));
+                return Err(refusal(RaftRefusal::Malformed, "quiesce request has no last entry"));
             };
             let agreed = group.rests_with(from, &vote, &wire::id_in(last)?);
             Ok(Body::RestAnswer(RaftRestAnswer { agreed }))
@@ -218,7 +219,7 @@ async fn serve(
                     let envelopes = std::mem::take(&mut answers);
                     permit.send(Ok(RaftBatch { from: node.me().0, to: from.0, envelopes }));
                 }
-                Err(_) => break "peer has gone".to_owned(),
+                Err(_) => break "peer disconnected".to_owned(),
             },
             batch = requests.message(), if running.len() < limit => match batch {
                 Ok(Some(batch)) if batch.envelopes.len() > ENVELOPES_MAX => {
@@ -233,7 +234,9 @@ async fn serve(
                         let find = |()| if is_pulse { Ok(None) } else { group(&node, id).map(Some) };
                         let admitted = admit(&node, &caller, from, to, id).and_then(find);
                         if let Err(error) = &admitted {
-                            tracing::debug!(peer = %caller.peer, group = %id, %from, reason = %error.reason, "raft request refused");
+                            tracing::debug!(
+                                peer = %caller.peer, group = %id, %from, reason = %error.reason, "raft request refused"
+                            );
                         }
                         running.push(async move {
                             let body = match admitted {
@@ -293,23 +296,24 @@ impl RaftTransport for RaftService {
         admit(&self.0, &caller, from, self.me_or(ReplicaId(request.to)), id).map_err(refused)?;
         let group = group(&self.0, id).map_err(refused)?;
         if let Some(index) = group.state.halts().stuck() {
-            return Err(refused(refusal(RaftRefusal::Stopped, format!("it stands still at entry {index}"))));
+            return Err(refused(refusal(RaftRefusal::Stopped, format!("it is stalled at entry {index}"))));
         }
         let machine = group.state.machine();
         if machine.fit().waits() || !(request.wants.is_empty() || machine.offers(&request.wants)) {
-            return Err(Status::failed_precondition("the state here is not what is wanted"));
+            return Err(Status::failed_precondition("this replica does not have the requested state"));
         }
         let turn = self
             .0
             .fetched()
             .try_acquire_owned()
-            .map_err(|_| Status::resource_exhausted("too many snapshots at once"))?;
+            .map_err(|_| Status::resource_exhausted("too many concurrent snapshots"))?;
         // Behind what is being applied, which may take long.
         let within = Duration::from_millis(self.0.timings().chunk_ms);
         let snapshot = tokio::time::timeout(within, group.snapshot()).await;
-        let snapshot =
-            snapshot.map_err(|_| Status::unavailable("applying takes too long"))?.map_err(Status::unavailable)?;
-        let Some(snapshot) = snapshot else { return Err(Status::unavailable("nothing is applied yet")) };
+        let snapshot = snapshot
+            .map_err(|_| Status::unavailable("timed out waiting for entries to be applied"))?
+            .map_err(Status::unavailable)?;
+        let Some(snapshot) = snapshot else { return Err(Status::unavailable("no entry has been applied yet")) };
         let outgoing =
             Outgoing { group: id, from: self.0.me(), to: from, vote: None, timings: self.0.timings().clone() };
         Ok(Response::new(snapshots::serve(outgoing, snapshot, turn).boxed()))
@@ -338,18 +342,20 @@ impl RaftService {
         let _turn = node
             .received()
             .try_acquire_owned()
-            .map_err(|_| refusal(RaftRefusal::Busy, "too many snapshots at once"))?;
+            .map_err(|_| refusal(RaftRefusal::Busy, "too many concurrent snapshots"))?;
         let received =
             snapshots::receive_rest(&mut chunks, begin, node.timings(), node.limits().snapshot_bytes).await?;
         let meta = crate::machine::meta_of(&received.snapshot.applied)
             .map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
-        tracing::info!(group = %id, from = %ReplicaId(received.begin.from), last = ?meta.last_log_id, "snapshot received");
+        tracing::info!(
+            group = %id, from = %ReplicaId(received.begin.from), last = ?meta.last_log_id, "snapshot received"
+        );
         let makes_way = group.state.halts().supersede(meta.last_log_id.as_ref().map(|last| LogIndex(last.index)));
         let snapshot = RaftSnapshot { meta, snapshot: received.snapshot };
         let answer = group.raft().install_full_snapshot(vote, snapshot).await;
         if makes_way && group.state.halts().is_superseded() {
             // Entries were passed over for a state that did not come. A restart begins from what is durable.
-            group.state.fail("a peer's state was refused after this one had made way for it".into());
+            group.state.fail("a peer's snapshot was refused after the local state had been abandoned for it".into());
         }
         answer.map(|answer| wire::vote_out(&answer.vote)).map_err(|e| refusal(RaftRefusal::Stopped, e.to_string()))
     }

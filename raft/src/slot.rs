@@ -32,7 +32,7 @@ impl RaftSlot {
 
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
     fn get(&self) -> Result<&RaftService, Status> {
-        self.0.get().ok_or_else(|| Status::unavailable("raft has not started here yet"))
+        self.0.get().ok_or_else(|| Status::unavailable("raft has not started on this node yet"))
     }
 }
 

@@ -89,8 +89,8 @@ pub(crate) async fn produce(
     let put =
         async |chunk: Chunk| match tokio::time::timeout(pause, out.send(SnapshotChunk { body: Some(chunk) })).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) => Err("receiver has gone".to_owned()),
-            Err(_) => Err(format!("receiver took no chunk within {pause:?}")),
+            Ok(Err(_)) => Err("receiver disconnected".to_owned()),
+            Err(_) => Err(format!("receiver accepted no chunk within {pause:?}")),
         };
     put(Chunk::Begin(SnapshotBegin {
         group: outgoing.group.0,
@@ -157,7 +157,7 @@ where
 {
     match next_chunk(stream, Duration::from_millis(timings.chunk_ms)).await? {
         Chunk::Begin(begin) => Ok(begin),
-        Chunk::Data(_) | Chunk::End(_) => Err(refusal(RaftRefusal::Malformed, "snapshot without a beginning")),
+        Chunk::Data(_) | Chunk::End(_) => Err(refusal(RaftRefusal::Malformed, "snapshot has no header")),
     }
 }
 
@@ -177,7 +177,7 @@ where
     let mut size = 0;
     loop {
         match next_chunk(stream, pause).await? {
-            Chunk::Begin(_) => return Err(refusal(RaftRefusal::Malformed, "snapshot begins twice")),
+            Chunk::Begin(_) => return Err(refusal(RaftRefusal::Malformed, "snapshot has two headers")),
             Chunk::Data(data) => {
                 if data.bytes.len() > SNAPSHOT_CHUNK_BYTES {
                     return Err(refusal(RaftRefusal::Malformed, format!("chunk of {} bytes", data.bytes.len())));
@@ -203,7 +203,7 @@ where
     }
     point!("raft.snapshot_received");
     record::to_membership(&begin.membership).map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
-    let Some(last) = &begin.last else { return Err(refusal(RaftRefusal::Malformed, "snapshot of nothing")) };
+    let Some(last) = &begin.last else { return Err(refusal(RaftRefusal::Malformed, "snapshot has no last entry")) };
     let last = wire::id_in(last)?;
     let applied = Applied { position: Some(crate::types::position(&last)), membership: begin.membership.clone() };
     Ok(Received { snapshot: Snapshot { applied, body: Box::new(Collected { chunks: chunks.into_iter() }) }, begin })
@@ -262,7 +262,7 @@ pub(crate) fn serve(
     tokio::spawn(async move {
         let _turn = turn;
         if let Err(reason) = produce(&outgoing, snapshot, &out).await {
-            tracing::warn!(group = %outgoing.group, to = %outgoing.to, %reason, "snapshot was not fetched");
+            tracing::warn!(group = %outgoing.group, to = %outgoing.to, %reason, "cannot send the requested snapshot");
         }
     });
     ReceiverStream::new(chunks).map(Ok)

@@ -33,7 +33,9 @@ const PART: u64 = 4;
 /// Runs until the machine can go on.
 pub(crate) async fn run(group: Weak<GroupInner>) {
     let Some(called) = group.upgrade().map(|group| {
-        tracing::warn!(group = %group.id(), "this build is not the state's: the replica keeps the log, and waits");
+        tracing::warn!(
+            group = %group.id(), "this build is incompatible with the state; the replica keeps the log and waits"
+        );
         group.state.halts().called()
     }) else {
         return;
@@ -51,12 +53,15 @@ pub(crate) async fn run(group: Weak<GroupInner>) {
             pause = PAUSE_MAX;
         }
         if !open.state.waits() {
-            tracing::warn!(group = %open.id(), applied = ?open.state.applied(), "the replica has a state that its build can go on from");
+            tracing::warn!(
+                group = %open.id(), applied = ?open.state.applied(),
+                "the replica now has a state that is compatible with its build"
+            );
             return;
         }
         // What is below the state that it has is of no use.
         if let Err(reason) = open.persist().await {
-            tracing::debug!(group = %open.id(), reason, "the log is not cut");
+            tracing::debug!(group = %open.id(), reason, "cannot compact the log");
         }
         drop(open);
         tokio::select! {
@@ -72,8 +77,8 @@ async fn hand_over(group: &Arc<GroupInner>) {
     let group = Group(group.clone());
     for heir in group.heirs() {
         match group.transfer_leadership(heir).await {
-            Ok(()) => return tracing::info!(group = %group.id(), %heir, "handed over to a build that can go on"),
-            Err(error) => tracing::debug!(group = %group.id(), %heir, %error, "not taken over"),
+            Ok(()) => return tracing::info!(group = %group.id(), %heir, "leadership transferred to a compatible build"),
+            Err(error) => tracing::debug!(group = %group.id(), %heir, %error, "leadership transfer failed"),
         }
     }
 }
@@ -91,7 +96,7 @@ async fn ask(group: &Arc<GroupInner>) -> bool {
         let fetch = |at_least| node.fetch(id, peer, at_least, wants.clone());
         match group.state.take_wanted(fetch).await {
             Ok(()) => {
-                tracing::info!(group = %id, %peer, applied = ?group.state.applied(), "a peer's state is taken");
+                tracing::info!(group = %id, %peer, applied = ?group.state.applied(), "installed a peer's snapshot");
                 return true;
             }
             Err(reason) => tracing::debug!(group = %id, %peer, reason, "no state from this peer"),

@@ -111,7 +111,9 @@ impl Worker {
             }
             // It goes on by itself when its job ends.
             Err(error) => {
-                tracing::error!(%error, "a region's worker is busy for long, and no other can be started");
+                tracing::error!(
+                    %error, "a region's worker has been busy for too long, and a replacement cannot be started"
+                );
                 None
             }
         }
@@ -124,7 +126,9 @@ fn yield_to_all(thread: i32) {
         // SAFETY: plain system call. The thread is one of ours; one that has ended is not found.
         let failed = unsafe { libc::setpriority(libc::PRIO_PROCESS, thread as libc::id_t, 19) } != 0;
         if failed {
-            tracing::warn!(error = %std::io::Error::last_os_error(), "a thread that was left behind keeps its priority");
+            tracing::warn!(
+                error = %std::io::Error::last_os_error(), "cannot lower the priority of an abandoned thread"
+            );
         }
     }
 }

@@ -44,19 +44,23 @@ impl fmt::Display for Misfit {
                 };
                 write!(
                     f,
-                    "the world has rules {} with content {:#018x}, this build has rules {} with content {:#018x}: {what}",
+                    "the world has rules {} with content {:#018x}, this build has rules {} with content {:#018x}: \
+                     {what}",
                     wanted.0, wanted.1, found.0, found.1
                 )?;
             }
             Self::Format { found, supported } => {
                 write!(f, "the world's state has format {found}, this build reads up to {supported}")?;
             }
-            Self::Parts(reason) => write!(f, "the world's state is not this build's: {reason}")?,
+            Self::Parts(reason) => write!(f, "the world's state is incompatible with this build: {reason}")?,
         }
-        f.write_str(". Nothing was touched: start the build that ran this world, and it goes on; or take another data folder for a new one")?;
+        f.write_str(
+            ". Nothing was changed: start the build that ran this world to resume it, or use a different data \
+            folder for a new world",
+        )?;
         match self {
             Self::Rules { .. } => {
-                f.write_str(". To give a world that runs the rules of this build, start it with --await-rules")
+                f.write_str(". To upgrade a running world to this build's rules, start this build with --await-rules")
             }
             Self::Format { .. } | Self::Parts(_) => Ok(()),
         }

@@ -205,7 +205,7 @@ impl<G: Game> Replica<G> {
             self.backlog.clear();
             self.deliveries.clear();
             self.hub.gone(self.leader());
-            tracing::info!(group = %self.group, leader = ?self.leader(), "owns the region no more");
+            tracing::info!(group = %self.group, leader = ?self.leader(), "no longer owns the region");
         }
         if owner && !before.owner {
             let now = (self.now)().0;

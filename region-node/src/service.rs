@@ -134,7 +134,7 @@ impl RegionsService {
         for part in message.regions {
             let group = GroupId(part.group);
             if !peer.may(Role::Edge, group.world()) {
-                return Err(Status::permission_denied(format!("{peer} is no edge of world {}", group.world())));
+                return Err(Status::permission_denied(format!("{peer} is not an edge of world {}", group.world())));
             }
             // A group that is not here: the edge has an old map, and asks another node when it hears nothing.
             if let Some(region) = self.region(group) {
@@ -187,12 +187,12 @@ impl Regions for RegionsService {
     async fn attach(&self, request: Request<Streaming<EdgeToNode>>) -> Result<Response<Self::AttachStream>, Status> {
         let peer = peer_of(&request)?.clone();
         if !peer.roles.contains(&Role::Edge) {
-            return Err(Status::permission_denied(format!("{peer} is no edge")));
+            return Err(Status::permission_denied(format!("{peer} is not an edge")));
         }
         let (out, batches) = mpsc::channel(EDGE_BATCHES_MAX);
         let Some(edge) = self.open(peer.node, out) else {
             return Err(Status::resource_exhausted(format!(
-                "{} streams of edges are open",
+                "{} edge streams are already open",
                 self.options.edge_streams_max
             )));
         };
@@ -235,7 +235,7 @@ impl Regions for RegionsService {
         let CompareRequest { group, tick, hash } = *request.get_ref();
         let group = GroupId(group);
         if !peer.may(Role::Shard, group.world()) {
-            return Err(Status::permission_denied(format!("{peer} hosts nothing of world {}", group.world())));
+            return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
         }
         let compared = match self.region(group) {
             Some(region) => region.compare(Tick(tick), hash).await,
@@ -257,12 +257,12 @@ impl Regions for RegionsService {
             let group = GroupId(post.to_group);
             let from = post.batch.as_ref().map(|batch| GroupId(batch.from_group));
             if !peer.may(Role::Shard, group.world()) || from.is_some_and(|from| from.world() != group.world()) {
-                return Err(Status::permission_denied(format!("{peer} hosts nothing of world {}", group.world())));
+                return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
             }
             let shown = match (self.region(group), post.batch) {
                 (Some(region), Some(batch)) => region.shown(batch, post.players),
                 (None, _) => Err(None),
-                (Some(_), None) => return Err(Status::invalid_argument("a post without ghosts")),
+                (Some(_), None) => return Err(Status::invalid_argument("the post has no ghost batch")),
             };
             if let Err(leader) = shown {
                 answer.elsewhere.push(GroupOwner { group: group.0, leader: leader.map_or(0, |leader| leader.0) });
@@ -282,15 +282,15 @@ impl Regions for RegionsService {
             };
             return answer
                 .map(Response::new)
-                .ok_or_else(|| Status::not_found(format!("no replica of {group} is here")));
+                .ok_or_else(|| Status::not_found(format!("this node has no replica of {group}")));
         };
         if !peer.may(Role::Shard, group.world()) {
-            return Err(Status::permission_denied(format!("{peer} hosts nothing of world {}", group.world())));
+            return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
         }
         let messages = request.into_inner().messages;
         point!("region.messages_heard");
         if messages.len() > CHANNEL_MESSAGES_MAX {
-            return Err(Status::resource_exhausted(format!("{} messages at once", messages.len())));
+            return Err(Status::resource_exhausted(format!("too many messages in one request: {}", messages.len())));
         }
         Ok(Response::new(match region.deliver(messages).await {
             DeliverOutcome::Taken(taken_seq, cut) => {

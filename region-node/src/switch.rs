@@ -62,13 +62,16 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
             point!("rules.before_hand_over");
             match group.transfer_leadership(*heir).await {
                 Ok(()) => {
-                    tracing::info!(group = %group.id(), %heir, took = ?began.elapsed(), "handed over to the build with the new rules");
+                    tracing::info!(
+                        group = %group.id(), %heir, took = ?began.elapsed(),
+                        "leadership transferred to the build with the new rules"
+                    );
                     let left = async { drop(machine.ownership().wait_for(|ownership| !ownership.owner).await) };
                     // If it owns the region still, it looks again.
                     let _ = timeout(LEFT_WITHIN, left).await;
                     return true;
                 }
-                Err(error) => tracing::info!(group = %group.id(), %heir, %error, "not taken over"),
+                Err(error) => tracing::info!(group = %group.id(), %heir, %error, "leadership transfer failed"),
             }
         }
         let refused =
@@ -76,7 +79,7 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
         if began.elapsed() > TAKEN_WITHIN || refused && began.elapsed() > LOOKED_AT_WITHIN {
             tracing::warn!(
                 group = %group.id(), awaited = ?awaits.awaited, refused,
-                "no replica takes the region over with the new rules: it keeps the ones that it has"
+                "no replica with the new rules took over the region; it keeps its current rules"
             );
             return false;
         }
@@ -88,9 +91,9 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
 async fn lift(group: &Group, to: RulesId) {
     point!("rules.before_activate");
     match group.propose(Bytes::from(order_rules(to, true))).await {
-        Ok(_) => tracing::info!(group = %group.id(), rules = %to, "the region goes on"),
+        Ok(_) => tracing::info!(group = %group.id(), rules = %to, "region resumed"),
         Err(error) => {
-            tracing::warn!(group = %group.id(), rules = %to, %error, "the region still waits for its rules");
+            tracing::warn!(group = %group.id(), rules = %to, %error, "the region is still waiting for its rules");
             sleep(LOOK_AGAIN).await;
         }
     }

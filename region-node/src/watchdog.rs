@@ -65,12 +65,13 @@ pub(crate) async fn watch<T>(
         }
         if !told && BEAT * beats >= budget.stuck / 5 {
             told = true;
-            tracing::warn!(%group, entry = %index, "rules take long: {}", said(doing, tick, BEAT * beats));
+            tracing::warn!(%group, entry = %index, "rules are slow: {}", said(doing, tick, BEAT * beats));
         }
     }
 }
 
 fn said(doing: &Doing, tick: Tick, after: Duration) -> String {
-    let what = doing.running().map_or_else(|| "no handler of the game".to_owned(), |handler| handler.to_string());
+    let what =
+        doing.running().map_or_else(|| "code outside the game's handlers".to_owned(), |handler| handler.to_string());
     format!("tick {}: {what} has not returned after {after:?}", tick.next())
 }

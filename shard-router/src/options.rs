@@ -84,16 +84,16 @@ impl DirectoryOptions {
     /// Checks the relations between the values.
     pub fn validate(&self) -> Result<(), BadOptions> {
         if self.calls_in_flight == 0 || self.sign_ins_waiting == 0 {
-            return Err(BadOptions("calls_in_flight or sign_ins_waiting of 0 lets nothing through".into()));
+            return Err(BadOptions("calls_in_flight and sign_ins_waiting must be greater than 0".into()));
         }
         if self.retry_ms == 0 || self.retry_ms >= self.order_ms || self.order_ms >= JOIN_DEADLINE_MS {
             return Err(BadOptions(format!(
-                "0 < retry_ms ({}) < order_ms ({}) < {JOIN_DEADLINE_MS}",
+                "expected 0 < retry_ms ({}) < order_ms ({}) < {JOIN_DEADLINE_MS}",
                 self.retry_ms, self.order_ms
             )));
         }
         if self.busy_ms > self.order_ms {
-            return Err(BadOptions(format!("busy_ms ({}) is at most order_ms ({})", self.busy_ms, self.order_ms)));
+            return Err(BadOptions(format!("busy_ms ({}) must be at most order_ms ({})", self.busy_ms, self.order_ms)));
         }
         Ok(())
     }
@@ -104,7 +104,7 @@ impl ClientOptions {
     pub fn validate(&self) -> Result<(), BadOptions> {
         if self.try_ms == 0 || self.pause_ms == 0 || self.pause_ms > self.pause_max_ms {
             return Err(BadOptions(format!(
-                "try_ms ({}) and pause_ms ({}) are above 0, pause_ms at most pause_max_ms ({})",
+                "try_ms ({}) and pause_ms ({}) must be greater than 0, and pause_ms at most pause_max_ms ({})",
                 self.try_ms, self.pause_ms, self.pause_max_ms
             )));
         }
@@ -118,13 +118,16 @@ impl PumpOptions {
         if [self.batch_messages, self.destinations_at_once, self.deliveries_at_once].contains(&0)
             || self.deliver_ms == 0
         {
-            return Err(BadOptions("a limit of 0 lets nothing through".into()));
+            return Err(BadOptions("limits must be greater than 0".into()));
         }
         if self.batch_bytes + CHANNEL_MESSAGE_MAX_BYTES + 4096 > LOG_ENTRY_MAX_BYTES {
-            return Err(BadOptions(format!("batch_bytes of {} do not fit in an entry", self.batch_bytes)));
+            return Err(BadOptions(format!("batch_bytes ({}) does not fit in a log entry", self.batch_bytes)));
         }
         if self.pause_ms == 0 || self.pause_ms > self.pause_max_ms {
-            return Err(BadOptions(format!("0 < pause_ms ({}) ≤ pause_max_ms ({})", self.pause_ms, self.pause_max_ms)));
+            return Err(BadOptions(format!(
+                "expected 0 < pause_ms ({}) ≤ pause_max_ms ({})",
+                self.pause_ms, self.pause_max_ms
+            )));
         }
         Ok(())
     }

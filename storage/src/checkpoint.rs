@@ -56,7 +56,7 @@ pub enum CheckpointError {
         source: io::Error,
     },
     /// The disk has no room. Nothing is left of the attempt; a later one may succeed.
-    #[error("no room for checkpoint {path}")]
+    #[error("not enough disk space for checkpoint {path}")]
     Full {
         /// The file that would have been.
         path: PathBuf,

@@ -114,13 +114,13 @@ pub enum FolderError {
         found: String,
     },
     /// There is no data folder.
-    #[error("{path} is no data folder of a node: it has no record `node`")]
+    #[error("{path} is not a node's data folder: it has no `node` file")]
     Absent {
         /// Where it was looked for.
         path: PathBuf,
     },
     /// The record of the folder is not readable.
-    #[error("data folder {path} has a damaged record `node`: {what}")]
+    #[error("data folder {path} has a damaged `node` file: {what}")]
     Damaged {
         /// The folder.
         path: PathBuf,

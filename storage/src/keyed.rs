@@ -48,7 +48,7 @@ pub enum KeyedError {
     #[error("keyed store is closed")]
     Closed,
     /// A snapshot of this namespace is being read already.
-    #[error("keyed store has a snapshot of {0} open already")]
+    #[error("keyed store already has an open snapshot of {0}")]
     SnapshotOpen(GroupId),
     /// The snapshot cannot be continued: too much changed while it was read, or the content was replaced.
     #[error("snapshot of {group} cannot be continued: {reason}")]

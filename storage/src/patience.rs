@@ -36,7 +36,7 @@ impl Patience {
             match attempt() {
                 Err(error) if is_refusal(&error) && !self.has_ended() => {
                     if !refused {
-                        tracing::error!(%error, "the system refuses to {what}: it is tried again until that passes");
+                        tracing::error!(%error, "the operating system refused to {what}; retrying until it succeeds");
                     }
                     refused = true;
                     if is_full(&error) {
@@ -46,7 +46,7 @@ impl Patience {
                 }
                 result => {
                     if refused && result.is_ok() {
-                        tracing::warn!("the system refuses no more to {what}");
+                        tracing::warn!("able to {what} again");
                     }
                     return result;
                 }

@@ -59,13 +59,13 @@ pub enum LogError {
         needed_bytes: u64,
     },
     /// The system refuses to write for now, for want of room or of descriptors; nothing of the operation took effect.
-    #[error("log cannot be written for now: {0}")]
+    #[error("log is temporarily unwritable: {0}")]
     Refused(String),
     /// An earlier write or sync failed. Nothing is written any more; the node must stop and recover by a restart.
     #[error("log is poisoned: {0}")]
     Poisoned(String),
     /// More waits for the disk than the log may hold; nothing of the operation took effect.
-    #[error("log is busy: {queued_bytes} bytes wait for the disk")]
+    #[error("log is busy: {queued_bytes} bytes are waiting to be written")]
     Busy {
         /// Bytes that wait.
         queued_bytes: u64,

@@ -16,7 +16,7 @@ pub enum NotText {
     #[error("it is saved as UTF-16: save it as UTF-8")]
     Utf16,
     /// No text, or text in an old code page.
-    #[error("it is not UTF-8: byte {at} does not fit")]
+    #[error("it is not UTF-8: byte {at} is invalid")]
     NotUtf8 {
         /// The first byte that cannot stand there, counted from 0.
         at: usize,

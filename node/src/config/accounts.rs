@@ -42,23 +42,23 @@ impl AccountsConfig {
         match (&self.keys_file, &self.keys_url) {
             (Some(_), None) => Ok(()),
             (None, Some(url)) => check_url(url).map_err(|reason| format!("accounts.keys_url {reason}")),
-            _ => Err("accounts must have one of keys_file and keys_url".into()),
+            _ => Err("accounts must set exactly one of keys_file and keys_url".into()),
         }
     }
 }
 
 /// Whoever can change what comes from there can sign in as anyone.
 fn check_url(url: &str) -> Result<(), String> {
-    let uri: Uri = url.parse().map_err(|error| format!("is no address: {error}"))?;
+    let uri: Uri = url.parse().map_err(|error| format!("is not a valid URL: {error}"))?;
     let host = uri.host().unwrap_or_default();
     let is_here = host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
     if uri.authority().is_some_and(|authority| authority.as_str().contains('@')) {
-        return Err("must not have a name or password in it: public keys are for everyone".into());
+        return Err("must not contain a user name or password: public keys need no authentication".into());
     }
     match uri.scheme_str() {
         Some("https") if !host.is_empty() => Ok(()),
         Some("http") if is_here => Ok(()),
-        Some("http") => Err("must begin with https://; http:// is for an address of this machine alone".into()),
+        Some("http") => Err("must begin with https://; http:// is allowed only for loopback addresses".into()),
         _ => Err("must begin with https://".into()),
     }
 }
@@ -86,14 +86,14 @@ mod tests {
             assert_eq!(at(good), Ok(()), "{good}");
         }
         for (bad, says) in [
-            ("http://accounts.example.com/jwks", "this machine alone"),
-            ("http://localhost.example.com/jwks", "this machine alone"),
-            ("http://127.0.0.1.example.com/jwks", "this machine alone"),
+            ("http://accounts.example.com/jwks", "only for loopback addresses"),
+            ("http://localhost.example.com/jwks", "only for loopback addresses"),
+            ("http://127.0.0.1.example.com/jwks", "only for loopback addresses"),
             ("https://name:word@accounts.example.com/jwks", "password"),
             ("ftp://accounts.example.com/keys", "must begin with https"),
             ("file:///etc/keys", "accounts.keys_url"),
             ("accounts.example.com/jwks", "accounts.keys_url"),
-            ("", "no address"),
+            ("", "not a valid URL"),
         ] {
             let error = at(bad).unwrap_err();
             assert!(error.contains(says), "{bad}: {error}");

@@ -34,7 +34,7 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
             Err(error) => found.push(format!("{path}: cannot be read: {error} (admin.token_file)")),
             Ok(token) if AdminToken::new(token.trim()).is_none() => {
                 found.push(format!(
-                    "{path}: the admin token is empty: write one there, for example by `openssl rand -hex 32`"
+                    "{path}: the admin token is empty: generate one, for example with `openssl rand -hex 32`"
                 ));
             }
             Ok(_) => {}
@@ -62,8 +62,8 @@ fn lacks_role(config: &NodeConfig, security: &ClusterSecurity) -> Option<String>
     let (identity, path) = (security.identity(), config.tls.certificate.display());
     let lacks = config.roles().ok()?.into_iter().find(|role| !identity.may(*role, config.world_id()))?;
     Some(format!(
-        "certificate {path} is for {identity}, which may not be {} of world {}: make one with all of roles, and with world.id among \
-         its worlds",
+        "certificate {path} is for {identity}, which may not act as {} of world {}: issue one that includes every role \
+         in `roles` and lists world.id among its worlds",
         lacks.name(),
         config.world.id
     ))

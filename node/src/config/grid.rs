@@ -41,7 +41,7 @@ impl GridConfig {
         }
         if self.regions() > REGIONS_MAX {
             return Err(format!(
-                "has {} regions; {REGIONS_MAX} are the most",
+                "has {} regions; the maximum is {REGIONS_MAX}",
                 u64::from(self.columns) * u64::from(self.rows)
             ));
         }
@@ -55,7 +55,7 @@ impl FromStr for GridConfig {
     fn from_str(text: &str) -> Result<Self, String> {
         let sides = text.split_once('x').and_then(|(columns, rows)| Some((columns.parse().ok()?, rows.parse().ok()?)));
         let Some((columns, rows)) = sides else {
-            return Err("is no grid: columns and rows are written 4x4".to_owned());
+            return Err("is not a valid grid: expected columns and rows, such as 4x4".to_owned());
         };
         let grid = Self { columns, rows };
         grid.validate().map(|()| grid)
@@ -86,7 +86,7 @@ mod tests {
             ("-1x1", "4x4"),
             ("0x3", "at least one"),
             ("65x64", "4160"),
-            ("4294967295x4294967295", "4096 are the most"),
+            ("4294967295x4294967295", "the maximum is 4096"),
         ] {
             let error = bad.parse::<GridConfig>().unwrap_err();
             assert!(error.contains(word), "{bad}: {error}");

@@ -431,41 +431,42 @@ impl NodeConfig {
         let check = |ok: bool, reason: &str| if ok { Ok(()) } else { Err(reason.to_owned()) };
         check(
             !self.cluster.is_empty() && self.cluster.chars().all(|c| c.is_ascii_alphanumeric() || c == '-'),
-            "cluster must be letters, digits and dashes",
+            "cluster must contain only letters, digits and dashes",
         )?;
         check(self.node > 0, "node must be at least 1")?;
         self.roles()?;
         check(self.world.id > 0 && self.world.id < 1 << 24, "world.id must be between 1 and 2^24")?;
-        check(!self.world.name.is_empty() && self.world.name.len() <= 64, "world.name must have 1 to 64 bytes")?;
+        check(!self.world.name.is_empty() && self.world.name.len() <= 64, "world.name must be 1 to 64 bytes long")?;
         if let GroundConfig::Open { side_m } = self.world.ground {
             check((10.0..=100_000.0).contains(&side_m), "world.ground.open.side_m must be between 10 and 100000")?;
             let longest = self.world.grid.columns.max(self.world.grid.rows);
             check(
                 side_m / longest as f32 >= 10.0,
-                "world.grid must leave each region 10 m of world.ground.open.side_m a side",
+                "world.grid must divide world.ground.open.side_m into regions of at least 10 m per side",
             )?;
         }
         check(
             self.world.map.is_none() || self.world.ground == GroundConfig::Map,
-            "world.map is a ground of its own: leave out world.ground.open",
+            "world.map defines its own terrain: remove world.ground.open",
         )?;
         self.world.grid.validate().map_err(|reason| format!("world.grid {reason}"))?;
         let nodes: BTreeSet<_> = self.members.iter().map(|m| m.node).collect();
-        check(nodes.len() == self.members.len(), "members names a node twice")?;
-        check(!nodes.is_empty() && nodes.len() <= 9, "members must name 1 to 9 nodes")?;
+        check(nodes.len() == self.members.len(), "members lists a node twice")?;
+        check(!nodes.is_empty() && nodes.len() <= 9, "members must list 1 to 9 nodes")?;
         check(
             nodes.len() % 2 == 1 || self.join || self.world.exists || !self.is_shard(),
-            "members must be an odd number to found a world. A node for a world that exists says `join = true`",
+            "members must list an odd number of nodes to bootstrap a world; to join an existing world, set `join = \
+             true`",
         )?;
         check(
             !self.join || nodes.iter().any(|node| *node != self.node),
-            "join needs a node of the world among members",
+            "join requires members to list an existing node of the world",
         )?;
         check(
             self.zone.len() <= 64 && !self.zone.contains(char::is_control),
             "zone must be printable text of at most 64 bytes",
         )?;
-        check(!self.is_shard() || nodes.contains(&self.node), "node has the role shard but is not among members")?;
+        check(!self.is_shard() || nodes.contains(&self.node), "node has the shard role but is not listed in members")?;
         if let Some(realm) = &self.realm {
             realm.validate(&nodes)?;
         }
@@ -505,7 +506,7 @@ impl NodeConfig {
             self.roles.iter().map(|r| r.parse().map_err(|e| format!("roles: {e}"))).collect::<Result<_, _>>()?;
         match (roles.iter().find(|role| !role.is_nodes()), roles.is_empty()) {
             (Some(role), _) => Err(format!("roles: a node cannot be {}", role.name())),
-            (_, true) => Err("roles must name shard, edge or both".into()),
+            (_, true) => Err("roles must include shard, edge or both".into()),
             _ => Ok(roles),
         }
     }
@@ -598,7 +599,7 @@ mod tests {
             (|c| c.roles = vec!["king".into()], "king"),
             (|c| c.roles.clear(), "roles"),
             (|c| c.members.push(c.members[0].clone()), "twice"),
-            (|c| c.node = 9, "not among members"),
+            (|c| c.node = 9, "not listed in members"),
             (|c| c.raft.election_ms = 200, "election_ms"),
             (|c| c.storage.reserve_mb = 1, "reserve_mb"),
             (|c| c.edge.visible_max = 65, "visible_max"),
@@ -645,11 +646,11 @@ mod tests {
             (realm(&[], &[]), "1 to 7"),
             (realm(&[1, 7], &[7]), "odd"),
             (realm(&[1, 1, 7], &[7]), "once"),
-            (realm(&[0], &[]), "from 1"),
+            (realm(&[0], &[]), "start at 1"),
             (realm(&[1, 2, 3, 4, 5, 6, 7, 8, 9], &[2, 3, 4, 5, 6, 7, 8, 9]), "1 to 7"),
-            (realm(&[1, 7, 8], &[7]), "must have node 8"),
-            (realm(&[1], &[7]), "must not have node 7"),
-            (realm(&[1], &[1]), "must not have node 1"),
+            (realm(&[1, 7, 8], &[7]), "must list node 8"),
+            (realm(&[1], &[7]), "must not list node 7"),
+            (realm(&[1], &[1]), "must not list node 1"),
             (realm(&[1, 7, 8], &[7, 8, 8]), "twice"),
         ] {
             config.realm = Some(bad);

@@ -36,19 +36,22 @@ impl RealmConfig {
     pub(super) fn validate(&self, members: &BTreeSet<u32>) -> Result<(), String> {
         let check = |ok: bool, reason: &str| if ok { Ok(()) } else { Err(reason.to_owned()) };
         let hosts: BTreeSet<_> = self.nodes.iter().copied().collect();
-        check(hosts.len() == self.nodes.len() && !hosts.contains(&0), "realm.nodes must name each node once, from 1")?;
-        check((1..=HOSTS_MAX).contains(&hosts.len()), "realm.nodes must name 1 to 7 nodes")?;
+        check(
+            hosts.len() == self.nodes.len() && !hosts.contains(&0),
+            "realm.nodes must list each node once, and node numbers start at 1",
+        )?;
+        check((1..=HOSTS_MAX).contains(&hosts.len()), "realm.nodes must list 1 to 7 nodes")?;
         check(
             hosts.len() % 2 == 1,
-            "realm.nodes must be an odd number: an even one survives no more failures and costs more",
+            "realm.nodes must list an odd number of nodes: an even number costs more and tolerates no more failures",
         )?;
         let elsewhere: BTreeSet<_> = self.addresses.iter().map(|address| address.node).collect();
-        check(elsewhere.len() == self.addresses.len(), "realm.addresses names a node twice")?;
+        check(elsewhere.len() == self.addresses.len(), "realm.addresses lists a node twice")?;
         let expected: BTreeSet<_> = hosts.difference(members).copied().collect();
         match (expected.difference(&elsewhere).next(), elsewhere.difference(&expected).next()) {
-            (Some(node), _) => Err(format!("realm.addresses must have node {node}, which is not among members")),
+            (Some(node), _) => Err(format!("realm.addresses must list node {node}, because it is not in members")),
             (None, Some(node)) => {
-                Err(format!("realm.addresses must not have node {node}: it is a member, or hosts no realm"))
+                Err(format!("realm.addresses must not list node {node}: it is in members, or does not host the realm"))
             }
             (None, None) => Ok(()),
         }

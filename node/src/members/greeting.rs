@@ -84,7 +84,7 @@ impl Members {
             if !peer.has_moved {
                 peer.settled.clone_from(&peer.card.grpc);
             } else if !before.has_moved {
-                tracing::info!(%node, address, "a node answers at another address than the configured one");
+                tracing::info!(%node, address, "node responds at an address other than the configured one");
             }
             *peer != before
         });

@@ -39,7 +39,7 @@ impl Members {
             return Ok(());
         }
         let Some(stored) = decode(&read_small_file(disk, &path, FILE_MAX_BYTES as u64)?) else {
-            tracing::error!(path = %path.display(), "the file is damaged: the node learns its peers anew");
+            tracing::error!(path = %path.display(), "the file is damaged; the node will rediscover its peers");
             return Ok(());
         };
         if let Some(roster) = stored.roster.filter(|_| stored.folder == folder.salt()) {
@@ -84,7 +84,7 @@ impl Members {
             match result.await.map_err(io::Error::other).flatten() {
                 Ok(stored) => written = stored,
                 Err(error) => {
-                    tracing::warn!(%error, "the world's nodes cannot be noted in the data folder for now");
+                    tracing::warn!(%error, "cannot save the world's node list in the data folder; retrying");
                     tokio::time::sleep(AGAIN).await;
                 }
             }

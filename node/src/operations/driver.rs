@@ -51,7 +51,7 @@ impl<S: Seams> Operations<S> {
         let mut seen = Seen::default();
         loop {
             let pause = self.turn(&mut seen).await.unwrap_or_else(|error| {
-                tracing::warn!(%error, "operations wait");
+                tracing::warn!(%error, "operations are blocked");
                 Some(BALANCE_EVERY)
             });
             tokio::select! {
@@ -98,7 +98,7 @@ impl<S: Seams> Operations<S> {
         {
             point!("operation.before_hand_over");
             let reply = move_owner(&group, Some(NodeId(wanted.to))).await;
-            tracing::debug!(operation = operation.id, reply.code, reply.reason, "asked to take over");
+            tracing::debug!(operation = operation.id, reply.code, reply.reason, "leadership transfer requested");
         }
     }
 

@@ -78,7 +78,7 @@ impl<S: Seams> Operations<S> {
     pub(super) fn advice(&self, loads: &[RegionLoad], all: &DirectoryOperations) -> Advice {
         let why = match (all.mode(), self.paused_s(all), all.running.first()) {
             (BalancerMode::Off, ..) => "it is off".to_owned(),
-            (_, paused_s @ 1.., _) => format!("it is paused for {paused_s} s more"),
+            (_, paused_s @ 1.., _) => format!("it is paused for another {paused_s} s"),
             (.., Some(running)) => format!("operation {} is running", running.id),
             (.., None) => return balancer::plan(loads, &self.nodes(), &all.undo),
         };
@@ -109,7 +109,7 @@ impl<S: Seams> Operations<S> {
                 loads.retain(|node, _| Some(*node) != self.owner(wanted.region));
                 let least = loads.into_iter().min_by_key(|(_, load)| *load).map(|(node, _)| node.0);
                 wanted.to =
-                    least.ok_or_else(|| Unanswered::Unavailable("no other node answers: see `health`".into()))?;
+                    least.ok_or_else(|| Unanswered::Unavailable("no other node responds: see `health`".into()))?;
             }
             Some(Change::Relocate(wanted)) if !self.members.active().contains(&NodeId(wanted.to)) => {
                 return Err(Unanswered::Refused(format!(

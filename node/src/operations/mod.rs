@@ -51,7 +51,7 @@ enum Unanswered {
     Objection(#[from] Objection),
     #[error("{0}")]
     Unavailable(String),
-    #[error("the directory takes no order: {0}")]
+    #[error("the directory cannot accept the request: {0}")]
     Order(#[from] OrderError),
     #[error(transparent)]
     Read(#[from] ReadError),
@@ -69,7 +69,7 @@ impl From<Unanswered> for OperateReply {
 
 /// The answer of an edge, and of a node that starts.
 pub(super) fn without_replicas() -> OperateReply {
-    Unanswered::Unavailable("this node has no open replicas: ask one that has".into()).into()
+    Unanswered::Unavailable("this node has no open replicas: use a node that does".into()).into()
 }
 
 /// [`Operations`] without its type parameter.
@@ -98,7 +98,7 @@ impl<S: Seams> Operate for Operations<S> {
     fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
         if self.members.is_outside() {
             let why = Unanswered::Unavailable(format!(
-                "node {} is no member of the world: ask one that is",
+                "node {} is not a member of the world: use a node that is",
                 self.members.own()
             ));
             return Box::pin(std::future::ready(why.into()));
@@ -129,18 +129,22 @@ impl<S: Seams> Operations<S> {
     }
 
     async fn map(&self) -> Result<RegionMap, Unanswered> {
-        self.directory.view().map().await?.ok_or_else(|| Unanswered::Unavailable("the world has not begun".into()))
+        self.directory
+            .view()
+            .map()
+            .await?
+            .ok_or_else(|| Unanswered::Unavailable("the world is not initialised yet".into()))
     }
 
     async fn ask(&self, node: NodeId, request: OperateRequest) -> Result<OperateReply, Unanswered> {
-        let silent = || Unanswered::Unavailable(format!("node {node} does not answer"));
+        let silent = || Unanswered::Unavailable(format!("node {node} does not respond"));
         let mut client =
             OperationsClient::over(self.peers.channel(node, &self.members.card(node).ok_or_else(silent)?.grpc));
         match tokio::time::timeout(ANSWER_WITHIN, client.operate(request)).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
-                Err(Unanswered::Refused(format!("node {node} runs a version without operations: update it first")))
-            }
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => Err(Unanswered::Refused(format!(
+                "node {node} runs a version that does not support operations: update it first"
+            ))),
             Ok(Err(_)) | Err(_) => Err(silent()),
         }
     }
@@ -253,7 +257,7 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
     async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
         let (Self(admin, world), peer) = (self, peer_of(&request)?);
         if !peer.may(PeerRole::Shard, *world) {
-            return Err(Status::permission_denied(format!("{peer} hosts nothing of world {world}")));
+            return Err(Status::permission_denied(format!("{peer} is not a shard of world {world}")));
         }
         let reply = match admin.groups.get() {
             Some(groups) => groups.operations.answer_here(request.into_inner()).await,

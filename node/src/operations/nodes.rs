@@ -95,16 +95,16 @@ impl<S: Seams> Operations<S> {
         if add != 0 && known.iter().all(|entry| entry.node != add) {
             let Some(look) = looks.get(&add) else {
                 return refuse(format!(
-                    "node {add} does not answer: start it with `join = true`, until `node list` shows it"
+                    "node {add} does not respond: start it with `join = true` and wait until `node list` shows it"
                 ));
             };
             let realm = look.card.as_ref().is_some_and(|card| card.realm);
             if look.disk_full {
-                return refuse(format!("the disk of node {add} is full: make room first"));
+                return refuse(format!("the disk of node {add} is full: free some space first"));
             }
             if realm && !self.members.own_the_realm() {
                 return refuse(format!(
-                    "node {add} would host the realm: give it the section [realm] of the other nodes"
+                    "node {add} would host the realm: give it the same [realm] section as the other nodes"
                 ));
             }
             known.push(RosterNode { node: add, state: NodeState::Removed.into(), realm });
@@ -123,7 +123,7 @@ impl<S: Seams> Operations<S> {
         let is_missed = |node: &u32| !looks.contains_key(node) && (!is_repair || !self.is_gone(*node));
         if let Some(node) = known.iter().map(|entry| entry.node).filter(|node| *node != remove).find(is_missed) {
             return refuse(format!(
-                "node {node} does not answer, or runs an older version: start, update or replace it first"
+                "node {node} does not respond, or runs an older version: start, update or replace it first"
             ));
         }
         Ok(known)

@@ -50,7 +50,7 @@ struct Stopped {
 
 impl Stopped {
     async fn open(settings: NodeSettings) -> anyhow::Result<Self> {
-        ensure!(settings.shard, "node {} has not the role shard", settings.node);
+        ensure!(settings.shard, "node {} does not have the shard role", settings.node);
         let seams = Production::start()?;
         let folder =
             DataFolder::open(RealDisk, &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
@@ -77,7 +77,7 @@ impl Stopped {
             .floor
             .max(self.members.registry.roster().floor);
         (issued.max(floor).checked_add(FLOOR_STEP / 2).and_then(|least| least.checked_next_multiple_of(FLOOR_STEP)))
-            .context("the world has used up its incarnations")
+            .context("the world has run out of incarnation numbers")
     }
 
     async fn log(&self, group: GroupId, op: LogOp) -> anyhow::Result<()> {
@@ -133,7 +133,7 @@ pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<V
     stopped.directory().operations().await?.roster.iter().for_each(|roster| members.registry.adopt(roster));
     ensure!(
         members.state(own.node()) == NodeState::Active,
-        "node {} was joining or had left, so it has only a part of the world: take another node, or a backup",
+        "node {} was joining or had left, so it has only part of the world: use another node or a backup",
         own.node()
     );
     let (lost, security) = (&members.inside() - &[own.node()].into(), ClusterSecurity::load(&config.tls_files())?);
@@ -142,7 +142,8 @@ pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<V
         let answer = tokio::time::timeout(ANSWER_WITHIN, client.tell(ClockRequest::default())).await;
         ensure!(
             !matches!(answer, Ok(Ok(_))),
-            "node {node} answers at {address}. If it has its data, start this node again. If not, stop it first"
+            "node {node} is responding at {address}. If it still has its data, start this node again. Otherwise, stop \
+             it first"
         );
     }
     if accept_loss {

@@ -47,7 +47,7 @@ pub async fn restore(
     let configured: Vec<_> = first_map(&stopped.settings, served)?.regions().iter().map(MapRegion::record).collect();
     ensure!(
         !is_of_another_map(regions, &world, &configured),
-        "the backup has another map than this node is configured for"
+        "the backup's map differs from the one this node is configured for"
     );
     for group in stopped.directory().plans().await?.iter().map(|plan| GroupId(plan.group)) {
         ensure!(backup.groups.iter().any(|state| state.id() == group), "the backup lacks {group}");
@@ -68,10 +68,10 @@ pub fn check(
     shelf: &Shelf,
     backup: &Manifest,
 ) -> anyhow::Result<()> {
-    let was: WorldConfig = toml::from_str(&backup.world).context("the backup's section [world] is damaged")?;
+    let was: WorldConfig = toml::from_str(&backup.world).context("the backup's [world] section is damaged")?;
     ensure!(
         (was.id, was.grid, was.ground) == (world.id, world.grid, world.ground),
-        "world.id, world.grid and world.ground must be as in the backup:\n{}",
+        "world.id, world.grid and world.ground must match the backup:\n{}",
         backup.world
     );
     shelf.check(backup)?;
@@ -80,7 +80,8 @@ pub fn check(
         let rules = state_facts(&whole(shelf, state)?)?.rules;
         ensure!(
             rules == build,
-            "{} has {rules}, and this build {build}: restore with the build and map of that time",
+            "{} has {rules}, but this build has {build}: restore with the build and map that were in use when the \
+             backup was taken",
             state.id()
         );
     }
@@ -123,7 +124,7 @@ impl Stopped {
             }
             store.persist().await?;
         }
-        ensure!(state.has_hash(state_hash), "its hash is {state_hash:016x}, and was another at the cut");
+        ensure!(state.has_hash(state_hash), "its hash is {state_hash:016x}, which differs from the hash at the cut");
         self.log(group, LogOp::Purge(position)).await
     }
 }

@@ -153,7 +153,9 @@ impl Seams for Production {
     async fn open_keyed(&self, dir: &Path, options: KeyedOptions) -> Result<DiskKeyedNode, KeyedError> {
         let opened = DiskKeyedNode::open(dir, options)?;
         if let Some(path) = opened.set_aside {
-            tracing::error!(path = %path.display(), "keyed store could not be opened and was set aside; its groups are rebuilt");
+            tracing::error!(
+                path = %path.display(), "keyed store could not be opened and was set aside; its groups will be rebuilt"
+            );
         }
         Ok(opened.node)
     }

@@ -73,7 +73,7 @@ pub fn make_operator_certificate(
     lifetime: Option<Lifetime>,
 ) -> Result<(String, String), SecurityError> {
     if !super::is_operator_name(name) {
-        let reason = format!("{name:?} is no name: it has 1 to 64 letters, digits and any of . _ @ -");
+        let reason = format!("{name:?} is not a valid name: use 1 to 64 letters, digits or any of . _ @ -");
         return Err(SecurityError::Certificate(reason));
     }
     make_certificate(authority, identity, name, lifetime)
@@ -121,6 +121,6 @@ fn moment(since_1970: Duration) -> Result<OffsetDateTime, SecurityError> {
     let seconds = i64::try_from(since_1970.as_secs()).ok();
     let moment = seconds.and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
     moment.ok_or_else(|| {
-        SecurityError::Certificate(format!("{} s after 1970 are beyond the calendar", since_1970.as_secs()))
+        SecurityError::Certificate(format!("{} s after 1970 is out of range for a date", since_1970.as_secs()))
     })
 }

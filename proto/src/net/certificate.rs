@@ -34,7 +34,7 @@ impl fmt::Display for Serial {
 
 /// A text that is no serial number.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no serial number: it is written in hex, as openssl x509 -serial prints it")]
+#[error("{0:?} is not a serial number: expected hex, as printed by openssl x509 -serial")]
 pub struct BadSerial(String);
 
 impl FromStr for Serial {
@@ -114,7 +114,7 @@ pub(super) fn identity_of(certificate: &CertificateDer<'_>) -> Result<PeerIdenti
     let uri = parsed
         .valid_uri_names()
         .find(|uri| uri.starts_with("marchland://"))
-        .ok_or_else(|| SecurityError::Certificate("names no marchland:// identity".into()))?;
+        .ok_or_else(|| SecurityError::Certificate("contains no marchland:// identity".into()))?;
     uri.parse().map_err(|e| SecurityError::Certificate(format!("{e}")))
 }
 

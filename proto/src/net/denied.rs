@@ -55,13 +55,13 @@ impl fmt::Display for Denial {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadDenial {
     /// It begins with something else.
-    #[error("a line is `serial NUMBER` or `node K before 2026-03-01T09:30:00Z`")]
+    #[error("expected `serial NUMBER` or `node K before 2026-03-01T09:30:00Z`")]
     Form,
     /// It is no serial number.
     #[error(transparent)]
     Serial(#[from] super::certificate::BadSerial),
     /// There is no such moment.
-    #[error("{0:?} is no moment such as 2026-03-01T09:30:00Z")]
+    #[error("{0:?} is not a timestamp such as 2026-03-01T09:30:00Z")]
     Moment(String),
 }
 
@@ -165,10 +165,10 @@ mod tests {
     fn a_line_that_would_deny_nobody_is_an_error_with_its_number() {
         for (bad, says) in [
             ("serial ab\nserial xy", "line 2: \"xy\""),
-            ("node 3", "line 1: a line is"),
-            ("node three before 2026-03-01T09:30:00Z", "line 1: a line is"),
+            ("node 3", "line 1: expected `serial NUMBER`"),
+            ("node three before 2026-03-01T09:30:00Z", "line 1: expected `serial NUMBER`"),
             ("node 3 before yesterday", "line 1: \"yesterday\""),
-            ("5f3a09", "line 1: a line is"),
+            ("5f3a09", "line 1: expected `serial NUMBER`"),
         ] {
             let error = bad.parse::<Denied>().unwrap_err();
             assert!(error.starts_with(says), "{bad}: {error}");

@@ -34,50 +34,52 @@ pub enum Fault {
     #[error("cannot be read: {0}")]
     Unreadable(String),
     /// The file has nothing of the kind in it.
-    #[error("has no {0} in PEM; one in DER is converted by openssl")]
+    #[error("has no {0} in PEM format; convert DER files with openssl")]
     Nothing(&'static str),
     /// It is there, but is none.
     #[error("has an unreadable {0}: {1}")]
     Malformed(&'static str, String),
     /// The certificate lacks the DNS name by which nodes call each other.
     #[error(
-        "the certificate lacks the DNS name {SERVER_NAME}, which every node's must have: sign it again with that among the \
-         subject's alternative names"
+        "the certificate lacks the DNS name {SERVER_NAME}, which every node certificate needs: reissue it with that \
+         subject alternative name"
     )]
     Nameless,
     /// The certificate does not say who its node is.
     #[error(
-        "the certificate does not say whose it is: sign it again with a URI such as marchland://live/node/1?roles=shard,edge&worlds=1 \
-         among the subject's alternative names"
+        "the certificate has no identity: reissue it with a URI such as \
+         marchland://live/node/1?roles=shard,edge&worlds=1 as a subject alternative name"
     )]
     Anonymous(String),
     /// Another authority signed it.
     #[error(
-        "the authority in {authority} did not sign the certificate: take the authority that did, or have this one sign it"
+        "the authority in {authority} did not sign the certificate: use the authority that did, or have this one sign \
+         it"
     )]
     OtherAuthority {
         /// The authority's file.
         authority: PathBuf,
     },
     /// Its time is over.
-    #[error("the certificate ended on {0}: make a new one")]
+    #[error("the certificate expired on {0}: issue a new one")]
     Expired(String),
     /// Its time has not come.
-    #[error("the certificate begins on {0}: look at this machine's clock, or make a new one")]
+    #[error("the certificate is not valid until {0}: check this machine's clock, or issue a new one")]
     NotYetValid(String),
     /// It may not be used as servers or as clients use theirs.
     #[error(
-        "the certificate may not be used as a {0}'s: sign it again for both serverAuth and clientAuth, or without extended key usage"
+        "the certificate cannot be used as a {0} certificate: reissue it for both serverAuth and clientAuth, or \
+         without extended key usage"
     )]
     Usage(&'static str),
     /// The key belongs to another certificate.
-    #[error("the key is not that of the certificate in {certificate}: take the one that was made with it")]
+    #[error("the key does not match the certificate in {certificate}: use the key that was generated with it")]
     OtherKey {
         /// The certificate's file.
         certificate: PathBuf,
     },
     /// It is on the list of denied certificates.
-    #[error("the certificate is denied by {list}: make a new one")]
+    #[error("the certificate is denied by {list}: issue a new one")]
     Denied {
         /// The list's file.
         list: PathBuf,
@@ -86,7 +88,7 @@ pub enum Fault {
     #[error("cannot be used as a list of denied certificates: {0}")]
     BadList(String),
     /// Anything else that peers refuse.
-    #[error("peers refuse the certificate: {0}")]
+    #[error("peers will refuse the certificate: {0}")]
     Refused(String),
 }
 
@@ -235,7 +237,7 @@ fn fault_of(error: webpki::Error, usage: &'static str, authority: &Path) -> Faul
 
 fn date(time: UnixTime) -> String {
     let date = i64::try_from(time.as_secs()).ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
-    date.map_or_else(|| "a day beyond the calendar".to_owned(), |date| date.date().to_string())
+    date.map_or_else(|| "an out-of-range date".to_owned(), |date| date.date().to_string())
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ impl WrongPeer {
         };
         let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(error) = wrong.as_ref().filter(|_| *told != wrong) {
-            tracing::error!(address, error, "somebody else answers there, and is not spoken to");
+            tracing::error!(address, error, "unexpected peer at this address; refusing to talk to it");
         }
         *told = wrong;
     }
@@ -212,7 +212,7 @@ async fn serve(
             tokio::spawn(async move {
                 let _permit = permit;
                 if let Err(error) = stream.tune_for_cluster() {
-                    tracing::debug!(%from, %error, "cluster port: socket options");
+                    tracing::debug!(%from, %error, "cluster port: cannot set socket options");
                 }
                 match security.accept(stream).await {
                     // The server has gone: nobody is left to tell.

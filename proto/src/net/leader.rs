@@ -152,9 +152,9 @@ impl LeaderFinder {
                     format!("{code:?}: {}", reply.reason())
                 }
                 Ok(Err(status)) => format!("node {node}: {status}"),
-                Err(_) => format!("node {node}: no answer in time"),
+                Err(_) => format!("node {node}: timed out"),
             };
-            tracing::debug!(%node, why = none.last, "a group is asked again");
+            tracing::debug!(%node, why = none.last, "retrying a request to a group");
             node = self.turn(node, named.unwrap_or_else(|| after(node, &nodes, is_there)));
             // Hints are followed at once, but not in circles: two members may each take the other for the leader.
             hints = if named.is_some() { (hints + 1) % nodes.len() } else { 0 };

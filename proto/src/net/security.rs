@@ -46,10 +46,10 @@ pub enum SecurityError {
     Handshake(String),
     /// The peer closed the connection before it said who it is: a load balancer that looks whether the port is open, or a process that
     /// ended.
-    #[error("peer went before it said who it is")]
+    #[error("peer disconnected before identifying itself")]
     Gone,
     /// The peer belongs to another cluster.
-    #[error("peer is of cluster {found:?}, this is {expected:?}")]
+    #[error("peer belongs to cluster {found:?}, expected {expected:?}")]
     OtherCluster {
         /// Its cluster.
         found: String,
@@ -58,7 +58,7 @@ pub enum SecurityError {
     },
     /// Somebody else answers at the address, or one without the role.
     #[error(
-        "{expected} was called, and {found} answered: look at the addresses in the configuration, and at its certificate"
+        "expected {expected} but reached {found}: check the addresses in the configuration and the peer's certificate"
     )]
     OtherPeer {
         /// Who answered.
@@ -75,10 +75,10 @@ pub enum SecurityError {
         serial: Serial,
     },
     /// The authority that signed it is none of ours any more.
-    #[error("no authority that is trusted signed the certificate of {0}")]
+    #[error("the certificate of {0} is not signed by a trusted authority")]
     Distrusted(String),
     /// New files that are another node's.
-    #[error("the certificate is for {found}, and this is {own}")]
+    #[error("the certificate is for {found}, but this is {own}")]
     OtherNode {
         /// Whose it is.
         found: String,
@@ -111,7 +111,7 @@ impl Callee {
 impl fmt::Display for Callee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Shard(node) => write!(f, "node {node}, a shard,"),
+            Self::Shard(node) => write!(f, "node {node} (a shard)"),
             Self::AnyNode => f.write_str("a node"),
         }
     }
@@ -318,7 +318,7 @@ fn until_distrusted(peer: Known, mut later: watch::Receiver<Arc<Credentials>>) -
         while later.changed().await.is_ok() {
             let trust = later.borrow_and_update().trust.clone();
             if let Err(error) = trust.readmit(&peer) {
-                tracing::warn!(%error, "an open connection is ended");
+                tracing::warn!(%error, "closing an open connection");
                 return error;
             }
         }

@@ -8,6 +8,7 @@ use marchland_raft::testkit::WANTED;
 use marchland_raft::{Fit, Group, NodeOptions};
 use marchland_storage::raft_log::RaftLog;
 use marchland_types::LogIndex;
+use marchland_types::soak::latency_bound;
 use tokio::time::Instant;
 
 use crate::support::{Cluster, eventually, group_id, leads, propose, replica};
@@ -40,7 +41,7 @@ async fn it_votes_and_keeps_the_log_and_goes_on_from_the_state_that_it_wants() {
     let (mut cluster, node, leader, stranger) = with_a_stranger().await;
     assert!(!leader.heirs().contains(&replica(stranger)));
     let refused = leader.transfer_leadership(replica(stranger)).await.unwrap_err();
-    assert!(refused.to_string().contains("a build that cannot go on"), "{refused}");
+    assert!(refused.to_string().contains("a build that is incompatible"), "{refused}");
     // With its vote alone there is a majority.
     let other = 6 - node - stranger;
     cluster.kill(other).await;
@@ -53,7 +54,7 @@ async fn it_votes_and_keeps_the_log_and_goes_on_from_the_state_that_it_wants() {
     let asked = Instant::now();
     leader.propose(Bytes::from_static(WANTED)).await.unwrap();
     cluster.converge(25).await;
-    assert!(asked.elapsed() < Duration::from_secs(3), "it looked only after its pause: {:?}", asked.elapsed());
+    assert!(asked.elapsed() < latency_bound(3000), "it looked only after its pause: {:?}", asked.elapsed());
     propose(&leader, 25, 5).await;
     cluster.converge(30).await;
     assert_eq!(group.fit(), Fit::Fits);

@@ -123,7 +123,7 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>> {
         Box::pin(async move {
             let view = self.run(move |replica| replica.view_at(cut)).await?;
-            let view = view.ok_or_else(|| self.fault(format!("cut {cut} is not kept here")))?;
+            let view = view.ok_or_else(|| self.fault(format!("cut {cut} is not kept on this node")))?;
             let encoded = self.in_background(move || {
                 let bytes = Bytes::from(view.encode());
                 Region::decode(view.game().clone(), &bytes).map(|region| (bytes, region.state_hash()))

@@ -56,7 +56,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         *lock(&self.halted) = None;
         tracing::warn!(
             group = %self.group, state = %rules, build = %RulesId::of(&*self.game), refused,
-            "the region has other rules than this build: the replica waits until it has these"
+            "the region's rules differ from this build's; the replica waits until the region is upgraded to them"
         );
         point!("rules.left_off");
         let empty = Region::new(self.game.clone());
@@ -85,7 +85,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// What a replica does that waits: it looks for the entry from which on the region waits for this build's rules. If nothing came between
     /// its newest checkpoint and that entry, no build with the old rules is needed, and it goes on from there.
     pub(super) async fn look_for_rules(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, MachineFault> {
-        let waits = || Err(self.fault("the region has other rules than this build"));
+        let waits = || Err(self.fault("the region's rules differ from this build's"));
         let Some(mut whole) = lock(&self.whole).clone() else { return waits() };
         let awaited = order_rules(RulesId::of(&*self.game), false);
         for (at, entry) in entries.iter().enumerate() {
@@ -161,8 +161,8 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         Box::pin(async move {
             submitted.map_err(|error| error.to_string())?;
             match tokio::time::timeout(TRY_WITHIN, result).await {
-                Ok(tried) => tried.unwrap_or_else(|_| Err("they end the thread that tries them".into())),
-                Err(_) => Err(format!("they are not done after {} s", TRY_WITHIN.as_secs())),
+                Ok(tried) => tried.unwrap_or_else(|_| Err("the new rules crashed their trial thread".into())),
+                Err(_) => Err(format!("the trial of the new rules did not finish within {} s", TRY_WITHIN.as_secs())),
             }
         })
     }
@@ -208,7 +208,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             }
             Ok(None) => Ok(nothing()),
             Err(error) => {
-                tracing::warn!(group = %self.group, %error, "the newest checkpoint cannot be given to a peer");
+                tracing::warn!(group = %self.group, %error, "cannot send the newest checkpoint to a peer");
                 Ok(nothing())
             }
         }

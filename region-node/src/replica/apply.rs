@@ -63,7 +63,9 @@ impl<G: Game> Replica<G> {
         let applied = catch_unwind(AssertUnwindSafe(|| region.apply_into(position.index, bytes, effects)));
         let fence = self.fence.clone();
         let Some(_passing) = fence.pass() else {
-            return Err(MachineFault { group: self.group, reason: "the replica was given up meanwhile".into() }.into());
+            return Err(
+                MachineFault { group: self.group, reason: "the replica was abandoned in the meantime".into() }.into()
+            );
         };
         match applied {
             Ok(Ok(())) => {}
@@ -93,7 +95,7 @@ impl<G: Game> Replica<G> {
         if let Some((handler, text)) = self.region.take_last_panic() {
             tracing::error!(
                 group = %self.group, entry = %position, tick = %self.region.tick(), %handler, panic = text,
-                "rules panicked; what it was about had no effect"
+                "rules panicked; the handler's work had no effect"
             );
         }
         let took = (self.now)().0.saturating_sub(began);
@@ -118,7 +120,7 @@ impl<G: Game> Replica<G> {
         }
         self.outlets.facts.send_modify(|facts| facts.overruns += 1);
         metrics::counter!("marchland_region_step_overruns_total", "group" => self.group.to_string()).increment(1);
-        tracing::debug!(group = %self.group, entry = %position, ?took, "an entry took longer than it should");
+        tracing::debug!(group = %self.group, entry = %position, ?took, "an entry exceeded its time budget");
     }
 
     /// What follows from an entry that was applied, or skipped.

@@ -264,7 +264,7 @@ async fn a_build_with_other_rules_says_so_and_touches_nothing() {
     let files = || disk.list(Path::new("/checkpoints")).unwrap();
     let before = files();
     let fault = of(2).restored().await.unwrap_err();
-    assert!(fault.reason.contains("this build has rules 2") && fault.reason.contains("Nothing was touched"), "{fault}");
+    assert!(fault.reason.contains("this build has rules 2") && fault.reason.contains("Nothing was changed"), "{fault}");
     assert_eq!((files(), before.len()), (before, 2));
 
     let again = of(1);

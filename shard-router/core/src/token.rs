@@ -50,7 +50,7 @@ pub enum BadToken {
     #[error("sign-in token is not signed by this world's key")]
     Signature,
     /// For another world.
-    #[error("sign-in token is for world {found}, this is {expected}")]
+    #[error("sign-in token is for world {found}, but this is world {expected}")]
     OtherWorld {
         /// The token's.
         found: WorldId,

@@ -19,7 +19,7 @@ use crate::peers::Peers;
 
 /// Why a delivery has no answer of the receiver's owner. It may have arrived: deliver again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("messages to {to} are not delivered: {reason}")]
+#[error("cannot deliver messages to {to}: {reason}")]
 pub struct DeliverError {
     /// The receiver.
     pub to: GroupId,
@@ -51,7 +51,7 @@ impl<K: KeyedStore> Routes for DirectoryView<K> {
             let plan = match self.plan(group).await {
                 Ok(plan) => plan.unwrap_or_default(),
                 Err(error) => {
-                    tracing::error!(%group, %error, "plan cannot be read");
+                    tracing::error!(%group, %error, "cannot read the group's plan");
                     return Vec::new();
                 }
             };
@@ -61,7 +61,7 @@ impl<K: KeyedStore> Routes for DirectoryView<K> {
                 match self.node(node).await {
                     Ok(Some(record)) => drop(members.insert(node, record.grpc)),
                     Ok(None) => tracing::debug!(%group, %node, "node has not registered"),
-                    Err(error) => tracing::error!(%group, %node, %error, "node cannot be read"),
+                    Err(error) => tracing::error!(%group, %node, %error, "cannot read the node's record"),
                 }
             }
             members.into_iter().collect()
@@ -142,7 +142,7 @@ impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
                     return Ok(answer);
                 }
                 Ok(Err(status)) => reason = format!("node {node}: {status}"),
-                Err(_) => reason = format!("node {node}: no answer within {MEMBER_WITHIN:?}"),
+                Err(_) => reason = format!("node {node}: no response within {MEMBER_WITHIN:?}"),
             }
         }
         Err(DeliverError { to, reason })

@@ -59,7 +59,7 @@ impl<S: KeyedService> Outbox for KeyedOutbox<S> {
             Ok(Ok(())) => Ok(()),
             Ok(Err(reason)) => {
                 // It claims to have taken what was never posted.
-                tracing::error!(to = %GroupId(ack.from_group), seq = ack.seq, %reason, "acknowledgement is refused");
+                tracing::error!(to = %GroupId(ack.from_group), seq = ack.seq, %reason, "acknowledgement refused");
                 Err(OutboxError(reason))
             }
             Err(error) => Err(OutboxError(error.to_string())),

@@ -135,7 +135,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                     None
                 }
                 Err(error) => {
-                    tracing::warn!(group = %self.group, %error, "outbox cannot be read");
+                    tracing::warn!(group = %self.group, %error, "cannot read the outbox");
                     Some(Duration::from_millis(self.options.pause_max_ms))
                 }
             };
@@ -203,7 +203,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
             match failed.or(acked.err()) {
                 None => pause_ms = self.options.pause_ms,
                 Some(why) => {
-                    tracing::debug!(group = %self.group, %to, %why, "delivery pauses");
+                    tracing::debug!(group = %self.group, %to, %why, "delivery paused");
                     tokio::time::sleep(Duration::from_millis(pause_ms)).await;
                     pause_ms = (pause_ms * 2).min(self.options.pause_max_ms);
                 }
@@ -245,7 +245,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
         let answer = match answer {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return Progress::None(error.to_string()),
-            Err(_) => return Progress::None(format!("no answer within {deadline:?}")),
+            Err(_) => return Progress::None(format!("no response within {deadline:?}")),
         };
         match Code::from_u32(answer.code) {
             Some(Code::Ok | Code::Gap | Code::Unavailable) if answer.taken_seq > taken && answer.taken_seq >= first => {
@@ -253,16 +253,19 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
             }
             Some(Code::Gap) if answer.taken_seq + 1 < first => {
                 // The channel begins behind what the receiver needs: one of the two has lost what it had committed.
-                tracing::error!(group = %self.group, %to, taken = answer.taken_seq, first, "receiver lacks trimmed messages");
+                tracing::error!(
+                    group = %self.group, %to, taken = answer.taken_seq, first,
+                    "receiver is missing messages that were already trimmed"
+                );
                 Progress::None(format!("receiver is at {}, {first} is the first one left", answer.taken_seq))
             }
             // What was thought to be taken is not: go by what the receiver says now.
             Some(Code::Gap) if answer.taken_seq < taken => Progress::Back(answer.taken_seq, answer.cut),
             Some(Code::Ok | Code::Gap | Code::Unavailable) => {
-                Progress::None(format!("nothing taken beyond {}", answer.taken_seq))
+                Progress::None(format!("nothing accepted after {}", answer.taken_seq))
             }
             code => {
-                tracing::warn!(group = %self.group, %to, ?code, "receiver refuses messages");
+                tracing::warn!(group = %self.group, %to, ?code, "receiver refused messages");
                 Progress::None(format!("refused with {code:?}"))
             }
         }

@@ -22,7 +22,7 @@ use crate::peers::Peers;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
     /// A definite refusal: nothing has happened, and asking again changes nothing.
-    #[error("directory refuses: {code:?}: {reason}")]
+    #[error("the directory refused: {code:?}: {reason}")]
     Refused {
         /// Why, as a stable code.
         code: Code,
@@ -30,7 +30,7 @@ pub enum DirectoryError {
         reason: String,
     },
     /// No answer within the deadline. What was asked may have happened, and may still happen.
-    #[error("no answer of the directory of world {world} within {} ms: {last}", .within.as_millis())]
+    #[error("no response from the directory of world {world} within {} ms: {last}", .within.as_millis())]
     Unknown {
         /// Number of the world.
         world: WorldId,
@@ -70,9 +70,7 @@ impl<T: Transport> DirectoryClient<T> {
         request.world = self.world.0;
         let call = |channel, request: SignInRequest| async move { Grpc::over(channel).sign_in(request).await };
         let reply = self.ask(within, || request.clone(), call).await?;
-        reply
-            .answer
-            .ok_or_else(|| DirectoryError::Refused { code: Code::Internal, reason: "an answer without content".into() })
+        reply.answer.ok_or_else(|| DirectoryError::Refused { code: Code::Internal, reason: "empty response".into() })
     }
 
     /// Where a character is: linearizable, from the leader. Refused with [`Code::BadResume`] when there is no such character.

@@ -80,7 +80,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Directory for Directories<G, K, C> 
             Some(service) => service.sign_in(&peer, request).await,
             None => SignInReply {
                 code: NOT_HERE,
-                reason: "no directory of this world here".into(),
+                reason: "this node does not host the world's directory".into(),
                 ..SignInReply::default()
             },
         }))
@@ -102,7 +102,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Directory for Directories<G, K, C> 
             Some(service) => service.register(&peer, request).await,
             None => RegisterReply {
                 code: NOT_HERE,
-                reason: "no directory of this world here".into(),
+                reason: "this node does not host the world's directory".into(),
                 ..RegisterReply::default()
             },
         }))

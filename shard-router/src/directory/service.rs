@@ -108,7 +108,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             match TokenVerifier::new(self.world, &world.token_key) {
                 // Whoever was first has set the same.
                 Ok(verifier) => drop(self.verifier.set(verifier)),
-                Err(bad) => tracing::error!(world = %self.world, %bad, "key of the world is not usable"),
+                Err(bad) => tracing::error!(world = %self.world, %bad, "the world's key is not usable"),
             }
         }
         Ok(self.verifier.get())
@@ -123,14 +123,14 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
                 return Ok(accounts.verify(token, now_ms).map_err(|bad| (bad.code(), bad.to_string())));
             }
             Some(accounts) if !accounts.takes_world_tokens() => {
-                let reason =
-                    "the token is signed by the world's own key, and this world takes those of the studio's site alone";
+                let reason = "the token is signed with the world's own key, but this world accepts only tokens from \
+                    the studio's site";
                 return Ok(Err((Code::TokenIssuer, reason.to_owned())));
             }
             _ => {}
         }
         let Some(verifier) = self.token_verifier().await? else {
-            return Ok(Err((Code::Unavailable, format!("world {} has not begun", self.world))));
+            return Ok(Err((Code::Unavailable, format!("world {} is not initialised yet", self.world))));
         };
         let token = verifier.verify(token, now_ms);
         Ok(token.map(|token| token.account).map_err(|bad| (bad.code(), bad.to_string())))
@@ -184,7 +184,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             Ok(Err(error)) => failed(&error),
             Err(TooMany { retry_after }) => SignInReply {
                 code: Code::Unavailable as u32,
-                reason: format!("{} others wait to be signed in", self.orders.options.sign_ins_waiting),
+                reason: format!("{} other players are waiting to sign in", self.orders.options.sign_ins_waiting),
                 retry_after_ms: retry_after.as_millis() as u32,
                 ..SignInReply::default()
             },
@@ -212,7 +212,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         match self.read_location(CharacterId(request.character)).await {
             Ok(reply) => reply,
             Err(error) => {
-                tracing::error!(world = %self.world, %error, "directory cannot be read");
+                tracing::error!(world = %self.world, %error, "cannot read the directory");
                 code(Code::NotLeader, 0)
             }
         }
@@ -241,9 +241,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         if let Err(reason) = self.orders.peer_may(peer, &[Role::Shard]) {
             return refused(Code::Forbidden, reason, 0);
         }
-        let Some(node) = request.node else { return refused(Code::Malformed, "no node".into(), 0) };
+        let Some(node) = request.node else {
+            return refused(Code::Malformed, "the request specifies no node".into(), 0);
+        };
         if node.node != peer.node.0 {
-            return refused(Code::Forbidden, format!("{peer} registers node {}", node.node), 0);
+            return refused(Code::Forbidden, format!("{peer} may not register node {}", node.node), 0);
         }
         if let Err(error) = self.orders.leading() {
             let (code, leader) = error.reply();
@@ -270,7 +272,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         match ordered.await {
             Ok((_, known)) if claimed.is_some_and(|replica| roster::is_fenced(&known, replica)) => refused(
                 Code::Superseded,
-                "the world was restored or recovered without this one: use --rejoin".into(),
+                "the world was restored or recovered without this data folder: use --rejoin".into(),
                 0,
             ),
             Ok((answer, _)) => RegisterReply {
@@ -310,7 +312,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         let order = RealmNode { world: self.world.0, node: Some(node.clone()), at_least: taken.saturating_add(1) };
         match issuer.issue(order).await {
             Ok(issued) => Ok(NodeRegistration { issued: issued.0, ..node }),
-            Err(RealmError::Refused { code, reason }) => Err((code, 0, format!("the realm refuses: {reason}"))),
+            Err(RealmError::Refused { code, reason }) => Err((code, 0, format!("the realm refused: {reason}"))),
             Err(error @ RealmError::Unknown { .. }) => Err((Code::Unavailable, 0, error.to_string())),
         }
     }

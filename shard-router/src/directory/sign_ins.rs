@@ -76,7 +76,7 @@ impl<G: KeyedGroup, C: Clock> SignInQueue<G, C> {
             }
         }
         // The task ends without an answer only with its runtime.
-        Ok(told.await.unwrap_or_else(|_| Err(OrderError::Unknown("this node stops".into()))))
+        Ok(told.await.unwrap_or_else(|_| Err(OrderError::Unknown("this node is stopping".into()))))
     }
 }
 

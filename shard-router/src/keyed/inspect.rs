@@ -187,7 +187,7 @@ fn forgotten(number: u64) -> Failed {
 }
 
 fn restless(id: GroupId) -> Failed {
-    Failed::Code(InspectCode::NotReached, format!("{id} changes while it is read: take a cut"))
+    Failed::Code(InspectCode::NotReached, format!("{id} changed while it was being read: take a cut"))
 }
 
 fn reply(cut: &DirectoryCut) -> InspectReply {
@@ -209,8 +209,8 @@ fn answer(id: GroupId, told: Result<InspectReply, Failed>) -> InspectReply {
         Ok(reply) => return reply,
         Err(Failed::Code(code, reason)) => (code, reason),
         Err(Failed::Read(error)) => {
-            tracing::error!(group = %id, %error, "records cannot be read");
-            (InspectCode::NoReplica, format!("records of {id} cannot be read: {error}"))
+            tracing::error!(group = %id, %error, "cannot read records");
+            (InspectCode::NoReplica, format!("cannot read the records of {id}: {error}"))
         }
     };
     InspectReply { code: code.into(), reason, ..InspectReply::default() }

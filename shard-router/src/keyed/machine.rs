@@ -203,7 +203,10 @@ impl<K: KeyedStore> KeyedMachine<K> {
         let mut posted = false;
         for entry in entries {
             if applied.position.is_some_and(|last| last.index >= entry.position.index) {
-                return Err(self.fault(format!("entry {} again, {:?} is applied", entry.position, applied.position)));
+                return Err(self.fault(format!(
+                    "entry {} was delivered again, but {:?} is already applied",
+                    entry.position, applied.position
+                )));
             }
             point!("directory.before_apply");
             let answer = match entry.payload {
@@ -298,7 +301,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
     async fn take_install(&self, snapshot: Snapshot) -> Result<(), MachineFault> {
         let _gate = self.gate.lock().await;
         self.recent().clear();
-        self.with_undo(|undo| *undo = Undo::Lost("this replica was given another state"));
+        self.with_undo(|undo| *undo = Undo::Lost("this replica's state was replaced"));
         let source = Incoming::new(self.group, snapshot.body, encode_applied(&snapshot.applied));
         point!("directory.before_install");
         self.store.install(Box::new(source)).await.map_err(|e| self.fault(e))?;
@@ -362,7 +365,7 @@ fn decode_applied(bytes: Bytes) -> Result<Applied, String> {
     let record =
         DirectoryApplied::decode(bytes).map_err(|e| format!("record of the applied position is damaged: {e}"))?;
     if record.format == 0 || record.format > KEYED_FORMAT {
-        return Err(format!("store has format {}, this build knows up to {KEYED_FORMAT}", record.format));
+        return Err(format!("store has format {}, this build reads up to {KEYED_FORMAT}", record.format));
     }
     let position = record.any.then_some(Position { term: Term(record.term), index: LogIndex(record.index) });
     Ok(Applied { position, membership: record.membership })

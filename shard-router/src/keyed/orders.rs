@@ -25,19 +25,19 @@ use crate::options::DirectoryOptions;
 pub enum OrderError {
     /// This replica does not lead (any more). Give the order to the leader: had it been taken here before leadership was lost,
     /// it has the same answer there.
-    #[error("group is not led here")]
+    #[error("this node does not lead the group")]
     NotLeader {
         /// Who does, if known.
         leader: Option<ReplicaId>,
     },
     /// Refused: too much at once, or no room.
-    #[error("group has no room: {0}")]
+    #[error("group is busy or out of disk space: {0}")]
     Busy(String),
     /// It may take effect, now or later. The same order can be given again.
-    #[error("outcome of the order is unknown: {0}")]
+    #[error("outcome of the request is unknown: {0}")]
     Unknown(String),
     /// This replica has stopped, or answers what is not an answer.
-    #[error("group failed here: {0}")]
+    #[error("group failed on this node: {0}")]
     Fault(String),
 }
 
@@ -116,7 +116,7 @@ impl<G: KeyedGroup, C: Clock> Orders<G, C> {
                     if !repeatable || Instant::now() + pause >= deadline {
                         return Err(OrderError::Unknown(reason));
                     }
-                    tracing::info!(group = %self.id, %reason, "order is tried again");
+                    tracing::info!(group = %self.id, %reason, "retrying request");
                     tokio::time::sleep(pause).await;
                 }
             }
@@ -167,7 +167,9 @@ impl<G: KeyedGroup, C: Clock> Orders<G, C> {
         match commit(ChannelMessages { messages: request.messages }).await {
             Ok(taken) => {
                 if taken.code != 0 {
-                    tracing::warn!(group = %self.id, code = taken.code, reason = %taken.reason, "messages are not taken");
+                    tracing::warn!(
+                        group = %self.id, code = taken.code, reason = %taken.reason, "messages were refused"
+                    );
                 }
                 DeliverAnswer { code: taken.code, taken_seq: taken.seq, leader: 0, cut: taken.cut }
             }

@@ -129,7 +129,7 @@ impl Incoming {
             match self.frame().await? {
                 None if self.ended => break,
                 None => return Err(bad("ends before its last frame")),
-                Some(_) if self.ended => return Err(bad("goes on after its last frame")),
+                Some(_) if self.ended => return Err(bad("has data after its last frame")),
                 Some(payload) => {
                     let begun = self.begun;
                     self.take(payload, &mut out)?;
@@ -174,15 +174,15 @@ impl Incoming {
         match (kind, self.begun) {
             (BEGIN, false) => {
                 if payload.len() != MAGIC.len() + 12 || payload.split_to(MAGIC.len()) != MAGIC[..] {
-                    return Err(bad("is no keyed group's"));
+                    return Err(bad("does not belong to a keyed group"));
                 }
                 let format = payload.get_u32_le();
                 if format == 0 || format > KEYED_FORMAT {
-                    return Err(bad(&format!("has format {format}, this build knows up to {KEYED_FORMAT}")));
+                    return Err(bad(&format!("has format {format}, this build reads up to {KEYED_FORMAT}")));
                 }
                 let group = GroupId(payload.get_u64_le());
                 if group != self.group {
-                    return Err(bad(&format!("is of {group}, {} expected", self.group)));
+                    return Err(bad(&format!("belongs to {group}, expected {}", self.group)));
                 }
                 self.begun = true;
                 Ok(())

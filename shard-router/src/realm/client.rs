@@ -23,7 +23,7 @@ const ISSUE_WITHIN: Duration = Duration::from_millis(800);
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RealmError {
     /// A definite refusal: nothing has happened, and asking again changes nothing.
-    #[error("the realm refuses: {code:?}: {reason}")]
+    #[error("the realm refused: {code:?}: {reason}")]
     Refused {
         /// Why, as a stable code.
         code: Code,

@@ -47,7 +47,7 @@ pub async fn keep_members(raft: RaftNode, registry: Registry) {
                 Replacement::None => {}
                 Replacement::Wait(reason) => {
                     if new {
-                        tracing::warn!(group = %group.id(), %reason, "the members of a group are not changed yet");
+                        tracing::warn!(group = %group.id(), %reason, "group membership change is waiting");
                     }
                 }
                 step => steps.push(perform(group.clone(), step, new)),
@@ -84,14 +84,18 @@ async fn perform(group: Group, step: Replacement, new: bool) {
     point!("members.changed");
     match done {
         Ok(Ok(())) => {
-            tracing::warn!(group = %group.id(), ?step, "members of a group change");
+            tracing::warn!(group = %group.id(), ?step, "group membership changed");
             if matches!(step, Replacement::ChangeVoters(_)) && nodes(&group) == before {
                 metrics::counter!("marchland_replicas_replaced_total", "group" => group.id().to_string()).increment(1);
             }
         }
-        Ok(Err(error)) if new => tracing::warn!(group = %group.id(), ?step, %error, "members not changed; tried again"),
+        Ok(Err(error)) if new => {
+            tracing::warn!(group = %group.id(), ?step, %error, "membership change failed; retrying")
+        }
         Err(_) if new => {
-            tracing::warn!(group = %group.id(), ?step, "members not changed within {STEP_WITHIN:?}; tried again")
+            tracing::warn!(
+                group = %group.id(), ?step, "membership change did not finish within {STEP_WITHIN:?}; retrying"
+            )
         }
         Ok(Err(_)) | Err(_) => {}
     }
@@ -115,7 +119,7 @@ async fn take(group: &Group, step: &Replacement) -> Result<(), ProposeError> {
                     handed => return handed,
                 }
             }
-            Err(ProposeError::Refused { group: group.id(), reason: "no other voter answers and has caught up".into() })
+            Err(ProposeError::Refused { group: group.id(), reason: "no other voter is reachable and caught up".into() })
         }
     }
 }

@@ -57,7 +57,7 @@ pub async fn report_to_realm<K: KeyedStore, C: Clock, T: Transport>(
             Role::Leader(term) if done != Some(term) => match told.bring_up(&service, &realm).await {
                 Ok(()) => (done, pause) = (Some(term), PAUSE),
                 Err(reason) => {
-                    tracing::debug!(world = %service.world(), %reason, "the realm is not told everything yet");
+                    tracing::debug!(world = %service.world(), %reason, "report to the realm is not complete yet");
                     sleep(pause).await;
                     pause = PAUSE_MAX.min(pause * 2);
                     continue;
@@ -85,7 +85,7 @@ impl Told {
         let unreadable = |error: crate::ReadError| error.to_string();
         let own = service.world();
         if !self.world {
-            let world = service.view().world().await.map_err(unreadable)?.ok_or("the world has not begun")?;
+            let world = service.view().world().await.map_err(unreadable)?.ok_or("the world is not initialised yet")?;
             let plan = service.view().plan(GroupId::directory(own)).await.map_err(unreadable)?;
             let plan = plan.ok_or("the directory does not know its own plan")?;
             let mut nodes: Vec<_> = plan.replicas.iter().map(|id| ReplicaId(*id).node().0).collect();
@@ -112,7 +112,10 @@ impl Told {
             match realm.register_node(claim, TELL_WITHIN).await {
                 Ok(same) if same == incarnation => {}
                 Ok(other) => {
-                    tracing::error!(%node, %incarnation, %other, "directory and realm know a data folder by two incarnations");
+                    tracing::error!(
+                        %node, %incarnation, %other,
+                        "the directory and the realm disagree on a data folder's incarnation"
+                    );
                 }
                 // The realm has issued a later one, of which this directory will hear.
                 Err(RealmError::Refused { code: Code::Superseded, .. }) => {}
@@ -127,7 +130,7 @@ impl Told {
 /// A refusal needs a person; that the realm is away does not.
 fn refused(error: &RealmError, what: &str) -> String {
     if matches!(error, RealmError::Refused { .. }) {
-        tracing::error!(%error, "the realm does not take a {what} that its directory knows");
+        tracing::error!(%error, "the realm refused a {what} that the world's directory knows");
     }
     error.to_string()
 }

@@ -65,7 +65,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
     pub async fn record_world(&self, peer: &PeerIdentity, request: RecordWorldRequest) -> RecordWorldReply {
         let told = match request.world {
             Some(world) => self.carry_out(peer, WorldId(world.world), Body::World(world)).await,
-            None => Err((Code::Malformed, 0, "no world".into())),
+            None => Err((Code::Malformed, 0, "the request specifies no world".into())),
         };
         match told {
             Ok(answer) => RecordWorldReply { code: answer.code, leader: 0, reason: answer.reason },
@@ -77,7 +77,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
     pub async fn register_node(&self, peer: &PeerIdentity, request: RegisterNodeRequest) -> RegisterReply {
         let told = match request.node {
             Some(node) => self.carry_out(peer, WorldId(node.world), Body::Node(node)).await,
-            None => Err((Code::Malformed, 0, "no node".into())),
+            None => Err((Code::Malformed, 0, "the request specifies no node".into())),
         };
         match told {
             Ok(answer) => RegisterReply {
@@ -92,7 +92,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
 
     async fn carry_out(&self, peer: &PeerIdentity, world: WorldId, order: Body) -> Result<RealmAnswer, Refusal> {
         if !peer.may(Role::Shard, world) {
-            return Err((Code::Forbidden, 0, format!("{peer} may not speak for world {world}")));
+            return Err((Code::Forbidden, 0, format!("{peer} may not act for world {world}")));
         }
         let failed = |error: OrderError| {
             let (code, leader) = error.reply();
@@ -167,7 +167,9 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Realm for RealmSlot<G, K, C> {
         let peer = peer_of(&request)?.clone();
         Ok(Response::new(match self.0.get() {
             Some(service) => service.record_world(&peer, request.into_inner()).await,
-            None => RecordWorldReply { code: NOT_HERE, leader: 0, reason: "no replica of the realm is here".into() },
+            None => {
+                RecordWorldReply { code: NOT_HERE, leader: 0, reason: "this node has no replica of the realm".into() }
+            }
         }))
     }
 

@@ -207,12 +207,12 @@ async fn snapshots_of_another_group_or_with_more_behind_their_end_are_refused() 
     let other = GroupId::directory(2.into());
     let machine = TestMachine::directory(other, store(&disk), Registry::default()).await.unwrap();
     let refused = install(&machine, &applied, &bytes, 1000).await.unwrap_err();
-    assert!(refused.reason.contains("snapshot is of directory(1,1)"), "{refused}");
+    assert!(refused.reason.contains("snapshot belongs to directory(1,1)"), "{refused}");
     let machine = open(&disk).await;
     let tail = bytes.clone();
     bytes.extend_from_slice(&tail);
     let refused = install(&machine, &applied, &bytes, 1000).await.unwrap_err();
-    assert!(refused.reason.contains("goes on after its last frame"), "{refused}");
+    assert!(refused.reason.contains("has data after its last frame"), "{refused}");
 }
 
 #[tokio::test]
@@ -237,7 +237,7 @@ async fn newer_formats_damage_and_repeated_entries_stop_the_replica() {
     let all = entries(&script(&[(0, 1, 1)]), 0);
     machine.apply(all.clone()).await.unwrap();
     let again = machine.apply(vec![all[2].clone()]).await.unwrap_err();
-    assert!(again.reason.contains("entry 2@1 again"), "{again}");
+    assert!(again.reason.contains("entry 2@1 was delivered again"), "{again}");
     let mut rubbish = all[3].clone();
     rubbish.position.index.0 = 99;
     rubbish.payload = Payload::Command(Bytes::from_static(&[0xff; 5]));

@@ -47,7 +47,7 @@ impl<F: DiskFile> CheckpointReader<F> {
         }
         let header_bytes = u32_at(&prefix, 12) as usize;
         if version == 0 || header_bytes > HEADER_MAX_BYTES {
-            return Err(CheckpointError::damaged(path, 8, "absurd checkpoint header"));
+            return Err(CheckpointError::damaged(path, 8, "invalid checkpoint header"));
         }
         let mut encoded = vec![0; header_bytes];
         read(&file, path, size_bytes, &mut encoded, PREFIX_BYTES as u64, 8)?;
@@ -81,7 +81,7 @@ impl<F: DiskFile> CheckpointReader<F> {
         let (length, crc) = (u32_at(&prefix, 0) as usize, u32_at(&prefix, 4));
         let at = self.offset + CHUNK_PREFIX_BYTES as u64;
         if length > CHUNK_MAX_BYTES {
-            return Err(CheckpointError::damaged(&self.path, self.offset, "absurd chunk size"));
+            return Err(CheckpointError::damaged(&self.path, self.offset, "invalid chunk size"));
         }
         if length == 0 {
             let mut end = [0; 8];

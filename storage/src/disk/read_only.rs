@@ -19,7 +19,7 @@ pub struct ReadOnlyDisk;
 pub struct ReadOnlyFile(File);
 
 fn refused<T>() -> io::Result<T> {
-    Err(io::Error::new(io::ErrorKind::ReadOnlyFilesystem, "opened to be read only"))
+    Err(io::Error::new(io::ErrorKind::ReadOnlyFilesystem, "opened read-only"))
 }
 
 impl Disk for ReadOnlyDisk {

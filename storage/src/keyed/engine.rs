@@ -135,7 +135,7 @@ impl Engine {
                 let mut value = Vec::new();
                 for piece in 0..count {
                     let bytes = self.map.get(&space.piece(key, piece))?;
-                    value.extend_from_slice(&bytes.ok_or_else(|| damaged("a piece of a value is absent"))?);
+                    value.extend_from_slice(&bytes.ok_or_else(|| damaged("part of a value is missing"))?);
                 }
                 Ok(value.into())
             }

@@ -118,7 +118,7 @@ impl Mark {
             path.parent().map_or(Ok(()), |parent| RealDisk.sync_dir(parent))
         });
         if let Err(error) = marked {
-            tracing::error!(path = %path.display(), %error, "cannot note what was found in the keyed store");
+            tracing::error!(path = %path.display(), %error, "cannot record the keyed store's condition");
         }
     }
 
@@ -137,7 +137,7 @@ fn with_suffix(dir: &Path, suffix: &str) -> PathBuf {
 pub(super) fn open(dir: &Path, options: KeyedOptions, patience: &Patience) -> Result<OpenStore, KeyedError> {
     options.validate()?;
     let reason = if Mark::Damaged.is_there(dir).map_err(fault(dir))? {
-        "it was found to be damaged before".to_owned()
+        "it was previously marked as damaged".to_owned()
     } else {
         let verify = Mark::Suspect.is_there(dir).map_err(fault(dir))?;
         match attempt(dir, options, verify, patience) {
@@ -150,7 +150,10 @@ pub(super) fn open(dir: &Path, options: KeyedOptions, patience: &Patience) -> Re
         }
     };
     let aside = set_aside(dir).map_err(fault(dir))?;
-    tracing::error!(dir = %dir.display(), aside = %aside.display(), reason, "keyed store is unusable and was set aside; its groups are rebuilt from their peers");
+    tracing::error!(
+        dir = %dir.display(), aside = %aside.display(), reason,
+        "keyed store is unusable and was set aside; its groups will be rebuilt from their peers"
+    );
     match attempt(dir, options, false, patience) {
         Ok(store) => Ok(OpenStore { set_aside: Some(aside), ..store }),
         Err(OpenError::Failed(error)) => Err(error),
@@ -183,7 +186,7 @@ fn engine_of(dir: &Path) -> Result<Option<KeyedEngine>, KeyedError> {
     let is_sled = has(sled_map::DATA_FILE)? || has(sled_map::CONF_FILE)?;
     match (has(redb_map::DATA_FILE)?, is_sled) {
         (true, true) => Err(KeyedError::Fault(format!(
-            "{} holds a store of redb and one of sled, expected one of them",
+            "{} holds both a redb store and a sled store, expected only one",
             dir.display()
         ))),
         (true, false) => Ok(Some(KeyedEngine::Redb)),
@@ -197,7 +200,10 @@ fn attempt(dir: &Path, options: KeyedOptions, verify: bool, patience: &Patience)
     let found = engine_of(dir)?;
     let engine = found.unwrap_or(options.engine);
     if engine != options.engine {
-        tracing::warn!(dir = %dir.display(), engine = %engine, configured = %options.engine, "keyed store keeps the engine that made it");
+        tracing::warn!(
+            dir = %dir.display(), engine = %engine, configured = %options.engine,
+            "keyed store keeps the engine it was created with"
+        );
     }
     let (map, mut durable): (Box<dyn Map>, Box<dyn Durable>) = match engine {
         KeyedEngine::Redb => {

@@ -213,7 +213,7 @@ impl RedbMap {
         let handles: Vec<_> = open.list_tables()?.collect();
         for handle in handles {
             let name = handle.name().to_owned();
-            let beginning = beginning_of(&name).ok_or_else(|| damaged("the name of a table"))?;
+            let beginning = beginning_of(&name).ok_or_else(|| damaged("invalid table name"))?;
             let definition = Table::new(&name);
             let is_empty = open.open_table(definition)?.first()?.is_none();
             if is_empty {
@@ -234,7 +234,7 @@ impl RedbMap {
     }
 
     fn transaction(open: &Option<WriteTransaction>) -> Result<&WriteTransaction, KeyedError> {
-        open.as_ref().ok_or_else(|| KeyedError::Fault("a commit failed before".to_owned()))
+        open.as_ref().ok_or_else(|| KeyedError::Fault("an earlier commit failed".to_owned()))
     }
 
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
@@ -325,7 +325,7 @@ impl RedbMap {
     }
 
     fn commit(&mut self) -> Result<(), KeyedError> {
-        let open = self.open.take().ok_or_else(|| KeyedError::Fault("a commit failed before".to_owned()))?;
+        let open = self.open.take().ok_or_else(|| KeyedError::Fault("an earlier commit failed".to_owned()))?;
         open.commit()?;
         self.open = Some(Self::begin(&self.db)?);
         Ok(())
@@ -337,7 +337,7 @@ impl<F: DiskFile> Durable for RedbSync<F> {
     /// went on meanwhile. If this fails, the commit writes everything anew, and waits or fails itself.
     fn sync(&mut self) -> Result<(), KeyedError> {
         if let Err(error) = self.file.sync_data() {
-            tracing::warn!(%error, "the keyed store could not be synced: what was written is written anew");
+            tracing::warn!(%error, "cannot sync the keyed store; rewriting the unsynced data");
             self.dropped.store(true, Ordering::Release);
         }
         Ok(())

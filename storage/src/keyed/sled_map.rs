@@ -142,7 +142,7 @@ fn wait_released(data: &Path) -> std::io::Result<()> {
                 left = left.saturating_sub(LOOK_EVERY);
             }
             Err(TryLockError::WouldBlock) => {
-                let message = format!("{} is in use, still after {} s", data.display(), RELEASED_WITHIN.as_secs());
+                let message = format!("{} is still in use after {} s", data.display(), RELEASED_WITHIN.as_secs());
                 return Err(std::io::Error::new(std::io::ErrorKind::WouldBlock, message));
             }
             Err(TryLockError::Error(error)) => return Err(error),
@@ -289,7 +289,7 @@ mod tests {
         });
         let kept = held();
         let Err(OpenError::Failed(refused)) = open_and_count(dir.path()) else { panic!("opened what is in use") };
-        assert!(refused.to_string().contains("is in use"), "{refused}");
+        assert!(refused.to_string().contains("is still in use"), "{refused}");
         drop(kept);
         assert_eq!(open_and_count(dir.path()).expect("opens again"), first + 2);
     }

@@ -210,13 +210,13 @@ impl<D: Disk> History<D> {
                     let noted = Noted { term: entry.position.term, batch };
                     let known = self.entries.insert(entry.position.index.0, noted);
                     if known.is_some_and(|known| known.term != noted.term) {
-                        return Err("entry contradicts the one that is there");
+                        return Err("entry conflicts with an existing entry");
                     }
                 }
             }
             Record::TruncateAfter(after) => {
                 if self.committed.is_some_and(|committed| after.is_none_or(|after| after < committed)) {
-                    return Err("committed entries are taken back");
+                    return Err("committed entries are truncated");
                 }
                 let _ = self.entries.split_off(&after.map_or(0, |after| after.0.saturating_add(1)));
             }

@@ -61,7 +61,7 @@ pub(super) fn segment_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(
         }
     })?;
     if header.number != number {
-        return Err(OpenError::rot(path, 0, "segment carries another number than its name"));
+        return Err(OpenError::rot(path, 0, "segment number does not match the file name"));
     }
     Ok((header, first_offset))
 }
@@ -148,7 +148,11 @@ fn read_segments<D: Disk>(disk: &D, dir: &Path, recovered: &mut Recovered<D::Fil
         let replay = replay.get_or_insert_with(|| Replay::begin(&header.marks));
         if let Some((path, bytes, older, first_offset)) = previous.take() {
             if header.synced.segment != older.number {
-                return Err(OpenError::rot(&segment_path(dir, number), 0, "segment header names another predecessor"));
+                return Err(OpenError::rot(
+                    &segment_path(dir, number),
+                    0,
+                    "segment header names a different predecessor",
+                ));
             }
             let mut batches = Batches::new(&older, first_offset, &bytes);
             let stop = header.synced.offset;

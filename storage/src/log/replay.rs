@@ -97,7 +97,7 @@ impl Replay {
                 for entry in entries {
                     let index = entry.position.index.0;
                     if group.entries.last_key_value().is_some_and(|(last, _)| *last >= index) {
-                        return Err("appended entry is there already");
+                        return Err("appended entry already exists");
                     }
                     group.entries.insert(index, (entry, segment));
                 }

@@ -66,7 +66,7 @@ impl<F: DiskFile> SegmentScrub<F> {
         let Some((file, header, offset)) = open(disk, &segment.path)? else { return Ok(None) };
         let Some((_, next, _)) = open(disk, next)? else { return Ok(None) };
         if header.number != segment.number {
-            return Err(OpenError::rot(&segment.path, 0, "segment carries another number than its name"));
+            return Err(OpenError::rot(&segment.path, 0, "segment number does not match the file name"));
         }
         let ends_here = next.number == header.number + 1 && next.synced.segment == header.number;
         let end = next.synced.offset;

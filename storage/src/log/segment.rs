@@ -63,7 +63,7 @@ pub(super) fn part_path(dir: &Path) -> PathBuf {
 pub(super) fn read_file<D: Disk>(disk: &D, path: &Path) -> Result<(D::File, Vec<u8>), OpenError> {
     let file = disk.open(path).map_err(OpenError::io(path))?;
     let size_bytes = file.len().map_err(OpenError::io(path))?;
-    let size = usize::try_from(size_bytes).map_err(|_| OpenError::rot(path, 0, "absurd file size"))?;
+    let size = usize::try_from(size_bytes).map_err(|_| OpenError::rot(path, 0, "invalid file size"))?;
     let mut bytes = vec![0; size];
     file.read_exact_at(&mut bytes, 0).map_err(OpenError::io(path))?;
     Ok((file, bytes))

@@ -178,7 +178,7 @@ impl SharedLog {
             return Err(LogError::Refused(reason.clone()));
         }
         if state.shortage.lasts() {
-            return Err(LogError::Refused("the disk has no room for the keyed store".to_owned()));
+            return Err(LogError::Refused("not enough disk space for the keyed store".to_owned()));
         }
         if state.queue_bytes > inner.queue_bytes_max / 2 || state.queue.len() > inner.queue_ops_max / 2 {
             return Err(LogError::Busy { queued_bytes: state.queue_bytes });

@@ -108,7 +108,10 @@ impl<D: Disk> LogWriter<D> {
         create_dir_synced(&disk, dir).map_err(OpenError::io(dir))?;
         let mut recovered = recover(&disk, dir, &options)?;
         if recovered.cleared_bytes > 0 {
-            tracing::info!(dir = %dir.display(), bytes = recovered.cleared_bytes, "cleared what lay behind the end of the raft log");
+            tracing::info!(
+                dir = %dir.display(), bytes = recovered.cleared_bytes,
+                "cleared leftover data past the end of the raft log"
+            );
         }
         let free_bytes = disk.free_bytes(dir).map_err(OpenError::io(dir))?;
         let marks = recovered
@@ -447,7 +450,10 @@ impl<D: Disk> LogWriter<D> {
             return Turn::Closed;
         }
         if state.refused.is_none() {
-            tracing::error!(dir = %self.dir.display(), %error, "the system refuses to write the raft log: it is tried again until that passes");
+            tracing::error!(
+                dir = %self.dir.display(), %error,
+                "the operating system refused to write the raft log; retrying until it succeeds"
+            );
             state.refused = Some(error.to_string());
         }
         Turn::Stalled
@@ -455,7 +461,7 @@ impl<D: Disk> LogWriter<D> {
 
     fn goes_on(&self) {
         if self.shared.lock().refused.take().is_some() {
-            tracing::warn!(dir = %self.dir.display(), "the raft log is written again");
+            tracing::warn!(dir = %self.dir.display(), "raft log writes have resumed");
         }
     }
 

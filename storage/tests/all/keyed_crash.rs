@@ -253,7 +253,7 @@ fn a_folder_of_two_engines_is_refused() {
     assert_eq!(fill(&keyed, KeyedEngine::Redb), None);
     RealDisk.create(&keyed.join("conf")).unwrap();
     let error = DiskKeyedNode::open(&keyed, options(KeyedEngine::Redb)).err().unwrap().to_string();
-    assert!(error.ends_with("holds a store of redb and one of sled, expected one of them"), "{error}");
+    assert!(error.ends_with("holds both a redb store and a sled store, expected only one"), "{error}");
 }
 
 #[test]

@@ -211,7 +211,7 @@ async fn an_authority_is_replaced_by_trusting_two_for_a_while() {
     give(&one, &[&new], &new, 1);
     meet().await;
     assert!(
-        ended(&mut first.0).await.is_some_and(|why| why.contains("no authority that is trusted")),
+        ended(&mut first.0).await.is_some_and(|why| why.contains("not signed by a trusted authority")),
         "made by the old one"
     );
     assert_eq!(ended(&mut last.0).await, None, "made by the new one");

@@ -27,17 +27,18 @@ pub enum BadKeys {
     Malformed(String),
     /// It gives away a private key, or one that both sides would have to know.
     #[error(
-        "it has a private or secret key: whoever reads that can sign in as anyone. Replace the key, and give out its public half alone"
+        "it contains a private or secret key: anyone who reads it can sign in as any player. Replace the key, and \
+         publish only its public half"
     )]
     Private,
     /// None of an algorithm that is taken.
-    #[error("no Ed25519, P-256 or RSA key (of 2048 bits or more) for signatures is among its {found} keys")]
+    #[error("no Ed25519, P-256 or RSA key (2048 bits or more) for signatures among its {found} keys")]
     None {
         /// Keys that there are.
         found: usize,
     },
     /// More than [`KEYS_MAX`].
-    #[error("it has {found} keys, at most {KEYS_MAX} are taken")]
+    #[error("it has {found} keys, at most {KEYS_MAX} are allowed")]
     TooMany {
         /// Keys that there are.
         found: usize,
@@ -217,7 +218,7 @@ fn from_pem(text: &[u8]) -> Result<(usize, Vec<PublicKey>), BadKeys> {
         match block.label.as_str() {
             "PUBLIC KEY" => {}
             label if label.contains("PRIVATE KEY") => return Err(BadKeys::Private),
-            label => return Err(malformed(&format!("it has a {label}, PUBLIC KEY is expected"))),
+            label => return Err(malformed(&format!("it contains a {label}, expected a PUBLIC KEY"))),
         }
         found += 1;
         let (_, info) = SubjectPublicKeyInfo::from_der(&block.contents).map_err(|error| malformed(&error))?;

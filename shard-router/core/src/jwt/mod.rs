@@ -51,13 +51,13 @@ const _: () = assert!(ACCOUNT_PREFIX.len() + 2 * ACCOUNT_HASH_BYTES <= ACCOUNT_M
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadJwt {
     /// Not a token, or one that lacks something.
-    #[error("not a JSON Web Token that can be used: {0}")]
+    #[error("not a valid JSON Web Token: {0}")]
     Malformed(String),
     /// Signed in a way that is never taken.
-    #[error("the token is signed by {0:?}: only EdDSA, ES256 and RS256 are taken")]
+    #[error("the token is signed with {0:?}: only EdDSA, ES256 and RS256 are accepted")]
     Algorithm(String),
     /// No issuer of this world.
-    #[error("the token is of issuer {0:?}, whose tokens this world does not take")]
+    #[error("the token's issuer {0:?} is not accepted by this world")]
     Issuer(String),
     /// For another game, or another part of the site.
     #[error("the token is for {found:?}, not for {expected:?}")]
@@ -68,13 +68,13 @@ pub enum BadJwt {
         expected: String,
     },
     /// Signed with a key that the issuer does not publish, or no longer.
-    #[error("the token is signed with no key that {issuer} publishes")]
+    #[error("the token is not signed with any key that {issuer} publishes")]
     Key {
         /// The issuer.
         issuer: String,
     },
     /// Signed by somebody else, or altered.
-    #[error("the token's signature is not that of its key")]
+    #[error("the token's signature does not match its key")]
     Signature,
     /// Too old.
     #[error("the token expired {ago_ms} ms ago")]
@@ -83,7 +83,7 @@ pub enum BadJwt {
         ago_ms: u64,
     },
     /// Too new.
-    #[error("the token is not valid before {in_ms} ms have passed")]
+    #[error("the token is not valid for another {in_ms} ms")]
     NotYet {
         /// For how long it is not.
         in_ms: u64,
@@ -156,13 +156,14 @@ impl<'a> Jwt<'a> {
     pub fn parse(text: &'a str) -> Result<Self, BadJwt> {
         let malformed = |what: &str| BadJwt::Malformed(what.to_owned());
         if text.len() > JWT_MAX_BYTES {
-            return Err(BadJwt::Malformed(format!("it has {} bytes, at most {JWT_MAX_BYTES} are taken", text.len())));
+            return Err(BadJwt::Malformed(format!("it has {} bytes, at most {JWT_MAX_BYTES} are allowed", text.len())));
         }
         let parts: Vec<&str> = text.split('.').collect();
         let [header, claims, signature] = parts[..] else {
-            return Err(malformed("it has not three parts with dots between them"));
+            return Err(malformed("it does not have three dot-separated parts"));
         };
-        let decode = |part: &str| URL_SAFE_NO_PAD.decode(part).map_err(|_| malformed("a part of it is not base64url"));
+        let decode =
+            |part: &str| URL_SAFE_NO_PAD.decode(part).map_err(|_| malformed("one of its parts is not base64url"));
         let unreadable = |part: &str, error: serde_json::Error| BadJwt::Malformed(format!("its {part}: {error}"));
         let header: Header = serde_json::from_slice(&decode(header)?).map_err(|error| unreadable("header", error))?;
         let algorithm = Algorithm::named(&header.alg).ok_or_else(|| BadJwt::Algorithm(quoted(&header.alg)))?;
@@ -197,10 +198,12 @@ impl TrustedIssuer {
     pub fn new(name: String, audiences: Vec<String>) -> Result<Self, &'static str> {
         let is_name = |text: &String| (1..=ISSUER_MAX_BYTES).contains(&text.len()) && !text.contains(char::is_control);
         if !is_name(&name) {
-            return Err("issuer must have 1 to 256 bytes, and no control characters");
+            return Err("issuer must be 1 to 256 bytes long, without control characters");
         }
         if audiences.is_empty() || !audiences.iter().all(is_name) {
-            return Err("audiences must name at least one, each of 1 to 256 bytes without control characters");
+            return Err(
+                "audiences must list at least one audience, each 1 to 256 bytes long without control characters",
+            );
         }
         Ok(Self { name, audiences, plain_subjects: false })
     }

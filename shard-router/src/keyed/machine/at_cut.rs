@@ -83,7 +83,7 @@ impl<K: KeyedStore> Reader<K> {
         let page = machine.store.range(&from, b"", READ_AT_ONCE).await.map_err(|e| machine.fault(e))?;
         let old = match &*self.undo.lock().unwrap_or_else(PoisonError::into_inner) {
             Undo::Awaits(_) if self.began.elapsed() < CUT_WITHIN => return Ok(false),
-            Undo::Awaits(_) => return Err(machine.fault("the cut was not taken here")),
+            Undo::Awaits(_) => return Err(machine.fault("the cut was not taken on this node")),
             Undo::Lost(why) => return Err(machine.fault(why)),
             Undo::Keeps(old, _) => {
                 self.from = page.last().map(|(last, _)| [&last[..], &[0]].concat().into());

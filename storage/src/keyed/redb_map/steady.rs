@@ -69,7 +69,7 @@ pub(in crate::keyed) struct SteadyMap<F> {
 
 fn commits_of(map: &RedbMap) -> Result<u64, KeyedError> {
     let Some(found) = map.get(&COMMITS_KEY)? else { return Ok(0) };
-    found.as_ref().try_into().map(u64::from_be_bytes).map_err(|_| damaged("the number of the last commit"))
+    found.as_ref().try_into().map(u64::from_be_bytes).map_err(|_| damaged("invalid last commit number"))
 }
 
 impl<F: DiskFile> SteadyMap<F> {
@@ -84,19 +84,19 @@ impl<F: DiskFile> SteadyMap<F> {
     fn insist<T>(&mut self, mut attempt: impl FnMut(&mut RedbMap) -> Result<T, KeyedError>) -> Result<T, KeyedError> {
         let mut result = match &mut self.map {
             Some(map) => attempt(map),
-            None => Err(KeyedError::Fault("the disk failed before".to_owned())),
+            None => Err(KeyedError::Fault("an earlier disk operation failed".to_owned())),
         };
         for pause_ms in PAUSES_MS {
             match &result {
                 Err(KeyedError::Fault(reason)) if !reason.starts_with(DAMAGED) && !self.patience.has_ended() => {
-                    tracing::error!(reason, "the disk failed the keyed store, which is reopened");
+                    tracing::error!(reason, "disk error in the keyed store; reopening it");
                 }
                 _ => break,
             }
             std::thread::sleep(Duration::from_millis(pause_ms));
             result = self.reopen().and_then(&mut attempt);
             if result.is_ok() {
-                tracing::warn!(commit = self.commits, "the keyed store is reopened, and nothing is lost");
+                tracing::warn!(commit = self.commits, "keyed store reopened; no data was lost");
             }
         }
         result
@@ -111,10 +111,7 @@ impl<F: DiskFile> SteadyMap<F> {
         let found = commits_of(&map)?;
         // The commit that failed may be there all the same.
         if found != self.commits && found != self.commits + 1 {
-            return Err(damaged(format!(
-                "after a fault of the disk commit {found} is the last, expected {}",
-                self.commits
-            )));
+            return Err(damaged(format!("after a disk error, commit {found} is the last, expected {}", self.commits)));
         }
         self.steps.iter().try_for_each(|step| step.take(&mut map))?;
         Ok(self.map.insert(map))
