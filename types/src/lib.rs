@@ -9,6 +9,8 @@ pub mod limits;
 pub mod planted;
 pub mod points;
 pub mod seam;
+#[doc(hidden)]
+pub mod soak;
 pub mod text;
 
 pub use ids::{

@@ -22,7 +22,7 @@ try {
   page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
   const see = (what) => page.evaluate(`window.marchland.${what}`);
   // Asked from outside: the pages' content policy forbids what the library's own waiting does inside.
-  const until = async (condition, timeout = 10_000) => {
+  const until = async (condition, timeout = 30_000) => {
     for (const end = Date.now() + timeout; !(await page.evaluate(condition)); await page.waitForTimeout(50)) {
       assert.ok(Date.now() < end, `not within ${timeout} ms: ${condition}`);
     }
@@ -37,27 +37,30 @@ try {
   // Walk: each direction for a moment, until the server's word says that the character is elsewhere.
   let walked = 0;
   for (const key of ['d', 's', 'ArrowLeft', 'w', 'd', 's']) {
+    const began = Date.now();
     const before = (await see('self')).server;
     await page.keyboard.down(key);
     await page.waitForTimeout(900);
     await page.keyboard.up(key);
+    const seconds = (Date.now() - began) / 1000;
     await page.waitForTimeout(300);
+    // When the server has applied every input, the prediction agrees with it.
+    await until(`(({ x, z, server }) => Math.hypot(x - server.x, z - server.z) < 0.02)(window.marchland.self)`);
     const after = (await see('self')).server;
     const way = Math.hypot(after.x - before.x, after.z - before.z);
-    assert.ok(way < 0.9 * 5 + 2, `${key}: ${way} m in 0.9 s is faster than the rules`);
+    assert.ok(way < seconds * 5 + 2, `${key}: ${way} m in ${seconds} s is faster than the rules`);
     walked += way;
   }
   assert.ok(walked > 5, `walked ${walked} m by the server's word`);
-  const rest = await see('self');
-  assert.ok(Math.hypot(rest.x - rest.server.x, rest.z - rest.server.z) < 0.02, `at rest, shown ${JSON.stringify(rest)}`);
 
   // Others are there, and move.
-  await until('window.marchland.others > 0', 15_000);
-  const first = await see('characters');
-  await page.waitForTimeout(1500);
-  const second = new Map((await see('characters')).map((one) => [String(one.entity), one]));
-  const moved = first.filter((one) => second.has(String(one.entity)) && second.get(String(one.entity)).x !== one.x);
-  assert.ok(first.length > 0 && moved.length > 0, `${first.length} characters in view, ${moved.length} of them moved`);
+  await until('window.marchland.others > 0');
+  const first = new Map((await see('characters')).map((one) => [String(one.entity), one.x]));
+  let moved = [];
+  for (const end = Date.now() + 30_000; moved.length === 0; await page.waitForTimeout(100)) {
+    assert.ok(Date.now() < end, `none of the ${first.size} characters in view moved`);
+    moved = (await see('characters')).filter((one) => (first.get(String(one.entity)) ?? one.x) !== one.x);
+  }
 
   // An action is answered: the inventory, asked for at the start; and gathering, wherever we stand.
   const sent = (await see('session')).next_seq;

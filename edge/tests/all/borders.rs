@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::support::*;
 use marchland_edge::client::Login;
+use marchland_types::soak::latency_bound;
 
 /// A client, and what must hold of it from frame to frame.
 struct Walker {
@@ -101,7 +102,7 @@ async fn a_player_crosses_a_border_and_comes_back_and_nothing_is_noticed() {
     }
     walker.check_applied().await;
     assert_eq!(walker.regions, [1, 2, 1, 2]);
-    assert!(walker.longest < Duration::from_millis(300), "{:?} without a frame", walker.longest);
+    assert!(walker.longest < latency_bound(300), "{:?} without a frame", walker.longest);
     assert_eq!(edge.stats().clients, 1);
     // Nobody is left, and nothing is followed any more.
     drop(walker);
@@ -133,7 +134,7 @@ async fn owners_change_while_the_player_is_on_its_way() {
     assert_eq!(moved, 2);
     walker.check_applied().await;
     assert_eq!(walker.regions, [1, 2, 1]);
-    assert!(walker.longest < Duration::from_millis(900), "{:?} without a frame", walker.longest);
+    assert!(walker.longest < latency_bound(900), "{:?} without a frame", walker.longest);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -156,7 +157,7 @@ async fn the_own_region_goes_on_while_the_next_one_is_silent() {
     assert!(silent >= 35 && !world.region(2).paused);
     walker.check_applied().await;
     assert_eq!(walker.regions, [1, 2]);
-    assert!(walker.longest < Duration::from_millis(300), "{:?} without a frame", walker.longest);
+    assert!(walker.longest < latency_bound(300), "{:?} without a frame", walker.longest);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -213,5 +214,5 @@ async fn a_border_comes_from_far_away_and_passes_the_player() {
     }
     walker.check_applied().await;
     assert_eq!(walker.regions, [1, 2]);
-    assert!(walker.longest < Duration::from_millis(900), "{:?} without a frame", walker.longest);
+    assert!(walker.longest < latency_bound(900), "{:?} without a frame", walker.longest);
 }

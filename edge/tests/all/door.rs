@@ -9,6 +9,7 @@ use futures::{SinkExt, StreamExt};
 use marchland_edge::{EdgeLimits, EdgeOptions};
 use marchland_proto::client::{Ping, ServerMessage, client_message::Body, server_message};
 use marchland_proto::codes::Code;
+use marchland_types::soak::latency_bound;
 use prost::Message as _;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
@@ -50,7 +51,7 @@ async fn silent_sockets_and_rubbish_from_one_address_keep_nobody_else_out() {
     for number in 0..40 {
         let began = Instant::now();
         players.push(join(at, &format!("player {number}")).await.unwrap());
-        assert!(began.elapsed() < Duration::from_secs(2), "player {number} waits for {:?}", began.elapsed());
+        assert!(began.elapsed() < latency_bound(2000), "player {number} waits for {:?}", began.elapsed());
     }
     // And they come back, as after a change of network.
     for player in &mut players {
@@ -74,7 +75,7 @@ async fn a_bad_handshake_is_answered_by_http_and_connection_may_stand_on_two_lin
         );
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = vec![0; 1024];
-        let read = timeout(Duration::from_secs(2), stream.read(&mut answer)).await.expect("an answer").unwrap();
+        let read = timeout(latency_bound(2000), stream.read(&mut answer)).await.expect("an answer").unwrap();
         String::from_utf8_lossy(&answer[..read]).into_owned()
     };
     assert!(ask("13", "Connection: keep-alive\r\nConnection: Upgrade\r\n").await.starts_with("HTTP/1.1 101"));
@@ -85,7 +86,7 @@ async fn a_bad_handshake_is_answered_by_http_and_connection_may_stand_on_two_lin
     client.write_all(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let mut answer = String::new();
     client.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.starts_with("HTTP/1.1 400") && began.elapsed() < Duration::from_secs(1), "{answer}");
+    assert!(answer.starts_with("HTTP/1.1 400") && began.elapsed() < latency_bound(1000), "{answer}");
 }
 
 /// What is refused, and how it is told: the message, then nothing until the client has had time to read it, then the
@@ -103,14 +104,14 @@ async fn a_refusal_can_be_read_before_the_close_comes() {
     };
     let (mut ws, why, told) = refused().await;
     let Some(Ok(Message::Close(Some(close)))) = ws.next().await else { panic!("no close") };
-    assert!((200..1_000).contains(&told.elapsed().as_millis()), "{:?}", told.elapsed());
+    assert!((Duration::from_millis(200)..latency_bound(1_000)).contains(&told.elapsed()), "{:?}", told.elapsed());
     assert_eq!((u16::from(close.code), close.reason.as_str()), (4000 + Code::BadToken as u16, why.reason.as_str()));
     // A client that closes by itself is answered at once.
     let (mut ws, _, told) = refused().await;
     ws.close(Some(CloseFrame { code: 1000.into(), reason: "read".into() })).await.unwrap();
     let Some(Ok(Message::Close(Some(close)))) = ws.next().await else { panic!("no answer") };
     assert_eq!((u16::from(close.code), close.reason.as_str()), (1000, "read"));
-    assert!(told.elapsed() < Duration::from_millis(200), "{:?}", told.elapsed());
+    assert!(told.elapsed() < latency_bound(200), "{:?}", told.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -128,7 +129,7 @@ async fn a_close_is_answered_whatever_came_before() {
         }
         false
     };
-    assert!(timeout(Duration::from_secs(2), answered).await.expect("in time"), "no answer to a close");
+    assert!(timeout(latency_bound(2000), answered).await.expect("in time"), "no answer to a close");
     // A frame of a reserved kind, and then a close.
     let mut ws = playing(edge.local_addr()).await;
     ws.get_mut().write_all(&[0x83, 0x80, 0, 0, 0, 0]).await.unwrap();
@@ -144,7 +145,7 @@ async fn a_close_is_answered_whatever_came_before() {
         }
         None
     };
-    assert_eq!(timeout(Duration::from_secs(3), ended).await.expect("in time"), Some(4000 + Code::Malformed as u16));
+    assert_eq!(timeout(latency_bound(3000), ended).await.expect("in time"), Some(4000 + Code::Malformed as u16));
     let refused = |body: &server_message::Body| matches!(body, server_message::Body::Refused(why) if why.code == Code::Malformed as u32);
     assert!(heard.iter().any(refused), "{heard:?}");
 }

@@ -8,6 +8,7 @@ use marchland_edge::{EdgeOptions, OtherEdge};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use marchland_types::NodeId;
+use marchland_types::soak::latency_bound;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_player_sees_every_tick_as_it_was_committed() {
@@ -159,7 +160,7 @@ async fn owners_come_and_go_and_the_client_does_not_notice() {
     check_shown(&world, &client);
     let character = client.welcome().character_id;
     assert_eq!(world.lock().applied_actions, (1..=sent).map(|seq| (character, seq)).collect::<Vec<_>>());
-    assert!(longest < Duration::from_millis(900), "{longest:?} without a frame");
+    assert!(longest < latency_bound(900), "{longest:?} without a frame");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

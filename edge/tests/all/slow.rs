@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::support::*;
 use marchland_proto::net::Tune;
+use marchland_types::soak::latency_bound;
 use tokio::net::{TcpSocket, TcpStream};
 
 /// TCP with a receive buffer of a given size.
@@ -69,7 +70,7 @@ async fn stall(buffer: Option<u32>) {
         "receive buffer {buffer:?}: caught up after {took:?} and {frames} frames; skipped {}",
         edge.stats().frames_skipped
     );
-    assert!(took < Duration::from_millis(300), "{took:?} until it is less than 300 ms behind");
+    assert!(took < latency_bound(300), "{took:?} until it is less than 300 ms behind");
     for _ in 0..20 {
         client.next().await.unwrap();
         check_shown(&world, &client);
@@ -80,7 +81,7 @@ async fn stall(buffer: Option<u32>) {
         assert!(edge.stats().frames_skipped > 20, "a full socket is skipped: {:?}", edge.stats());
     }
     let longest = watching.await.unwrap();
-    assert!(longest < Duration::from_millis(400), "others do not wait for it: {longest:?}");
+    assert!(longest < latency_bound(400), "others do not wait for it: {longest:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

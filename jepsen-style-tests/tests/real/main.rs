@@ -1,16 +1,8 @@
-//! Runs the tests against real processes. Those that measure how long players wait have the machine for themselves; of the others,
-//! which mostly wait for something themselves, [`AT_ONCE`] run at a time.
+//! Runs the tests against real processes. Latency tests run one at a time; the others run [`AT_ONCE`] at a time.
 //!
-//! A runner of its own, because a test that the machine does not permit must be reported as skipped. Takes the usual filter:
-//! `cargo test -p marchland-jepsen --test real -- kill`. How much is done:
-//!
-//! - `MARCHLAND_ROUNDS`: kills, power cuts and failovers (2);
-//! - `MARCHLAND_RUBBISH_BYTES`: random bytes for each port (65,536);
-//! - `MARCHLAND_ROOT_TESTS=1`: power cuts and full disks, which mount file systems and need root, and what takes minutes;
-//! - `MARCHLAND_REAL`: only the tests that are `waiting`, `shared` or `alone`, or `none`; `.ci/run` has a time for each kind;
-//! - `MARCHLAND_BIN`: another binary, for example one built for release;
-//! - `MARCHLAND_KEEP=1`: keep what the nodes left;
-//! - `MARCHLAND_VERBOSE=1`: print every attempt of a player that failed.
+//! This is a custom runner, because a test that the machine does not permit must be reported as skipped. By default only
+//! the [`QUICK`] tests run. Pass `--include-ignored` for all, or a filter to choose:
+//! `cargo test -p marchland-jepsen --test real -- kill`. `docs/testing.md` lists the environment variables.
 
 mod accounts;
 mod backups;
@@ -76,6 +68,15 @@ struct Test {
 
 /// Tests that run at a time, of those that tolerate it.
 const AT_ONCE: usize = 3;
+
+/// The tests of a plain `cargo test`: short, and without bounds on latency.
+const QUICK: [&str; 4] = ["kill_all", "stored", "stored_backup", "refusals"];
+
+impl Test {
+    fn short_name(&self) -> &'static str {
+        self.name.split(':').next().unwrap_or(self.name)
+    }
+}
 
 const fn waiting(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
     Test { name, beside: Beside::Anything, run }
@@ -199,13 +200,20 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+    let wants_all = marchland_types::soak::is_requested() || std::env::var_os("MARCHLAND_REAL").is_some();
     let is_named = |test: &Test| filters.is_empty() || filters.iter().any(|f| test.name.contains(f.as_str()));
-    let chosen: Vec<&Test> = TESTS.iter().filter(|test| kinds.contains(&test.beside) && is_named(test)).collect();
+    let (chosen, ignored): (Vec<&Test>, Vec<&Test>) = TESTS
+        .iter()
+        .filter(|test| kinds.contains(&test.beside) && is_named(test))
+        .partition(|test| wants_all || !filters.is_empty() || QUICK.contains(&test.short_name()));
     if arguments.iter().any(|argument| argument == "--list") {
-        chosen.iter().for_each(|test| println!("{}: test", test.name));
+        chosen.iter().chain(&ignored).for_each(|test| println!("{}: test", test.name));
         return ExitCode::SUCCESS;
     }
     println!("\nrunning {} tests against real processes", chosen.len());
+    if !ignored.is_empty() {
+        println!("{} slow tests are ignored; `-- --include-ignored` runs them", ignored.len());
+    }
     match run(&chosen) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
@@ -262,7 +270,7 @@ fn one(test: &Test, run: &marchland_jepsen::run::Run, tally: &Tally) {
         }
         Err(error) => {
             tally.failed.fetch_add(1, Ordering::Relaxed);
-            let short = name.split(':').next().unwrap_or(name);
+            let short = test.short_name();
             println!(
                 "test {name}\n  FAILED ({seconds:.1} s): {error:#}\n  again: cargo test -p marchland-jepsen --test real -- {short}"
             );
@@ -271,7 +279,7 @@ fn one(test: &Test, run: &marchland_jepsen::run::Run, tally: &Tally) {
 }
 
 fn outcome(test: &Test, run: &marchland_jepsen::run::Run) -> anyhow::Result<Outcome> {
-    let folder = run.folder(test.name.split(':').next().unwrap_or(test.name))?;
+    let folder = run.folder(test.short_name())?;
     let scene = Scene::new(env!("CARGO_BIN_EXE_marchland-under-test"), folder)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     let outcome = runtime.block_on((test.run)(&scene));

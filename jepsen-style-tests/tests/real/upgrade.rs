@@ -204,7 +204,7 @@ pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
     stopped.and(woken)?;
     // Replicas also agree in the end if `up` cannot tell, and waits for as long as it may.
     let said = cluster.last_words();
-    ensure!(!said.contains("have not come to the same entry"), "up has not seen them agree:\n{said}");
+    ensure!(!said.contains("did not reach the same log entry"), "up has not seen them agree:\n{said}");
     let mut ends = Vec::new();
     for node in 1..=3 {
         let checkpoints =

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use marchland_raft::testkit::{FAULT, PANIC, bench_group};
 use marchland_raft::{OpenError, ProposeError, Role};
 use marchland_storage::raft_log::RaftLog;
+use marchland_types::soak::latency_bound;
 use marchland_types::{NodeId, Term};
 use tokio::time::Instant;
 
@@ -51,7 +52,7 @@ async fn a_dead_leader_is_replaced_soon() {
     let blackout = dead.elapsed();
     assert_ne!(next, node);
     // Within 0.8 s, on a machine that does nothing else.
-    assert!(blackout < Duration::from_millis(2000), "{blackout:?}");
+    assert!(blackout < latency_bound(2000), "{blackout:?}");
     propose(&leader, 20, 20).await;
     cluster.start(node).await;
     cluster.open(node, group_id()).await;
@@ -206,7 +207,7 @@ async fn leadership_goes_to_a_live_and_caught_up_replica_only() {
     let begin = Instant::now();
     leader.transfer_leadership(replica(heir)).await.unwrap();
     let gap = begin.elapsed();
-    assert!(gap < Duration::from_millis(1500), "an election would have been as fast: {gap:?}");
+    assert!(gap < latency_bound(1500), "an election would have been as fast: {gap:?}");
     let (now, leader) = cluster.leader().await;
     assert_eq!(now, heir);
     propose(&leader, 5, 5).await;

@@ -6,6 +6,7 @@ use crate::support::{Cluster, eventually, group_id, propose, replica};
 use bytes::Bytes;
 use marchland_raft::{Group, Role};
 use marchland_types::NodeId;
+use marchland_types::soak::latency_bound;
 use tokio::time::{Instant, sleep};
 
 /// Lets a group rest; its leader has to hear its followers' nodes first.
@@ -37,7 +38,7 @@ async fn a_group_at_rest_stays_so_and_wakes_for_a_proposal_without_an_election()
     let began = Instant::now();
     leader.propose(Bytes::from_static(b"20")).await.unwrap();
     let woke = began.elapsed();
-    assert!(woke < Duration::from_millis(250), "{woke:?}");
+    assert!(woke < latency_bound(250), "{woke:?}");
     eventually("all are awake", || (1..=3).all(|node| !cluster.group(node).is_at_rest())).await;
     propose(&leader, 21, 20).await;
     cluster.converge(41).await;
@@ -71,7 +72,7 @@ async fn a_leader_that_dies_while_its_group_rests_is_replaced() {
     let dead = Instant::now();
     let (next, leader) = cluster.leader().await;
     assert_ne!(next, node);
-    assert!(dead.elapsed() < Duration::from_secs(5), "{:?}", dead.elapsed());
+    assert!(dead.elapsed() < latency_bound(5000), "{:?}", dead.elapsed());
     propose(&leader, 10, 10).await;
     // Two of three are enough to rest; the third wakes them when it comes back.
     let within = Instant::now() + Duration::from_secs(10);

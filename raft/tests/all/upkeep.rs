@@ -10,6 +10,7 @@ use marchland_raft::{Group, NodeOptions, OpenError, ProposeError, Role};
 use marchland_storage::disk::Refusal;
 use marchland_storage::raft_log::RaftLog;
 use marchland_types::NodeId;
+use marchland_types::soak::latency_bound;
 use tokio::time::Instant;
 
 #[tokio::test]
@@ -72,7 +73,11 @@ async fn a_checkpoint_that_is_asked_for_while_another_is_written_follows_it() {
         let durable = tokio::time::timeout(Duration::from_secs(20), asked).await.expect("it was forgotten").unwrap();
         assert!(durable >= Some(last), "{durable:?}");
     }
-    assert!(began.elapsed() < TAKES * 4, "one checkpoint was enough for all three: {:?}", began.elapsed());
+    assert!(
+        began.elapsed() < latency_bound(4 * TAKES.as_millis() as u64),
+        "one checkpoint was enough for all three: {:?}",
+        began.elapsed()
+    );
 }
 
 #[tokio::test]
@@ -184,7 +189,7 @@ async fn a_leader_that_is_elected_without_room_says_so_to_whoever_reads() {
     cluster.cuts.isolate(NodeId(node), others.iter().copied().map(NodeId));
     eventually("another one leads", || others.iter().any(|n| leads(&cluster.group(*n)))).await;
     let next = others.iter().map(|n| cluster.group(*n)).find(leads).unwrap();
-    let read = tokio::time::timeout(Duration::from_secs(1), next.read_barrier()).await.expect("an answer at once");
+    let read = tokio::time::timeout(latency_bound(1000), next.read_barrier()).await.expect("an answer at once");
     assert!(matches!(&read, Err(ProposeError::Refused { reason, .. }) if reason.contains("bytes free")), "{read:?}");
     others.iter().for_each(|n| cluster.folders[n].disk.as_ref().unwrap().set_capacity_bytes(None));
     cluster.cuts.heal();

@@ -38,6 +38,7 @@ fn the_released_binary_has_neither_planted_bugs_nor_crash_points() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_that_few_seeds_find_are_found_within_their_budgets() {
     let mut arguments = vec!["planted", "--json"];
     arguments.extend(QUICK.iter().flat_map(|bug| ["--bug", bug]));

@@ -1,6 +1,5 @@
-//! A short sweep of every scenario, and what a sweep promises of itself.
-//!
-//! The seeds are few, for the sake of those who run all tests; long sweeps are the command's.
+//! Sweeps of the scenarios. The slow ones run with `--include-ignored`, best with `MARCHLAND_SIMULATION` set to a
+//! release build.
 
 use std::path::Path;
 use std::process::Output;
@@ -34,6 +33,7 @@ fn sweep(scenario: &str, seeds: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_standard_scenario_holds_and_its_world_is_alive() {
     let report = sweep("standard", "16");
     for (what, at_least) in [
@@ -52,6 +52,7 @@ fn the_standard_scenario_holds_and_its_world_is_alive() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_that_once_failed_hold() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     let list = std::fs::read_to_string(folder.join("regressions.txt")).expect("the list");
@@ -80,12 +81,14 @@ fn the_owner_loses_power_and_nothing_acknowledged_is_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_of_every_kind_lose_nothing_either() {
     let report = sweep("rough-weather", "10");
     assert!(count(&report, "sometimes", "resumed sessions") > 0, "{report}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_folder_comes_back_as_somebody_else() {
     let report = sweep("lost-folder", "6");
     assert_eq!(count(&report, "fired", "folder-loss"), 6, "{report}");
@@ -93,12 +96,14 @@ fn a_lost_folder_comes_back_as_somebody_else() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_lasts_for_minutes_heals_by_itself_and_nodes_say_truly_whether_they_serve() {
     let report = sweep("mishaps", "4");
     assert!(count(&report, "sometimes", "nodes that said they were not ready") > 0, "{report}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_comes_to_its_end_whoever_crashes() {
     let report = sweep("upgrade", "4");
     assert_eq!(count(&report, "sometimes", "upgrades"), 4, "{report}");
@@ -106,6 +111,7 @@ fn an_upgrade_comes_to_its_end_whoever_crashes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn strangers_who_know_all_numbers_of_a_session_are_refused() {
     let report = sweep("strangers", "4");
     assert!(count(&report, "sometimes", "strangers refused") > 100, "{report}");
@@ -119,6 +125,7 @@ fn raft_and_its_log_keep_what_was_committed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disks_that_only_say_that_they_synced_are_noticed_and_the_plan_shrinks() {
     let report = json(&["--scenario", "counter-lying-disks", "--seeds", "5"]);
     assert!(!report["violations"].as_array().expect("a list").is_empty(), "{report}");

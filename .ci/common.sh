@@ -1,0 +1,56 @@
+# What steps of both .ci/run and .ci/soak use. Fixed ports are below 12000, because tests pick free ones from there on.
+# shellcheck shell=bash
+
+# need PACKAGE[:COMMAND]...: installs the Debian packages that are missing. COMMAND counts however it was installed.
+need() {
+  local each missing=()
+  for each; do
+    command -v "${each#*:}" >/dev/null || dpkg-query -W -f '${Status}' "${each%:*}" 2>/dev/null | grep -q 'ok installed' \
+      || missing+=("${each%:*}")
+  done
+  [ ${#missing[@]} != 0 ] || return 0
+  # Steps that run at the same time must not install at the same time.
+  DEBIAN_FRONTEND=noninteractive flock "${TMPDIR:-/tmp}/marchland-apt.lock" \
+    sh -c 'apt-get update -qq && apt-get install -qq -y --no-install-recommends "$@" >/dev/null' - "${missing[@]}"
+}
+
+# Installs Chromium and its driver library outside the project, and sets NODE_PATH.
+need_browser() {
+  local tools=${TMPDIR:-/tmp}/marchland-browser-tools
+  need chromium nodejs:node npm
+  export NODE_PATH=$tools/node_modules
+  [ -d "$NODE_PATH/playwright-core" ] \
+    || flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core
+}
+
+# with_cluster BINARY PORT BOTS COMMAND...: runs COMMAND against a new cluster, which must then verify and stop cleanly.
+with_cluster() {
+  local binary=$1 port=$2 bots=$3 folder up code=0
+  shift 3
+  folder=$(mktemp -d)
+  export READY_FILE=$folder/ready.json UP_LOG=$folder/up.log
+  "$binary" up --data "$folder/data" --bots "$bots" --ready-file "$READY_FILE" --base-port "$port" >"$UP_LOG" 2>&1 &
+  up=$!
+  eventually test -s "$READY_FILE" && "$@" && "$binary" verify --ready-file "$READY_FILE" || code=1
+  kill -TERM "$up" 2>/dev/null || code=1
+  wait "$up" || { echo "up did not stop cleanly"; code=1; }
+  [ $code = 0 ] || tail -n 30 "$UP_LOG" "$folder"/data/node-*/node.log
+  rm -rf "$folder"
+  return $code
+}
+
+# eventually COMMAND...: polls until COMMAND succeeds, for at most two minutes.
+eventually() {
+  for _ in $(seq 600); do
+    if "$@"; then return; fi
+    sleep 0.2
+  done
+  echo "timed out: $*"
+  return 1
+}
+
+# play_in_browser BINARY BOTS: Chromium plays the demo among bots.
+play_in_browser() {
+  need_browser
+  with_cluster "$1" 6000 "$2" env MARCHLAND_PLAY_URL=http://127.0.0.1:6201/play node clients/web/test/play.test.mjs
+}
