@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Every Markdown page below a folder; what was built or installed is no part of the repository.
-fn pages(folder: &Path, found: &mut Vec<PathBuf>) {
+pub(crate) fn pages(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder of the repository") {
         let entry = entry.expect("a folder of the repository");
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
@@ -28,7 +28,7 @@ fn pages(folder: &Path, found: &mut Vec<PathBuf>) {
 }
 
 /// The lines of a page that are not in a block of code, with their numbers from 1.
-fn prose(page: &str) -> impl Iterator<Item = (usize, &str)> {
+pub(crate) fn prose(page: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut in_code = false;
     (1..).zip(page.lines()).filter(move |(_, line)| {
         let fence = line.trim_start().starts_with("```");
@@ -109,7 +109,7 @@ fn a_link_that_leads_nowhere_is_found() {
         "docs/",
         "docs/operations.md",
         "docs/operations.md#ports",
-        "#tests",
+        "#limits",
         "types/src/lib.rs#L1",
         "https://example.org/#x",
     ] {

@@ -9,3 +9,4 @@ mod maps;
 mod replay;
 mod start;
 mod waits;
+mod wording;
