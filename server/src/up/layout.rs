@@ -227,6 +227,7 @@ impl Layout {
     }
 
     /// Writes the files of one more node, which joins the first world. A later `up` does not start it.
+    #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(super) fn add_node(&mut self) -> Result<(PathBuf, NodeConfig), LayoutError> {
         let (first, node) = (&self.nodes[0].1, self.nodes.len() as u32 + 1);
         let tls = first.edge.tls.is_some();

@@ -145,11 +145,13 @@ impl LocalCluster {
     }
 
     /// Starts every node. They go on if their worlds have other rules or content, and wait for an upgrade.
+    #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(crate) fn start_awaiting_rules(layout: Layout) -> anyhow::Result<Self> {
         Self::start_with(layout, None, None, true)
     }
 
     /// Gives every node another map from its next start on.
+    #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(crate) fn set_map(&mut self, map: &Path) -> anyhow::Result<()> {
         for (path, config) in &mut self.layout.nodes {
             config.world.map = Some(map.to_owned());
@@ -175,6 +177,7 @@ impl LocalCluster {
     }
 
     /// Starts one more node, which waits to be added. Returns its number.
+    #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(crate) fn start_newcomer(&mut self) -> anyhow::Result<u32> {
         let (path, config) = self.layout.add_node()?;
         self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, false)?);
