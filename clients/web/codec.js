@@ -18,59 +18,59 @@
 
 // Why something was refused (proto/README.md, "Codes").
 export const Code = Object.freeze({
-  // Nothing is wrong.
+  // Success.
   Ok: 0,
-  // A message that is not legal in the connection's state.
+  // The message is not allowed in this connection state.
   WrongState: 1,
-  // Bytes that are not a message of the schema.
+  // The message could not be decoded.
   Malformed: 2,
-  // A message or field larger than its limit.
+  // A message or field exceeds its size limit.
   TooLarge: 3,
-  // More messages than the rate allows.
+  // A rate or queue limit was exceeded.
   TooMany: 4,
-  // The protocol version is not spoken here.
+  // The server does not support this protocol version.
   Version: 5,
   // The sign-in token is not valid for this world, or has expired.
   BadToken: 6,
-  // The name is empty, too long, or has characters that names may not have.
+  // The name is empty, too long, or contains invalid characters.
   BadName: 7,
-  // Another account holds this name.
+  // The name belongs to another account.
   NameTaken: 8,
-  // The session was taken over by a newer sign-in or attach.
+  // A newer sign-in or resume took over the session.
   Superseded: 9,
-  // The resume secret or session is not known.
+  // The resume secret or session is unknown.
   BadResume: 10,
-  // The server has no room.
+  // The server is full.
   Full: 11,
-  // The server is stopping.
+  // The server is shutting down.
   GoingAway: 12,
-  // Nothing was heard from the client for too long.
+  // The client sent nothing for too long.
   IdleTimeout: 13,
-  // An input's sequence number is not the expected one.
+  // An input skipped a sequence number.
   SequenceGap: 14,
-  // The game does not know this action.
+  // The game does not define this action.
   UnknownAction: 15,
-  // The game refuses the action in this situation; the body says why.
+  // The game rejected the action; the reply body has the reason.
   Refused: 16,
-  // The handler failed; the command had no effect.
+  // The handler failed and the command had no effect.
   Internal: 17,
-  // The cluster cannot answer at the moment.
+  // The cluster is temporarily unavailable.
   Unavailable: 18,
-  // The character is not admitted here yet.
+  // The region has not admitted the character yet.
   NotAdmitted: 19,
-  // This node does not lead the group.
+  // This node is not the leader of the raft group.
   NotLeader: 20,
-  // A number out of order between groups.
+  // A message between raft groups is out of sequence.
   Gap: 21,
-  // A peer may not do this with its certificate.
+  // The peer's certificate does not permit this request.
   Forbidden: 22,
-  // The session ended because the client said goodbye.
+  // The client ended the session.
   Goodbye: 23,
-  // The world is not made yet.
+  // The world has not been bootstrapped yet.
   Unborn: 24,
-  // The character went to another region, which is named.
+  // The character has moved to another region.
   Moved: 25,
-  // The account has as many characters as it may have.
+  // The account has reached its character limit.
   TooManyCharacters: 26,
   // The sign-in token has expired.
   TokenExpired: 27,
@@ -78,11 +78,11 @@ export const Code = Object.freeze({
   TokenNotYetValid: 28,
   // The sign-in token is for another game or world.
   TokenAudience: 29,
-  // The sign-in token is of an issuer whose tokens this world does not take.
+  // This world does not trust the token's issuer.
   TokenIssuer: 30,
-  // The sign-in token is signed with a key that its issuer does not publish, or no longer.
+  // The token's signing key is not currently published by its issuer.
   TokenKey: 31,
-  // The sign-in token was altered, or its signature is not that of the key that it names.
+  // The token was altered or not signed with the key it names.
   TokenSignature: 32,
 });
 

@@ -259,9 +259,10 @@ async fn the_service_asks_for_role_and_token_and_bounds_the_map() {
     let row =
         |regions: u32| (1..=regions).map(|k| ground(k, [k as f32, 0.0], [k as f32 + 1.0, 1.0])).collect::<Vec<_>>();
     let order = ChangeMapRequest { group, map_epoch: 2, map: five_regions() };
-    for (roles, token, says) in
-        [(&[Role::Shard, Role::Edge][..], TOKEN, "role admin"), (&[Role::Admin], "open sesamE", "wrong admin token")]
-    {
+    for (roles, token, says) in [
+        (&[Role::Shard, Role::Edge][..], TOKEN, "admin or viewer role"),
+        (&[Role::Admin], "open sesamE", "wrong admin token"),
+    ] {
         let error = give(roles, token, order.clone()).await.unwrap_err();
         assert!(matches!(&error, CallError::Refused { reason, .. } if reason.contains(says)), "{error}");
     }

@@ -170,9 +170,10 @@ async fn certificate_and_token_are_both_needed() {
         async move { endpoint.connect(&TokioTransport).unwrap().nodes[0].status().await }
     };
     assert_eq!(ask(&[Role::Admin], TOKEN).await.unwrap().node, 1);
-    for (roles, token, says) in
-        [(&[Role::Shard, Role::Edge][..], TOKEN, "role admin"), (&[Role::Admin], "open sesamE", "wrong admin token")]
-    {
+    for (roles, token, says) in [
+        (&[Role::Shard, Role::Edge][..], TOKEN, "admin or viewer role"),
+        (&[Role::Admin], "open sesamE", "wrong admin token"),
+    ] {
         let error = ask(roles, token).await.unwrap_err();
         assert!(matches!(&error, CallError::Refused { reason, .. } if reason.contains(says)), "{error}");
     }

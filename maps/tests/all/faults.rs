@@ -39,7 +39,7 @@ fn everything_is_told_at_once_by_file_line_layer_and_tile() {
         "  maps/map.tmx, line 9, layer \"floor\": tile 2 of tileset \"town\" does not exist, but is drawn 3 times, first at column 1, row 0; ",
         "  maps/map.tmx, line 12, layer \"walls\": the tile data cannot be decoded (expected 6 tiles, found 3); ",
         "  maps/map.tmx, line 13, layer \"roofs\": the tiles are stored as base64, lzma, which is not supported; ",
-        "  maps/map.tmx, line 14, layer \"ore\": <object> needs a number in y, and has \"east\"; ",
+        "  maps/map.tmx, line 14, layer \"ore\": <object> needs a number in y, but has \"east\"; ",
         "  maps/map.tmx, line 2: there is no object on an object layer named \"spawn\"; ",
     ];
     assert_eq!(lines.len(), expected.len(), "{error}");
@@ -74,8 +74,8 @@ fn other_maps_and_files_are_refused_by_name() {
         ("hello", "damaged or truncated"),
         (&text[..text.len() / 2], "damaged or truncated"),
         ("{\"type\":\"map\"}", "JSON format"),
-        ("<tileset name=\"a\"/>", "holds a <tileset> where a <map> belongs"),
-        ("<map/>", "<map> needs a number in tilewidth, and has none"),
+        ("<tileset name=\"a\"/>", "has root element <tileset>, expected <map>"),
+        ("<map/>", "<map> needs a number in tilewidth, but has none"),
     ] {
         assert!(told(text).contains(word), "{text}: {}", told(text));
     }

@@ -5,59 +5,59 @@ class_name MarchlandCode
 extends RefCounted
 ## Why the server refused something. [method meaning] says it in English.
 
-## Nothing is wrong.
+## Success.
 const OK := 0
-## A message that is not legal in the connection's state.
+## The message is not allowed in this connection state.
 const WRONG_STATE := 1
-## Bytes that are not a message of the schema.
+## The message could not be decoded.
 const MALFORMED := 2
-## A message or field larger than its limit.
+## A message or field exceeds its size limit.
 const TOO_LARGE := 3
-## More messages than the rate allows.
+## A rate or queue limit was exceeded.
 const TOO_MANY := 4
-## The protocol version is not spoken here.
+## The server does not support this protocol version.
 const VERSION := 5
 ## The sign-in token is not valid for this world, or has expired.
 const BAD_TOKEN := 6
-## The name is empty, too long, or has characters that names may not have.
+## The name is empty, too long, or contains invalid characters.
 const BAD_NAME := 7
-## Another account holds this name.
+## The name belongs to another account.
 const NAME_TAKEN := 8
-## The session was taken over by a newer sign-in or attach.
+## A newer sign-in or resume took over the session.
 const SUPERSEDED := 9
-## The resume secret or session is not known.
+## The resume secret or session is unknown.
 const BAD_RESUME := 10
-## The server has no room.
+## The server is full.
 const FULL := 11
-## The server is stopping.
+## The server is shutting down.
 const GOING_AWAY := 12
-## Nothing was heard from the client for too long.
+## The client sent nothing for too long.
 const IDLE_TIMEOUT := 13
-## An input's sequence number is not the expected one.
+## An input skipped a sequence number.
 const SEQUENCE_GAP := 14
-## The game does not know this action.
+## The game does not define this action.
 const UNKNOWN_ACTION := 15
-## The game refuses the action in this situation; the body says why.
+## The game rejected the action; the reply body has the reason.
 const REFUSED := 16
-## The handler failed; the command had no effect.
+## The handler failed and the command had no effect.
 const INTERNAL := 17
-## The cluster cannot answer at the moment.
+## The cluster is temporarily unavailable.
 const UNAVAILABLE := 18
-## The character is not admitted here yet.
+## The region has not admitted the character yet.
 const NOT_ADMITTED := 19
-## This node does not lead the group.
+## This node is not the leader of the raft group.
 const NOT_LEADER := 20
-## A number out of order between groups.
+## A message between raft groups is out of sequence.
 const GAP := 21
-## A peer may not do this with its certificate.
+## The peer's certificate does not permit this request.
 const FORBIDDEN := 22
-## The session ended because the client said goodbye.
+## The client ended the session.
 const GOODBYE := 23
-## The world is not made yet.
+## The world has not been bootstrapped yet.
 const UNBORN := 24
-## The character went to another region, which is named.
+## The character has moved to another region.
 const MOVED := 25
-## The account has as many characters as it may have.
+## The account has reached its character limit.
 const TOO_MANY_CHARACTERS := 26
 ## The sign-in token has expired.
 const TOKEN_EXPIRED := 27
@@ -65,49 +65,47 @@ const TOKEN_EXPIRED := 27
 const TOKEN_NOT_YET_VALID := 28
 ## The sign-in token is for another game or world.
 const TOKEN_AUDIENCE := 29
-## The sign-in token is of an issuer whose tokens this world does not take.
+## This world does not trust the token's issuer.
 const TOKEN_ISSUER := 30
-## The sign-in token is signed with a key that its issuer does not publish, or no longer.
+## The token's signing key is not currently published by its issuer.
 const TOKEN_KEY := 31
-## The sign-in token was altered, or its signature is not that of the key that it names.
+## The token was altered or not signed with the key it names.
 const TOKEN_SIGNATURE := 32
 
 const _MEANINGS: Dictionary[int, String] = {
-	OK: "Nothing is wrong.",
-	WRONG_STATE: "A message that is not legal in the connection's state.",
-	MALFORMED: "Bytes that are not a message of the schema.",
-	TOO_LARGE: "A message or field larger than its limit.",
-	TOO_MANY: "More messages than the rate allows.",
-	VERSION: "The protocol version is not spoken here.",
+	OK: "Success.",
+	WRONG_STATE: "The message is not allowed in this connection state.",
+	MALFORMED: "The message could not be decoded.",
+	TOO_LARGE: "A message or field exceeds its size limit.",
+	TOO_MANY: "A rate or queue limit was exceeded.",
+	VERSION: "The server does not support this protocol version.",
 	BAD_TOKEN: "The sign-in token is not valid for this world, or has expired.",
-	BAD_NAME: "The name is empty, too long, or has characters that names may not have.",
-	NAME_TAKEN: "Another account holds this name.",
-	SUPERSEDED: "The session was taken over by a newer sign-in or attach.",
-	BAD_RESUME: "The resume secret or session is not known.",
-	FULL: "The server has no room.",
-	GOING_AWAY: "The server is stopping.",
-	IDLE_TIMEOUT: "Nothing was heard from the client for too long.",
-	SEQUENCE_GAP: "An input's sequence number is not the expected one.",
-	UNKNOWN_ACTION: "The game does not know this action.",
-	REFUSED: "The game refuses the action in this situation; the body says why.",
-	INTERNAL: "The handler failed; the command had no effect.",
-	UNAVAILABLE: "The cluster cannot answer at the moment.",
-	NOT_ADMITTED: "The character is not admitted here yet.",
-	NOT_LEADER: "This node does not lead the group.",
-	GAP: "A number out of order between groups.",
-	FORBIDDEN: "A peer may not do this with its certificate.",
-	GOODBYE: "The session ended because the client said goodbye.",
-	UNBORN: "The world is not made yet.",
-	MOVED: "The character went to another region, which is named.",
-	TOO_MANY_CHARACTERS: "The account has as many characters as it may have.",
+	BAD_NAME: "The name is empty, too long, or contains invalid characters.",
+	NAME_TAKEN: "The name belongs to another account.",
+	SUPERSEDED: "A newer sign-in or resume took over the session.",
+	BAD_RESUME: "The resume secret or session is unknown.",
+	FULL: "The server is full.",
+	GOING_AWAY: "The server is shutting down.",
+	IDLE_TIMEOUT: "The client sent nothing for too long.",
+	SEQUENCE_GAP: "An input skipped a sequence number.",
+	UNKNOWN_ACTION: "The game does not define this action.",
+	REFUSED: "The game rejected the action; the reply body has the reason.",
+	INTERNAL: "The handler failed and the command had no effect.",
+	UNAVAILABLE: "The cluster is temporarily unavailable.",
+	NOT_ADMITTED: "The region has not admitted the character yet.",
+	NOT_LEADER: "This node is not the leader of the raft group.",
+	GAP: "A message between raft groups is out of sequence.",
+	FORBIDDEN: "The peer's certificate does not permit this request.",
+	GOODBYE: "The client ended the session.",
+	UNBORN: "The world has not been bootstrapped yet.",
+	MOVED: "The character has moved to another region.",
+	TOO_MANY_CHARACTERS: "The account has reached its character limit.",
 	TOKEN_EXPIRED: "The sign-in token has expired.",
 	TOKEN_NOT_YET_VALID: "The sign-in token is not valid yet.",
 	TOKEN_AUDIENCE: "The sign-in token is for another game or world.",
-	TOKEN_ISSUER: "The sign-in token is of an issuer whose tokens this world does not take.",
-	TOKEN_KEY:
-	"The sign-in token is signed with a key that its issuer does not publish, or no longer.",
-	TOKEN_SIGNATURE:
-	"The sign-in token was altered, or its signature is not that of the key that it names.",
+	TOKEN_ISSUER: "This world does not trust the token's issuer.",
+	TOKEN_KEY: "The token's signing key is not currently published by its issuer.",
+	TOKEN_SIGNATURE: "The token was altered or not signed with the key it names.",
 }
 
 
