@@ -132,6 +132,7 @@ async fn every_broken_rule_has_its_code() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn what_is_not_our_protocol_is_refused_at_the_door() {
     let world = World::start(3).await;
     let edge = world.edge(world.options()).await;

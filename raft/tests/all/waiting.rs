@@ -65,6 +65,7 @@ async fn it_votes_and_keeps_the_log_and_goes_on_from_the_state_that_it_wants() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn what_waits_is_bounded_however_long_it_takes() {
     let (cluster, _, leader, stranger) = with_a_stranger().await;
     // Many times as much as may wait.

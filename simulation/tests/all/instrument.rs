@@ -37,7 +37,9 @@ fn hashes_of_a_batch(scenario: &str, seeds: u64) -> Vec<String> {
 #[test]
 fn a_seed_gives_the_same_run_in_every_process_in_a_batch_and_alone() {
     let asked = std::env::var("MARCHLAND_SIMULATION_SEEDS").ok();
-    let of_the_stack = asked.map_or(2, |text| text.parse().expect("MARCHLAND_SIMULATION_SEEDS is a number"));
+    let of_the_stack = asked.map_or(if marchland_types::soak::is_requested() { 2 } else { 1 }, |text| {
+        text.parse().expect("MARCHLAND_SIMULATION_SEEDS is a number")
+    });
     for (scenario, seeds) in [("echo", 20), ("standard", of_the_stack)] {
         let batch = hashes_of_a_batch(scenario, seeds);
         assert_eq!(batch.len() as u64, seeds);

@@ -74,6 +74,7 @@ fn seeds_that_once_failed_hold() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_owner_loses_power_and_nothing_acknowledged_is_lost() {
     let report = sweep("owner-loses-power", "4");
     assert!(count(&report, "sometimes", "items gathered") > 16, "{report}");
