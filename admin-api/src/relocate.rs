@@ -58,7 +58,7 @@ pub async fn move_owner(cluster: &AdminCluster, region: RegionId, to: Option<Nod
             Some(Code::NotLeader) => Ok(Given::NotLeader(reply.reason)),
             Some(Code::Refused) => {
                 // Raft's own refusals name the group as well.
-                let reason = reply.reason.trim_start_matches(&format!("{group} refuses: ")).to_owned();
+                let reason = reply.reason.trim_start_matches(&format!("{group} refused the proposal: ")).to_owned();
                 Err(MoveError::Refused { group, reason })
             }
             _ => Err(MoveError::Unknown(reply.reason)),

@@ -183,7 +183,7 @@ impl Mishap {
             Self::DiskFull { nodes, .. } => (nodes.clone(), &[("disk_full", ""), ("disk_low", "")]),
             Self::FewDescriptors { nodes, .. } => (nodes.clone(), &[("descriptors_low", "")]),
             Self::WrongClock { node, .. } => (vec![*node], &[("clock_off", "")]),
-            Self::NoMounts { nodes } => (nodes.clone(), &[("starts", "not mounted")]),
+            Self::NoMounts { nodes } => (nodes.clone(), &[("starts", "the disk mounted?")]),
             Self::CertificateEnds { node, .. } => (vec![*node], &[("certificate_ends", "")]),
             // Whoever asks refuses the certificate, and says so.
             Self::CertificateEnded { node } => (vec![*node], &[("certificate_ended", ""), ("silent", "certificate")]),

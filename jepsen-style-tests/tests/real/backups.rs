@@ -39,7 +39,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
     let chunk = std::fs::read_dir(scene.folder.join("backups/chunks"))?.next().context("no chunk")??;
     std::fs::write(chunk.path(), "rot")?;
-    desk.fails("restore --from ~/backups --data ~/copy", "its checksum differs").await?;
+    desk.fails("restore --from ~/backups --data ~/copy", "checksum mismatch").await?;
     ensure!(!scene.folder.join("copy").exists(), "a damaged backup has left a cluster");
     Ok(Outcome::Shown(format!("{CHARACTERS} characters restored and recovered; {new_bytes} of {bytes} bytes were new")))
 }
@@ -63,7 +63,7 @@ async fn recover(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.until("the regions sleep", rests).await?;
     cluster.kill_node(3).await?;
     cluster.kill_node(1).await?;
-    desk.fails(&format!("{order} --accept-loss"), "node 2 answers").await?;
+    desk.fails(&format!("{order} --accept-loss"), "node 2 is responding").await?;
     cluster.kill_node(2).await?;
     desk.fails(order, "nothing was changed").await?;
     desk.run(&format!("{order} --accept-loss")).await?;

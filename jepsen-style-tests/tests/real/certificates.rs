@@ -40,10 +40,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let (stranger, name) = (make_authority(&name)?, name.as_str());
     let cases = [
         ("another authority", &stranger, name, Role::Shard, 1, ""),
-        ("another cluster", &ours, "elsewhere", Role::Shard, 1, "peer is of cluster"),
-        ("an edge sending raft", &ours, name, Role::Edge, 1, "may not speak raft"),
-        ("another world's node sending raft", &ours, name, Role::Shard, 2, "may not speak raft"),
-        ("an admin sending raft", &ours, name, Role::Admin, 1, "may not speak raft"),
+        ("another cluster", &ours, "elsewhere", Role::Shard, 1, "peer belongs to cluster"),
+        ("an edge sending raft", &ours, name, Role::Edge, 1, "may not send raft messages"),
+        ("another world's node sending raft", &ours, name, Role::Shard, 2, "may not send raft messages"),
+        ("an admin sending raft", &ours, name, Role::Admin, 1, "may not send raft messages"),
     ];
     for (what, authority, cluster_name, role, world, says) in cases {
         let security = security(&ours, authority, cluster_name, NODE, role, world)?;
@@ -61,7 +61,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     for (what, node, role, world) in cases {
         let security = security(&ours, &ours, name, node, role, world)?;
         let reason = vote(&address, &security, node, GroupId::realm()).await.with_context(|| what.to_owned())?;
-        ensure!(reason.contains("may not speak raft"), "{what}: {reason}");
+        ensure!(reason.contains("may not send raft messages"), "{what}: {reason}");
         shown.push(format!("{what}: {reason}"));
     }
     // A stranger's handshake ends in an alert or with the connection, and the caller refuses the second by itself: another

@@ -51,7 +51,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.until("another node owns the region", async || elsewhere(REGION).await).await?;
     cluster.until("another node leads the directory", async || elsewhere(DIRECTORY).await).await?;
     ensure!(
-        cluster.said(first)?.contains("new work is refused here until there is room"),
+        cluster.said(first)?.contains("this node refuses new work until space is freed"),
         "node {first} does not say why"
     );
     load.until_acknowledged(8 * PLAYERS).await?;

@@ -41,8 +41,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(web::get(&edge, "/readyz").await?.0 == 200, "the edge gave up with the first node");
 
     cluster.kill_node(2).await?;
-    let unserved =
-        [(&node, "no leader that a majority of the replicas follows"), (&edge, "the edge has heard no owner for")];
+    let unserved = [
+        (&node, "no leader backed by a majority of replicas"),
+        (&edge, "the edge has not heard from any region owner for"),
+    ];
     for (http, reason) in unserved {
         cluster
             .until("who serves nobody says so", async || {
@@ -53,7 +55,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(web::get(http, "/healthz").await?.0 == 200, "its process lives");
     }
     let health = ask_all(&cluster.admin()?).await.health();
-    ensure!(health.line.starts_with("NOT WELL: no majority: ") && health.serving == 0, "{}", health.line);
+    ensure!(health.line.starts_with("UNHEALTHY: no majority: ") && health.serving == 0, "{}", health.line);
     // And goes on saying so: a leader that lost its followers, and a follower that lost its leader, both believe in it for a while.
     for _ in 0..20 {
         for (http, reason) in unserved {

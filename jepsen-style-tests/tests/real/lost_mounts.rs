@@ -43,7 +43,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let doubts = async || {
         let said = cluster.admin()?.nodes[0].status().await;
-        Ok(said.is_ok_and(|status| status.waits_for.contains("not mounted")))
+        Ok(said.is_ok_and(|status| status.waits_for.contains("the disk mounted?")))
     };
     cluster.until("a node that looks for its world says that its disk may not be mounted", doubts).await?;
     for node in 1..=3 {

@@ -51,7 +51,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         rot(files(&checkpoints, "checkpoint")?.last().context("no checkpoint")?)
     })
     .await?;
-    ensure!(cluster.said(1)?.contains("checkpoint is not usable; trying the one before"), "{}", cluster.last_words());
+    ensure!(cluster.said(1)?.contains("checkpoint is not usable; trying the previous one"), "{}", cluster.last_words());
     again(&mut cluster, &load, "all checkpoints are damaged", || {
         files(&checkpoints, "checkpoint")?.iter().try_for_each(|f| rot(f))
     })

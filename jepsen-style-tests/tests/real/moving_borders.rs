@@ -74,7 +74,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let last = operator.map(&["--change", &file.display().to_string()]).await?;
     ensure!(last["regions"] == first["regions"] && last["epoch"] == 8, "{last}");
     operator.refused(&["--border", "1,4", "--by", "5"], "do not share a whole edge").await?;
-    operator.refused(&["--border", "1,2", "--by", "1e9"], "no ground").await?;
+    operator.refused(&["--border", "1,2", "--by", "1e9"], "no area").await?;
 
     let verified = cluster.verify().await?;
     ensure!(verified.sound(), "verify: {}", serde_json::to_string_pretty(&verified)?);

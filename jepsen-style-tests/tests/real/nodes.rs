@@ -22,7 +22,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut bots = start_bots(scene, &cluster, "cross", PLAYERS)?;
     all_here(&cluster, PLAYERS).await?;
     desk.refuses("node drain 3", "add a fourth").await?;
-    desk.refuses("node add 4", "node 4 does not answer").await?;
+    desk.refuses("node add 4", "node 4 does not respond").await?;
 
     start_new(&desk, &mut cluster, 4).await?;
     desk.admin("node add 4").await?;
@@ -43,7 +43,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
     start_new(&desk, &mut cluster, 5).await?;
     cluster.kill_node(2).await?;
-    desk.refuses("node replace 1 --with 5", "node 2 does not answer").await?;
+    desk.refuses("node replace 1 --with 5", "node 2 does not respond").await?;
     desk.admin("node replace 2 --with 5").await?;
     cluster.stop_node(4).await?;
     configure(&cluster, 4, 6)?;

@@ -11,9 +11,9 @@ use crate::kill_all::got_something;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 8;
-const FOUND: &str = "this replica's state is not the majority's";
-const REBUILT: &str = "replica has the state of the majority again";
-const NOBODY_KNOWS: &str = "no majority of them says whose state is right";
+const FOUND: &str = "this replica diverged from the majority";
+const REBUILT: &str = "replica rebuilt; its state matches the majority again";
+const NOBODY_KNOWS: &str = "no majority agrees on the correct state";
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;

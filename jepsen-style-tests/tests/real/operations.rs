@@ -82,7 +82,7 @@ async fn direct_changes_are_recorded(desk: &Desk<'_>) -> anyhow::Result<()> {
     let (moved, answer) = record("region move --region 2").await?;
     ensure!(moved["what"] == format!("move region 2 from node {} to node {}", answer["from"], answer["to"]), "{moved}");
     let (seeded, _) = record("character seed --count 3").await?;
-    ensure!(seeded["kind"] == "seed" && seeded["what"] == "make 3 characters", "{seeded}");
+    ensure!(seeded["kind"] == "seed" && seeded["what"] == "create 3 characters", "{seeded}");
 
     let other = desk.admin("region split --region 2 --x 100").await?["after"][1]["region"].clone();
     let (map, _) = record(&format!("map --border 2,{other} --by 20 --reason wider")).await?;

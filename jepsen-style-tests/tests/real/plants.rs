@@ -66,7 +66,7 @@ pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(found.components.iter().any(|c| c == "identities" || c == "dormant characters"), "{report:?}");
     }
     for node in 1..=3 {
-        let says = "no majority of them says whose state is right";
+        let says = "no majority agrees on the correct state";
         cluster.until("the nodes say so", async || Ok(cluster.said(node)?.contains(says))).await?;
     }
     cluster.stop().await?;

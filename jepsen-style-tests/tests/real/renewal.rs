@@ -18,7 +18,7 @@ const GOES_ON: usize = 20;
 /// Longest time for one call of the binary.
 const CALL_WITHIN: Duration = Duration::from_secs(20);
 /// What a node says when it has taken other files.
-const TAKEN: &str = "the node's certificates read again";
+const TAKEN: &str = "reloaded the node's certificates";
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -53,7 +53,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(cluster.verify().await?.sound(), "the world is damaged");
     let said = desk.admin(&cluster, &stolen.join("node"), &["cluster", "status"]).await?;
     ensure!(
-        said.1.contains("gave no answer") || said.1.contains("UnknownIssuer"),
+        said.1.contains("did not respond") || said.1.contains("UnknownIssuer"),
         "the old authority still counts: {}",
         said.1
     );

@@ -33,7 +33,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.fault("a checkpoint rots");
     let newest = files(&checkpoints, "checkpoint")?.pop().context("no checkpoint")?;
     rot(&newest)?;
-    found(&cluster, 1, &newest, "a new checkpoint is written").await?;
+    found(&cluster, 1, &newest, "new checkpoint written").await?;
     ensure!(PathBuf::from(format!("{}.rotten", newest.display())).is_file(), "it was not put aside");
     load.healed();
 
@@ -49,7 +49,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.fault("a finished segment of the log rots");
     let first = log.join("000000000001.log");
     rot(&first)?;
-    found(&cluster, 2, &first, "what lived in the rotten segment is written anew").await?;
+    found(&cluster, 2, &first, "live data of the corrupt segment was rewritten").await?;
     ensure!(!first.exists() && first.with_extension("journal").is_file(), "the rotten segment is still needed");
     load.healed();
 
@@ -71,7 +71,7 @@ async fn found(cluster: &Cluster, times: u64, path: &Path, repaired: &str) -> an
     let name = path.file_name().and_then(|name| name.to_str()).context("a name")?;
     cluster.until(repaired, async || Ok(cluster.said(1)?.contains(repaired))).await?;
     let said = cluster.said(1)?;
-    let reported = said.lines().any(|line| line.contains("rot: data that was written well") && line.contains(name));
+    let reported = said.lines().any(|line| line.contains("corruption detected: data changed") && line.contains(name));
     ensure!(reported, "the node does not name {name}:\n{}", cluster.last_words());
     ensure!(cluster.status(1).await?.rot_found == times, "rot is not counted");
     Ok(())

@@ -144,7 +144,7 @@ async fn only_the_region(cluster: &Cluster, at: u64) -> anyhow::Result<()> {
     for (number, node) in cluster.ready()?.nodes.iter().enumerate() {
         let (code, text) = web::get(&node.http, "/readyz").await?;
         ensure!(
-            code == 503 && text.contains(&format!("halts at entry {at}")),
+            code == 503 && text.contains(&format!("is halted at entry {at}")),
             "/readyz of node {}: {code} {text}",
             node.id
         );
@@ -212,7 +212,7 @@ async fn goes_on(binary: &Binary, cluster: &Cluster, at: u64) -> anyhow::Result<
         binary.run(&[&arguments[..], &["--reason", "planted"]].concat(), SKIP_WITHIN).await
     };
     let (status, text) = order(at + 1).await?;
-    ensure!(status.code() == Some(1) && text.contains(&format!("which is entry {at}")), "{status}: {text}");
+    ensure!(status.code() == Some(1) && text.contains(&format!("but at entry {at}")), "{status}: {text}");
     let (status, text) = order(at).await?;
     ensure!(status.success(), "{status}: {text}");
     let skipped: serde_json::Value =

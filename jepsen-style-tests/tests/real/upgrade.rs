@@ -136,7 +136,7 @@ pub async fn refused(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.until("the region goes on", settled).await?;
     load.until_acknowledged(20).await?;
     let (code, text) = upgrade(&binary, &cluster).await?;
-    let has_them = text.contains("no node that answers has newer rules");
+    let has_them = text.contains("no reachable node has newer rules");
     ensure!(code == Some(0) || has_them, "exit code {code:?}: {text}\n{}", cluster.last_words());
     for node in 1..=2 {
         replace(&mut cluster, node, NEW).await?;

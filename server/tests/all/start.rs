@@ -76,9 +76,9 @@ fn check_tells_everything_that_peers_would_refuse() {
     assert_eq!(code, Some(1), "{text}");
     for says in [
         "did not sign the certificate",
-        "node.key: the key is not that of",
+        "node.key: the key does not match the certificate",
         "the admin token is empty",
-        "3 of what it names",
+        "fix 3 problem(s)",
     ] {
         assert!(text.contains(says), "{text} does not say {says:?}");
     }

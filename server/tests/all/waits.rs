@@ -84,7 +84,7 @@ fn a_node_that_waits_says_so_and_ends_when_asked() {
         let answer = node.get("/readyz").expect("an answer");
         assert!(answer.starts_with("HTTP/1.1 503 ") && answer.contains("the node has not started yet"), "{answer}");
         let status = node.get("/status.json").expect("an answer");
-        assert!(status.contains("it waits for node 2: "), "{status}");
+        assert!(status.contains("waiting for node 2: "), "{status}");
         assert!(node.end(signal).success(), "{}", fs::read_to_string(&node.log).unwrap_or_default());
     }
 }
