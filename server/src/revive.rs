@@ -94,7 +94,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     }
     match args.check {
         true => println!(
-            "backup {number} of {name:?} is intact and compatible with this build: {groups} groups, \
+            "backup {number} of {name:?} is whole and compatible with this build: {groups} groups, \
              {characters} characters"
         ),
         false => {

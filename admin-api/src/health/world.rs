@@ -121,7 +121,7 @@ fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {
     told.push(Told { nodes: nodes.into_iter().collect(), level, finding, cause, remedy });
 }
 
-/// The answer in one line, as the page of a node has it.
+/// The summary line. Scripts match its first words, so those must not change.
 fn line(health: &WorldHealth) -> String {
     let WorldHealth { nodes, serving, may_fail, findings, .. } = health;
     let serves = format!("{serving} of {nodes} {} serving players", if *nodes == 1 { "node" } else { "nodes" });
@@ -131,10 +131,10 @@ fn line(health: &WorldHealth) -> String {
             1 => "can tolerate 1 failure".to_owned(),
             more => format!("can tolerate {more} failures"),
         };
-        return format!("healthy: {serves}, {spare}");
+        return format!("well: {serves}, {spare}");
     };
     let verdict = match worst.level {
-        Level::NotServed => "UNHEALTHY",
+        Level::NotServed => "NOT WELL",
         Level::AtRisk => "at risk",
     };
     let more = match findings.len() - 1 {

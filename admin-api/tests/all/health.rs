@@ -235,7 +235,7 @@ fn word(said: Result<NodeFacts, String>, ahead_ms: i64) -> NodeWord {
 fn a_world_is_well_when_all_its_nodes_are() {
     let health = judge_world(&[1, 2, 3].map(|node| word(Ok(well(node)), i64::from(node))));
     assert!(health.well && health.findings.is_empty(), "{health:?}");
-    assert_eq!(health.line, "healthy: 3 of 3 nodes serving players, can tolerate 1 failure");
+    assert_eq!(health.line, "well: 3 of 3 nodes serving players, can tolerate 1 failure");
 }
 
 #[test]
@@ -251,11 +251,11 @@ fn a_node_that_is_away_is_named_and_the_others_are_judged() {
     let mut alone = well(3);
     alone.groups.iter_mut().for_each(|group| group.majority = ago(30));
     let health = judge_world(&[away(), away(), word(Ok(alone), 0)]);
-    assert!(health.line.starts_with("UNHEALTHY: no majority: directory(1,1), region(1,1)"), "{}", health.line);
+    assert!(health.line.starts_with("NOT WELL: no majority: directory(1,1), region(1,1)"), "{}", health.line);
     assert!(health.line.ends_with("; 0 of 3 nodes serving players"), "{}", health.line);
 
     let nobody = judge_world(&[away(), away(), away()]);
-    assert!(nobody.line.starts_with("UNHEALTHY: a node is not responding"), "{}", nobody.line);
+    assert!(nobody.line.starts_with("NOT WELL: a node is not responding"), "{}", nobody.line);
 }
 
 #[test]

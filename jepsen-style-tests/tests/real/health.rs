@@ -55,7 +55,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(web::get(http, "/healthz").await?.0 == 200, "its process lives");
     }
     let health = ask_all(&cluster.admin()?).await.health();
-    ensure!(health.line.starts_with("UNHEALTHY: no majority: ") && health.serving == 0, "{}", health.line);
+    ensure!(health.line.starts_with("NOT WELL: no majority: ") && health.serving == 0, "{}", health.line);
     // And goes on saying so: a leader that lost its followers, and a follower that lost its leader, both believe in it for a while.
     for _ in 0..20 {
         for (http, reason) in unserved {
