@@ -45,8 +45,8 @@ enum What {
     },
     /// Issue a node certificate: NAME.pem and NAME.key.
     #[command(
-        after_help = "Example: marchland certs node --cluster live --node 1 --roles shard,edge --worlds 1 --authority \
-            certs --out certs/node-1"
+        after_help = "Example: marchland certs node --cluster live --node 1 --roles shard,edge --worlds 1 \\\n  \
+            --authority certs --out certs/node-1"
     )]
     Node {
         /// Name of the cluster.
@@ -65,8 +65,8 @@ enum What {
         signing: Signing,
     },
     /// Issue an operator certificate: NAME.pem and NAME.key. Nodes log the operator's name with each command.
-    #[command(after_help = "Example: marchland certs operator --cluster live --name ada --role viewer --authority \
-            certs --out ada")]
+    #[command(after_help = "Example: marchland certs operator --cluster live --name ada --role viewer \\\n  \
+            --authority certs --out ada")]
     Operator {
         /// Name of the cluster.
         #[arg(long)]

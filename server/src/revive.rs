@@ -17,7 +17,8 @@ use crate::up::layout::{Asked, Layout, OwnMap};
 #[derive(Args, Clone, Debug)]
 #[command(group = ArgGroup::new("target").args(["config", "data", "check"]).required(true))]
 #[command(after_help = "Examples:\n  marchland restore --from backups --config node.toml\n  \
-    marchland restore --from backups --data yesterday --name yesterday && marchland up --data yesterday")]
+    marchland restore --from backups --data yesterday --name yesterday\n  \
+    marchland up --data yesterday")]
 pub struct RestoreArgs {
     /// Backup folder written by `marchland admin backup`.
     #[arg(long, value_name = "DIR")]

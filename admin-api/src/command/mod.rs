@@ -100,8 +100,8 @@ pub struct VerifyArgs {
 /// Arguments of `marchland admin`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:\n  marchland admin --ready-file r.json cluster status\n  \
-    marchland admin --endpoint 10.0.0.1:7101 --authority ca.pem --certificate admin.pem --key admin.key \\\n    \
-    --token-file admin.token --json cluster status")]
+    marchland admin --endpoint 10.0.0.1:7101 --authority ca.pem --certificate admin.pem \\\n    \
+    --key admin.key --token-file admin.token --json cluster status")]
 pub struct AdminArgs {
     #[command(flatten)]
     endpoint: EndpointArgs,

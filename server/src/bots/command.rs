@@ -14,8 +14,8 @@ use crate::up::ready::{ReadyFile, ReadyNode};
 
 /// Arguments of `marchland bots`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bots --url ws://127.0.0.1:7301,ws://127.0.0.1:7302 --count 100 --seconds \
-        30 --json\n\n\
+#[command(after_help = "Example:\n  \
+    marchland bots --url ws://127.0.0.1:7301,ws://127.0.0.1:7302 --count 100 --seconds 30 --json\n\n\
     Exit code 0: nothing was lost, duplicated or rolled back. Exit code 1: something was, or no bot could play.")]
 pub struct BotsArgs {
     /// URLs of the edges to spread the players across.

@@ -100,7 +100,7 @@ impl Player {
                             self.shared
                                 .sent_away
                                 .fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
-                            truth.figures.complain(format!("{}: connection lost: {error}", self.name));
+                            truth.figures.complain(format!("{}: disconnected: {error}", self.name));
                             next = self.named(&error).unwrap_or(next);
                             resume = Some(client.resume_key());
                             pause = Duration::ZERO;

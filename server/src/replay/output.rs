@@ -167,7 +167,7 @@ fn sum(out: &mut impl Write, summary: &Summary) -> std::io::Result<()> {
         writeln!(out, "at the end, {item}")?;
     }
     if summary.undecided > 0 {
-        writeln!(out, "{} later entries are not known to be committed on this node", summary.undecided)?;
+        writeln!(out, "later entries that are not known to be committed on this node: {}", summary.undecided)?;
     }
     if let Some(mismatch) = &summary.mismatch {
         let (tick, recorded, replayed) = (mismatch.tick, mismatch.recorded, mismatch.replayed);

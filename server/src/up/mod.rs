@@ -39,8 +39,8 @@ const RESTART_PAUSE: Duration = Duration::from_millis(500);
 /// Arguments of `marchland up`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
-    If the data folder already contains a cluster, omitted options keep their previous values. The nodes, worlds, \
-    grid, terrain and animals cannot be changed after the first run.")]
+    If the data folder already contains a cluster, it keeps its map, ports and TLS setting unless you give new \
+    ones. The nodes, worlds, grid, terrain and animals cannot be changed after the first run.")]
 pub struct UpArgs {
     /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]

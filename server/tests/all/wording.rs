@@ -58,6 +58,13 @@ fn output(arguments: &[&str]) -> String {
 fn check_help(command: &[&str]) -> usize {
     let help = output(&[command, &["--help"]].concat());
     assert_eq!(objections(&help), [""; 0], "{command:?}");
+    // A wrapped example cannot be pasted into a shell.
+    let examples: Vec<&str> = help.lines().skip_while(|line| !line.starts_with("Example")).collect();
+    let examples: Vec<&str> = examples.into_iter().take_while(|line| !line.is_empty()).collect();
+    for pair in examples.windows(2) {
+        let is_continued = pair[0].ends_with('\\');
+        assert!(is_continued || pair[1].contains("marchland "), "{command:?}: {pair:?}");
+    }
     let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
     let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let subcommands = names.filter(|name| !["", "help"].contains(name));
