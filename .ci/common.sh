@@ -5,7 +5,8 @@
 need() {
   local each missing=()
   for each; do
-    command -v "${each#*:}" >/dev/null || dpkg-query -W -f '${Status}' "${each%:*}" 2>/dev/null | grep -q 'ok installed' \
+    command -v "${each#*:}" >/dev/null \
+      || dpkg-query -W -f '${Status}' "${each%:*}" 2>/dev/null | grep -q 'ok installed' \
       || missing+=("${each%:*}")
   done
   [ ${#missing[@]} != 0 ] || return 0
