@@ -174,6 +174,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         Some(Guide::of_actions(self.actions()))
     }
 
+    /// The game's types, routes and events as JSON, for `/play` and for generated clients. The `marchland` crate
+    /// derives it.
+    fn schema(&self) -> Option<String> {
+        None
+    }
+
     /// What an action asks for, in words, for tools that show people what was done: `drop item 7`. `None`: its name will do.
     fn describe(&self, _action: Action<'_>) -> Option<String> {
         None
