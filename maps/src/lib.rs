@@ -114,6 +114,19 @@ impl TiledMap {
         places: &[Places<'_>],
         read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<Self, MapError> {
+        Self::load_with_ids(path, places, read).map(|(map, _)| map)
+    }
+
+    /// Like [`TiledMap::load_with`], and also returns the id that Tiled gave each of [`TiledMap::objects`], or 0. An
+    /// object keeps its id when the map is edited.
+    ///
+    /// # Errors
+    /// Everything that the map lacks.
+    pub fn load_with_ids(
+        path: impl AsRef<Path>,
+        places: &[Places<'_>],
+        read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
+    ) -> Result<(Self, Vec<u32>), MapError> {
         let path = path.as_ref();
         let (mut files, mut faults) = (Files::new(read), Faults::new(path));
         let text = files.text(path);
@@ -135,7 +148,12 @@ impl TiledMap {
     }
 }
 
-fn read_map(map: Source<'_>, places: &[Places<'_>], files: &mut Files<'_>, faults: &mut Faults) -> Option<TiledMap> {
+fn read_map(
+    map: Source<'_>,
+    places: &[Places<'_>],
+    files: &mut Files<'_>,
+    faults: &mut Faults,
+) -> Option<(TiledMap, Vec<u32>)> {
     let mut told = |lack| faults.add(|| map.fault(map.root, None, lack));
     let orientation = map.root.attribute("orientation").unwrap_or("orthogonal");
     if orientation != "orthogonal" {
@@ -186,8 +204,10 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], files: &mut Files<'_>, fault
         class: object.look.class.unwrap_or_default(),
         properties: object.look.properties,
     };
+    let ids = placed.iter().map(|object| object.node.attribute("id").and_then(|id| id.parse().ok()).unwrap_or(0));
+    let ids = ids.collect();
     let objects = placed.into_iter().map(object).collect();
-    Some(TiledMap { ground, classes, class_names, objects, properties: properties(map.root) })
+    Some((TiledMap { ground, classes, class_names, objects, properties: properties(map.root) }, ids))
 }
 
 fn tile_m(map: Source<'_>) -> Result<f32, Lack> {

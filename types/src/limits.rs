@@ -18,6 +18,8 @@ pub const VISIBLE_MAX: usize = 64;
 pub const VISIBLE_DEFAULT: usize = 32;
 /// Radius within which a client is shown entities unless the configuration says otherwise, in metres.
 pub const VIEW_RADIUS_M: f32 = 50.0;
+/// A region knows the regions within this distance of its area. It is farther than authority and ghosts reach.
+pub const NEIGHBOURS_WITHIN_M: f32 = 64.0;
 
 /// Largest WebSocket message that a client may send, except for `Hello`.
 pub const CLIENT_MESSAGE_MAX_BYTES: usize = 4 * 1024;

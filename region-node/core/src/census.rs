@@ -67,7 +67,8 @@ impl<G: Game> Region<G> {
     }
 
     /// Entities beyond the region's authority.
-    pub(crate) fn left_behind(&self) -> usize {
+    #[must_use]
+    pub fn left_behind(&self) -> usize {
         let world = &self.world;
         let is_far_out =
             |slot: &&u32| world.state.bodies.get(**slot).is_some_and(|body| world.reach().is_far_out(body));

@@ -4,9 +4,9 @@
 //! "MLRG" · format u16 · sections u32 · then each:  tag u64 · version u16 · length u64 · crc32 u32 · bytes
 //! ```
 //!
-//! The checksum covers tag, version and length too. Components are sections of their own, tagged by the component, and
-//! kept when nobody knows them. Everything else must be known: a state that lacks a part is no state. Decoding never
-//! panics and never allocates for lengths that are not there.
+//! The checksum covers tag, version and length too. Each component and each resource has a section of its own, which is
+//! kept even if the game does not know it. All other sections must be known and present. Decoding never panics, and
+//! never allocates for a length that the input does not contain.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use prost::Message;
 
 use crate::channel::Channels;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
-use crate::component::Registry;
+use crate::component::{Component, RESOURCE_SLOT, Registry};
 use crate::dead_letters::DeadLetters;
 use crate::dormant::Dormants;
 use crate::game::{BadParameters, Game};
@@ -40,6 +40,8 @@ const FORMAT: u16 = 1;
 const VERSION: u16 = 1;
 /// Sections of components have this plus their tag.
 const COMPONENTS: u64 = 1 << 32;
+/// Sections of resources have this plus their tag.
+const RESOURCES: u64 = 2 << 32;
 
 /// Bytes that are no state of a region, or none that this build can go on with.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -154,6 +156,7 @@ impl State {
             14 => put_messages(out, self.set_aside.iter()),
             DEAD_LETTERS => put_messages(out, [self.dead_letters.put()].iter()),
             BORDERS => self.borders.put(out),
+            RESOURCES.. => self.components.resources[&(section as u32)].put(out),
             component => {
                 let tag = (component - COMPONENTS) as u32;
                 if let Some(column) = self.components.columns.get(&tag) {
@@ -202,6 +205,7 @@ impl State {
                 self.dead_letters = DeadLetters::take(stored)?;
             }
             BORDERS => self.borders = Borders::take(input)?,
+            RESOURCES.. => self.components.resource_column(section as u32).take(RESOURCE_SLOT + 1, input)?,
             component => self.components.column((component - COMPONENTS) as u32).take(slots, input)?,
         }
         Ok(())
@@ -213,6 +217,7 @@ impl<G: Game> RegionView<G> {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let components = self.state.components.columns.iter().filter(|(_, column)| !column.slots().is_empty());
+        let resources = self.state.components.resources.iter().filter(|(_, column)| column.has_row(RESOURCE_SLOT));
         let dead_letters = (!self.state.dead_letters.is_empty()).then_some(DEAD_LETTERS);
         let borders = (!self.state.borders.is_empty()).then_some(BORDERS);
         let sections: Vec<u64> = SECTIONS
@@ -220,6 +225,7 @@ impl<G: Game> RegionView<G> {
             .chain(dead_letters)
             .chain(borders)
             .chain(components.map(|(tag, _)| COMPONENTS + u64::from(*tag)))
+            .chain(resources.map(|(tag, _)| RESOURCES + u64::from(*tag)))
             .collect();
         let mut out = Writer::new();
         out.as_mut_vec().extend_from_slice(MAGIC);
@@ -308,8 +314,26 @@ fn checksum(section: u64, version: u16, length: u64, bytes: &[u8]) -> u32 {
     crc.finalize()
 }
 
-/// Reads one section, which must come after `last`.
-fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<u64, DecodeError> {
+/// An encoded state that a game can inspect before its components are decoded. See [`Game::accepts`].
+#[derive(Clone, Copy, Debug)]
+pub struct StoredState<'a>(pub(crate) &'a [u8]);
+
+impl StoredState<'_> {
+    /// A resource, or `None` if it is absent or cannot be decoded.
+    #[must_use]
+    pub fn resource<R: Component>(&self) -> Option<R> {
+        let mut input = Reader::new(self.0.get(MAGIC.len() + size_of_val(&FORMAT) + size_of::<u32>()..)?);
+        let mut sections = std::iter::from_fn(|| next_section(&mut input).ok());
+        let (_, _, bytes) = sections.find(|(section, _, _)| *section == RESOURCES + u64::from(R::TAG))?;
+        let mut registry = Registry::default();
+        registry.add_resource::<R>();
+        registry.resource_column(R::TAG).take(RESOURCE_SLOT + 1, &mut Reader::new(bytes)).ok()?;
+        registry.resource().cloned()
+    }
+}
+
+/// The next section's tag, version and verified bytes.
+fn next_section<'a>(input: &mut Reader<'a>) -> Result<(u64, u16, &'a [u8]), DecodeError> {
     let section = input.u64().map_err(DecodeError::Truncated)?;
     let version = input.u16().map_err(DecodeError::Truncated)?;
     let length = input.u64().map_err(DecodeError::Truncated)?;
@@ -318,7 +342,13 @@ fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<
     if checksum(section, version, length, bytes) != crc {
         return Err(DecodeError::Damaged { section });
     }
-    let component = (COMPONENTS..2 * COMPONENTS).contains(&section);
+    Ok((section, version, bytes))
+}
+
+/// Reads one section, which must come after `last`.
+fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<u64, DecodeError> {
+    let (section, version, bytes) = next_section(input)?;
+    let component = (COMPONENTS..RESOURCES + COMPONENTS).contains(&section);
     if version != VERSION
         || !(component || section == DEAD_LETTERS || section == BORDERS || SECTIONS.contains(&section))
     {
@@ -333,8 +363,9 @@ fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<
         catch_unwind(AssertUnwindSafe(|| state.take_section(section, &mut bytes).and_then(|()| bytes.finish())));
     taken.unwrap_or(Err(CodecError::Invalid("its decoder panicked"))).map_err(|reason| match component {
         true => {
-            let tag = (section - COMPONENTS) as u32;
-            DecodeError::Component { name: state.components.column(tag).name(), tag, reason }
+            let (tag, registry) = (section as u32, &mut state.components);
+            let column = if section < RESOURCES { registry.column(tag) } else { registry.resource_column(tag) };
+            DecodeError::Component { name: column.name(), tag, reason }
         }
         false => DecodeError::Section { section, reason },
     })?;

@@ -123,6 +123,9 @@ pub(crate) trait Column: Send + Sync {
     /// Appends the row's bytes; false when there is none.
     fn put_row(&self, slot: u32, out: &mut Writer) -> bool;
     fn take_row(&mut self, slot: u32, bytes: &[u8]) -> Result<OldRow, CodecError>;
+    /// Decodes a row without storing it.
+    fn decode_row(&self, bytes: &[u8]) -> OldRow;
+    fn has_row(&self, slot: u32) -> bool;
     fn shift_ms(&mut self, slot: u32, later_ms: i64);
     /// The same, as a whole or, if the component panics, not at all.
     fn shift_whole(&mut self, slot: u32, later_ms: i64);
@@ -191,6 +194,14 @@ impl<T: Row> Column for Typed<T> {
         Ok(Self::boxed(self.table.replace(slot, Some(row))))
     }
 
+    fn decode_row(&self, bytes: &[u8]) -> OldRow {
+        Self::boxed(T::take(&mut Reader::new(bytes)).ok())
+    }
+
+    fn has_row(&self, slot: u32) -> bool {
+        self.table.get(slot).is_some()
+    }
+
     fn shift_ms(&mut self, slot: u32, later_ms: i64) {
         if let Some(row) = self.table.get_mut(slot) {
             row.shift_ms(later_ms);
@@ -240,10 +251,24 @@ impl<T: Row> Column for Typed<T> {
     }
 }
 
+/// How much a neighbouring region learns about a component from the ghosts of its entities.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnGhosts {
+    /// Only that the entity has it.
+    Presence,
+    /// Its value, which is sent and logged ten times a second.
+    Value,
+}
+
+/// A resource is the only row of its column.
+pub(crate) const RESOURCE_SLOT: u32 = 0;
+
 /// The components that a game's rules use.
 #[derive(Default)]
 pub struct Registry {
     pub(crate) columns: BTreeMap<u32, Box<dyn Column>>,
+    pub(crate) resources: BTreeMap<u32, Box<dyn Column>>,
+    pub(crate) on_ghosts: BTreeMap<u32, OnGhosts>,
 }
 
 impl Registry {
@@ -251,6 +276,32 @@ impl Registry {
     pub fn add<C: Component>(&mut self) {
         let before = self.columns.insert(C::TAG, Box::new(Typed::<Cell<C>>::new(C::TAG, C::NAME)));
         assert!(before.is_none(), "two components have the tag {}", C::TAG);
+    }
+
+    /// Like [`Registry::add`], for a component that ghosts carry. With any such component, ghosts also carry names.
+    pub fn add_on_ghosts<C: Component>(&mut self, shown: OnGhosts) {
+        self.add::<C>();
+        self.on_ghosts.insert(C::TAG, shown);
+    }
+
+    /// Registers a resource: a value that belongs to the region, not to an entity. Panics when its tag is taken.
+    pub fn add_resource<R: Component>(&mut self) {
+        let before = self.resources.insert(R::TAG, Box::new(Typed::<Cell<R>>::new(R::TAG, R::NAME)));
+        assert!(before.is_none(), "two resources have the tag {}", R::TAG);
+    }
+
+    /// Like [`Registry::column`], for a resource.
+    pub(crate) fn resource_column(&mut self, tag: u32) -> &mut dyn Column {
+        self.resources.entry(tag).or_insert_with(|| Box::new(Typed::<Opaque>::new(tag, "unknown resource"))).as_mut()
+    }
+
+    pub(crate) fn resource<R: Component>(&self) -> Option<&R> {
+        let column = self.resources.get(&R::TAG)?.as_any().downcast_ref::<Typed<Cell<R>>>()?;
+        column.table.get(RESOURCE_SLOT).map(|row| &row.0)
+    }
+
+    pub(crate) fn resource_mut<R: Component>(&mut self) -> Option<&mut Table<Cell<R>>> {
+        self.resources.get_mut(&R::TAG)?.as_any_mut().downcast_mut::<Typed<Cell<R>>>().map(|column| &mut column.table)
     }
 
     /// The column with this tag, made for opaque rows when no component has it.
@@ -267,6 +318,9 @@ impl Registry {
     }
 
     pub(crate) fn share(&self) -> Self {
-        Self { columns: self.columns.iter().map(|(tag, column)| (*tag, column.share())).collect() }
+        let share = |columns: &BTreeMap<u32, Box<dyn Column>>| {
+            columns.iter().map(|(tag, column)| (*tag, column.share())).collect()
+        };
+        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts: self.on_ghosts.clone() }
     }
 }

@@ -2,12 +2,13 @@
 //!
 //! All of it is durable already: an entry is applied only when it is committed.
 
+use bytes::Bytes;
 use marchland_proto::cluster::{AttachAnswer, SessionEnd, SessionMoved, StoredReply};
 use marchland_proto::records::{Motion, OwnState};
 use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, MoveNumber, SessionEpoch, Tick};
 
 pub use crate::context::AreaEvent;
-use crate::game::Game;
+use crate::game::{Game, Refusal};
 use crate::view::RegionView;
 
 /// An entity that was there before the tick and moved or turned in it.
@@ -56,6 +57,19 @@ pub struct SessionReply {
     pub epoch: SessionEpoch,
     /// What. It is kept in the state until it is acknowledged.
     pub reply: StoredReply,
+}
+
+/// The result of an admin command. It is not part of the state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum OrderOutcome {
+    /// [`Game::order`] returned this.
+    Done(Bytes),
+    /// It refused the command, which had no effect.
+    Refused(Refusal),
+    /// It panicked with this message, and the command had no effect.
+    Panicked(String),
+    /// An earlier entry had the same id, so the command did not run again.
+    Repeated,
 }
 
 /// A cut was taken: the world as it was right then.
@@ -145,6 +159,8 @@ pub struct Effects<G: Game> {
     pub replies: Vec<SessionReply>,
     /// Events to areas.
     pub area_events: Vec<AreaEvent>,
+    /// Ids and results of admin commands, in order.
+    pub orders: Vec<(u64, OrderOutcome)>,
     /// Answers to attaches, in order.
     pub attached: Vec<AttachAnswer>,
     /// Attaches that ended, in order.
@@ -178,6 +194,7 @@ impl<G: Game> Default for Effects<G> {
             own: Vec::new(),
             replies: Vec::new(),
             area_events: Vec::new(),
+            orders: Vec::new(),
             attached: Vec::new(),
             ended: Vec::new(),
             handed: Vec::new(),
@@ -204,6 +221,7 @@ impl<G: Game> Effects<G> {
         self.own.clear();
         self.replies.clear();
         self.area_events.clear();
+        self.orders.clear();
         self.attached.clear();
         self.ended.clear();
         self.handed.clear();

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_types::{CharacterId, EntityId, GroupId, limits};
 
+use crate::checkpoint::StoredState;
 use crate::component::Registry;
 use crate::context::Context;
 use crate::entity::Spawn;
@@ -196,6 +197,12 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// Fills a new world, once in its life.
     fn genesis(&self, _ctx: &mut Context<'_, Self>) {}
 
+    /// Decides whether these rules may take over a region that has other rules. It runs before the upgrade changes
+    /// anything, and the error is shown to the operator.
+    fn accepts(&self, _state: StoredState<'_>) -> Result<(), String> {
+        Ok(())
+    }
+
     /// These rules take over a world that had others until now, `from`: fills in what those did not know, once in the life of each region.
     /// Components have been read by then, see [`crate::Component::take`], the ground is this build's, and no character stands in a wall. A
     /// panic here is found before the world is touched, when a new build tries its rules on a copy of the state.
@@ -208,6 +215,10 @@ pub trait Game: Send + Sync + Sized + 'static {
 
     /// The entity of a character that enters for the first time. A place in a wall is moved to the nearest free one.
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn;
+
+    /// A player has signed in, which starts a new session. This runs before [`Game::entered`], and also if the
+    /// character was still in the world.
+    fn signed_in(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _account: &str) {}
 
     /// A character has entered.
     fn entered(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _entrance: Entrance) {}

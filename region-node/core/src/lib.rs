@@ -46,15 +46,15 @@ pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, Ite
 
 pub use crate::census::Census;
 pub use crate::channel::PostError;
-pub use crate::checkpoint::DecodeError;
+pub use crate::checkpoint::{DecodeError, StoredState};
 pub use crate::codec::{CodecError, Reader, Row, Writer};
-pub use crate::component::{Component, Registry};
-pub use crate::context::{AREA_EVENT_MAX_BYTES, Context, InventoryError, TellError};
+pub use crate::component::{Component, OnGhosts, Registry};
+pub use crate::context::{AREA_EVENT_MAX_BYTES, AREA_EVENTS_MAX, Context, InventoryError, Savepoint, TellError};
 pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD_LETTERS_MAX_BYTES, SKIPPED_MAX};
 pub use crate::deed::{Deed, DeedAnswer, DeedOutcome, Holder, ItemMove};
 pub use crate::doing::{Doing, Handler};
 pub use crate::effects::{
-    Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, SessionReply, TakenCut,
+    Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, OrderOutcome, SessionReply, TakenCut,
 };
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
@@ -73,7 +73,7 @@ pub use crate::session::{
 pub use crate::step::{ATTACHED_MAX, DWELL_MS, HYSTERESIS_M, SKIP_REASON_MAX_BYTES, skip_entry, skipped_by};
 pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
-pub use crate::timer::{Timer, TimerId};
+pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{RulesId, StateFacts, Untaken, asks_for_rules, order_rules, state_facts, try_rules};
 pub use crate::view::RegionView;
 pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};

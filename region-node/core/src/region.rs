@@ -7,7 +7,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use marchland_proto::records::OwnState;
-use marchland_proto::storage::{ChannelMessage, DeadLetter, Genesis, RegionEntry, SkippedEntry, region_entry};
+use marchland_proto::storage::{
+    ChannelMessage, DeadLetter, Genesis, Neighbour, RegionEntry, SkippedEntry, region_entry,
+};
 use marchland_types::{AttachNumber, CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, SessionEpoch, Tick};
 use prost::Message as _;
 
@@ -123,6 +125,8 @@ pub struct Region<G: Game> {
     pub(crate) ground: Option<Arc<G::Ground>>,
     pub(crate) world: World,
     pub(crate) outputs: Outputs,
+    /// Where the last handler asked for its command to be run again.
+    pub(crate) retry_in: Option<Neighbour>,
     /// Slots that walk in this tick; kept for its memory.
     pub(crate) walking: Vec<u32>,
     pub(crate) doing: Arc<Doing>,
@@ -170,6 +174,7 @@ impl<G: Game> Region<G> {
             ground,
             world: World::new(state),
             outputs: Outputs::default(),
+            retry_in: None,
             walking: Vec::new(),
             doing: Arc::default(),
             last_panic: None,

@@ -1,6 +1,6 @@
 //! Timers: the game's deadlines in region time, in the order in which they fall due.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use marchland_types::EntityId;
@@ -51,6 +51,8 @@ impl Row for Timer {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
     by_time: Arc<BTreeMap<TimerId, Timer>>,
+    /// An index of `by_time`.
+    by_entity: Arc<BTreeSet<(EntityId, TimerId)>>,
     sum: u64,
 }
 
@@ -66,9 +68,11 @@ impl Timers {
     }
 
     pub(crate) fn insert(&mut self, id: TimerId, timer: Timer) {
+        self.remove(id);
         self.sum = self.sum.wrapping_add(timer_hash(id, &timer));
-        if let Some(old) = Arc::make_mut(&mut self.by_time).insert(id, timer) {
-            self.sum = self.sum.wrapping_sub(timer_hash(id, &old));
+        Arc::make_mut(&mut self.by_time).insert(id, timer);
+        if let Some(entity) = timer.entity {
+            Arc::make_mut(&mut self.by_entity).insert((entity, id));
         }
     }
 
@@ -78,6 +82,9 @@ impl Timers {
         }
         let old = Arc::make_mut(&mut self.by_time).remove(&id)?;
         self.sum = self.sum.wrapping_sub(timer_hash(id, &old));
+        if let Some(entity) = old.entity {
+            Arc::make_mut(&mut self.by_entity).remove(&(entity, id));
+        }
         Some(old)
     }
 
@@ -102,8 +109,13 @@ impl Timers {
         self.by_time.iter()
     }
 
+    pub(crate) fn ids_of(&self, entity: EntityId) -> impl Iterator<Item = TimerId> {
+        let ids = self.by_entity.range((entity, TimerId { due_ms: 0, number: 0 })..);
+        ids.take_while(move |(owner, _)| *owner == entity).map(|(_, id)| *id)
+    }
+
     pub(crate) fn of(&self, entity: EntityId) -> Vec<(TimerId, Timer)> {
-        self.by_time.iter().filter(|(_, timer)| timer.entity == Some(entity)).map(|(id, timer)| (*id, *timer)).collect()
+        self.ids_of(entity).map(|id| (id, self.by_time[&id])).collect()
     }
 
     pub(crate) fn sum(&self) -> u64 {

@@ -16,7 +16,7 @@ use marchland_types::limits::TICK_MS;
 use marchland_types::{LogIndex, Tick};
 use prost::Message as _;
 
-use crate::checkpoint::DecodeError;
+use crate::checkpoint::{DecodeError, StoredState};
 use crate::codec::Writer;
 use crate::component::Registry;
 use crate::game::Game;
@@ -134,6 +134,7 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 }
 
 fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
+    game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {error}")))?;
     let own = RulesId::of(&**game);

@@ -9,15 +9,12 @@ mod cover;
 mod overlap;
 
 use marchland_proto::storage::Neighbour;
+pub use marchland_types::limits::NEIGHBOURS_WITHIN_M;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId};
 
 use self::buckets::Buckets;
 use self::cover::uncovered;
 use self::overlap::find_overlap;
-
-/// A region knows those whose ground is no farther from its own, in metres: further than an entity stays with its region, or is shown
-/// across a border.
-pub const NEIGHBOURS_WITHIN_M: f32 = 64.0;
 
 /// One region of a map.
 #[derive(Clone, Copy, Debug, PartialEq)]

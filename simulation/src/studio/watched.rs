@@ -7,7 +7,7 @@ use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order,
-    Refusal, Registry, RulesId, Spawn, Timer, World,
+    Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
 };
 
 use super::steady_time::SteadyTime;
@@ -83,6 +83,14 @@ impl<G: Game> Game for Watched<G> {
 
     fn redrawn(&self, ctx: &mut Context<'_, Self>, before: Option<[[f32; 2]; 2]>) {
         self.game.redrawn(&mut ctx.lend(), before);
+    }
+
+    fn accepts(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.game.accepts(state)
+    }
+
+    fn signed_in(&self, ctx: &mut Context<'_, Self>, who: EntityId, account: &str) {
+        self.game.signed_in(&mut ctx.lend(), who, account);
     }
 
     fn upgraded(&self, ctx: &mut Context<'_, Self>, from: RulesId) {

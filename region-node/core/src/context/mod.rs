@@ -1,17 +1,19 @@
 //! What a handler of the game may do. It reads the world through [`World`] and writes it through the methods here.
 
 mod inventory;
+mod savepoint;
 
 use std::ops::Deref;
 
 use bytes::Bytes;
 use marchland_proto::cluster;
 use marchland_proto::records::quantize;
-use marchland_proto::storage::GameMessage;
+use marchland_proto::storage::{GameMessage, Neighbour};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CellId, CharacterId, EntityId, GroupId, MoveNumber};
 
 pub use self::inventory::InventoryError;
+pub use self::savepoint::Savepoint;
 use crate::channel::{Body as MessageBody, PostError};
 use crate::component::Component;
 use crate::entity::{Audience, Body, Identity, Spawn};
@@ -20,10 +22,10 @@ use crate::ground::Ground;
 use crate::random::Pcg;
 use crate::session::REPLY_MAX_BYTES;
 use crate::timer::{TIMERS_MAX, Timer, TimerId};
-use crate::world::{World, audience_record};
+use crate::world::{AUTHORITY_MAX_M, Reach, World, audience_record};
 
 /// Events to areas that one handler may cause; more are dropped.
-const AREA_EVENTS_MAX: usize = 256;
+pub const AREA_EVENTS_MAX: usize = 256;
 /// Longest body of an event to an area, in bytes; more is cut off.
 pub const AREA_EVENT_MAX_BYTES: usize = 1024;
 
@@ -56,6 +58,8 @@ pub(crate) struct Outputs {
     pub(crate) events: Vec<(CharacterId, u32, Bytes)>,
     pub(crate) areas: Vec<AreaEvent>,
     pub(crate) posts: Vec<(GroupId, MessageBody)>,
+    /// See [`Context::retry_in`].
+    pub(crate) retry_in: Option<Neighbour>,
 }
 
 impl Outputs {
@@ -63,6 +67,7 @@ impl Outputs {
         self.events.clear();
         self.areas.clear();
         self.posts.clear();
+        self.retry_in = None;
     }
 }
 
@@ -151,6 +156,30 @@ impl<'a, G: Game> Context<'a, G> {
         })
     }
 
+    /// Like [`Context::teleport`], but to any place in the world: the entity is handed from region to region until it
+    /// reaches the one that owns the place. `teleport` stops 30 m outside this region.
+    #[must_use]
+    pub fn jump(&mut self, entity: EntityId, position: [f32; 3]) -> bool {
+        self.world.jumped.insert(entity);
+        self.teleport(entity, position)
+    }
+
+    /// Asks for the running command to be run again in a neighbouring region. The character is handed over, and its
+    /// edge sends the command there. The handler must return `Ok`; what it wrote stays. If the handoff fails, the
+    /// command is refused with the body that the handler returned.
+    ///
+    /// Returns false if the border is closed, or if the character is too far from that region.
+    #[must_use]
+    pub fn retry_in(&mut self, who: EntityId, group: GroupId) -> bool {
+        let neighbour = self.world.state.map.iter().find(|neighbour| neighbour.group == group.0).copied();
+        let position = self.world.own(who).map(|view| view.body.position);
+        self.outputs.retry_in = neighbour.filter(|to| {
+            let reach = Reach(Some([[to.min_x, to.min_z], [to.max_x, to.max_z]]));
+            position.is_some_and(|at| reach.outside_by(at) <= AUTHORITY_MAX_M) && self.world.is_open(group)
+        });
+        self.outputs.retry_in.is_some()
+    }
+
     /// Moves an entity over the ground by (east, south) metres within this tick: it stops at walls and slides along them.
     pub fn walk(&mut self, entity: EntityId, by: [f32; 2]) -> bool {
         self.step(entity, by, |from, to| {
@@ -236,6 +265,16 @@ impl<'a, G: Game> Context<'a, G> {
         Some(result)
     }
 
+    /// A component, to be changed in place; `None` when the entity has none.
+    pub fn get_mut<C: Component>(&mut self, entity: EntityId) -> Option<&mut C> {
+        self.world.component_mut(self.world.slot_of(entity)?)
+    }
+
+    /// A resource, to be changed in place; `None` when it is not in the game's registry.
+    pub fn resource_mut<R: Component>(&mut self, initial: impl FnOnce() -> R) -> Option<&mut R> {
+        self.world.resource_mut(initial)
+    }
+
     // ---- time ------------------------------------------------------------------------------------------------------
 
     /// Starts a timer that runs down after `delay_ms`, in a later tick. `None` when there are too many, or its entity is not
@@ -274,9 +313,15 @@ impl<'a, G: Game> Context<'a, G> {
         Ok(())
     }
 
+    /// Whether the handler may announce another event. See [`AREA_EVENTS_MAX`].
+    #[must_use]
+    pub fn can_announce(&self) -> bool {
+        self.outputs.areas.len() < AREA_EVENTS_MAX
+    }
+
     /// Tells everyone near a place something, best effort.
     pub fn announce(&mut self, position: [f32; 3], kind: u32, body: impl Into<Bytes>, audience: &Audience) {
-        if self.outputs.areas.len() >= AREA_EVENTS_MAX {
+        if !self.can_announce() {
             return;
         }
         let mut body = body.into();

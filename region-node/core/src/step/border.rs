@@ -18,10 +18,10 @@ use marchland_types::{EntityId, GroupId, planted};
 use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::Game;
-use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, is_lively};
+use crate::ghost::{self, GHOST_BAND_M, GHOSTS_MAX, is_lively};
 use crate::region::Region;
 use crate::step::presence::free_place;
-use crate::world::{AUTHORITY_MAX_M, EntityView};
+use crate::world::{AUTHORITY_MAX_M, EntityView, World};
 
 /// How far beyond the border an entity hands off, in metres.
 pub const HYSTERESIS_M: f32 = 4.0;
@@ -31,6 +31,13 @@ pub const DWELL_MS: u64 = 1_000;
 const HANDOFFS_PER_TICK_MAX: usize = 128;
 /// Messages that wait for a neighbour when its border closes: the rest of the channel is for what is no handoff.
 const BORDER_MESSAGES_MAX: usize = CHANNEL_MESSAGES_MAX * 3 / 4;
+
+impl World {
+    /// Whether entities may go to a neighbour: it was heard recently, and it accepts what is posted to it.
+    pub(crate) fn is_open(&self, to: GroupId) -> bool {
+        self.state.borders.ghosts.is_heard(to, self.now_ms()) && self.state.channels.waiting(to) < BORDER_MESSAGES_MAX
+    }
+}
 
 impl<G: Game> Region<G> {
     /// Takes what a neighbour shows. Whoever is none is not looked at: one may know already that a border has moved, and this region not yet.
@@ -45,10 +52,10 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Whether entities may go to a neighbour: it has an owner, as far as was heard, and takes what is posted to it.
-    fn is_open(&self, to: GroupId) -> bool {
-        let borders = &self.world.state.borders;
-        borders.ghosts.is_heard(to, self.world.now_ms()) && self.world.state.channels.waiting(to) < BORDER_MESSAGES_MAX
+    /// Hands a character over for [`crate::Context::retry_in`], unless the game keeps it here.
+    pub(crate) fn hand_off_on_request(&mut self, slot: u32, to: &Neighbour, effects: &mut Effects<G>) -> bool {
+        let may_go = self.world.at_slot(slot).is_some_and(|view| !self.is_held(view.identity.entity));
+        may_go && self.hand_off(slot, to, effects)
     }
 
     /// Hands off whoever has gone far enough.
@@ -77,11 +84,11 @@ impl<G: Game> Region<G> {
                 continue;
             }
             let to = self.ground_of(position).or_else(|| self.way_to(position).filter(|_| has_to));
-            let to = to.filter(|to| self.is_open(GroupId(to.group)));
+            let to = to.filter(|to| self.world.is_open(GroupId(to.group)));
             let gone = left > 0 && to.is_some_and(|to| self.hand_off(slot, &to, effects));
             if gone {
                 left -= 1;
-            } else if has_to {
+            } else if has_to && !self.world.jumped.contains(&entity) {
                 self.hold_back(slot);
             }
         }
@@ -116,10 +123,13 @@ impl<G: Game> Region<G> {
     }
 
     fn is_free_to_go(&self, entity: EntityId) -> bool {
-        let dwells = self.world.state.borders.entered.contains_key(&entity);
+        !self.world.state.borders.entered.contains_key(&entity) && !self.is_held(entity)
+    }
+
+    fn is_held(&self, entity: EntityId) -> bool {
         let carrier = self.game.carrier(&self.world, entity);
         let carried = carrier.is_some_and(|carrier| carrier != entity && self.world.slot_of(carrier).is_some());
-        !dwells && !carried && self.game.may_cross(&self.world, entity)
+        carried || !self.game.may_cross(&self.world, entity)
     }
 
     /// The neighbour whose ground holds a place.
@@ -180,13 +190,7 @@ impl<G: Game> Region<G> {
         found.sort_unstable_by_key(|view| view.identity.entity);
         let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
         let lively = found.iter().any(|view| is_lively(view.identity, view.body) || comes(view));
-        let mut out = crate::codec::Writer::new();
-        found.iter().take(GHOSTS_MAX).for_each(|view| Ghost::put(view.identity, view.body, &mut out));
-        Some(GhostBatch {
-            from_group: self.world.group().0,
-            tick: self.tick().0,
-            ghosts: out.into_vec().into(),
-            lively,
-        })
+        let ghosts = ghost::pack(&found[..found.len().min(GHOSTS_MAX)], &self.world.state.components);
+        Some(GhostBatch { from_group: self.world.group().0, tick: self.tick().0, ghosts, lively })
     }
 }

@@ -74,6 +74,7 @@ impl<G: Game> Region<G> {
             let reply = session.push(CommandSeq(0), code, body).clone();
             effects.replies.push(SessionReply { character, epoch: session.epoch, reply });
         }
+        self.retry_in = outputs.retry_in;
         effects.area_events.append(&mut outputs.areas);
         for (to, body) in outputs.posts.drain(..) {
             self.post(to, body);

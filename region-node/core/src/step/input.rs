@@ -29,6 +29,10 @@ impl<G: Game> Region<G> {
                 self.end_attach(slot, code, effects);
                 return;
             }
+            if self.world.at_slot(slot).is_none() {
+                // The character took its command to another region, where the edge sends the rest too.
+                return;
+            }
         }
     }
 
@@ -88,9 +92,18 @@ impl<G: Game> Region<G> {
                 if !session.has_room_for_reply() {
                     return Err(Code::TooMany);
                 }
-                let character = session.character;
+                let (character, previous) = (session.character, mover.applied_seq);
                 self.pass(slot, expected);
-                let (code, body) = self.act(slot, Action { code: action.code, body: &action.body }, effects);
+                self.retry_in = None;
+                let (mut code, body) = self.act(slot, Action { code: action.code, body: &action.body }, effects);
+                if let Some(to) = self.retry_in.take() {
+                    self.pass(slot, previous);
+                    if self.hand_off_on_request(slot, &to, effects) {
+                        return Ok(());
+                    }
+                    self.pass(slot, expected);
+                    code = Code::Refused as u32;
+                }
                 self.note_answer(character, expected, code, &body);
                 self.reply(slot, expected, code, body, effects);
             }

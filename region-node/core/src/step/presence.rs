@@ -31,6 +31,7 @@ pub(crate) struct FreshSession {
     epoch: SessionEpoch,
     secret_hash: Bytes,
     name: String,
+    account: String,
 }
 
 impl<G: Game> Region<G> {
@@ -68,7 +69,8 @@ impl<G: Game> Region<G> {
             self.keep_carried(admit);
             return;
         }
-        let fresh = FreshSession { epoch, secret_hash: admit.secret_hash.clone(), name: admit.name.clone() };
+        let (secret_hash, name, account) = (admit.secret_hash.clone(), admit.name.clone(), admit.account.clone());
+        let fresh = FreshSession { epoch, secret_hash, name, account };
         let dormant = self.world.state.dormants.get(character).map(|dormant| dormant.record.clone());
         let entered = match dormant.as_deref().or((!admit.carried.is_empty()).then_some(&admit.carried)) {
             None => self.enter(character, fresh, MoveNumber(admit.move_number), effects),
@@ -154,6 +156,12 @@ impl<G: Game> Region<G> {
         let mover = Mover { credit_tick: self.world.tick(), ..Mover::default() };
         self.world.put_mover(slot, Some(mover));
         self.note_location(slot, true);
+        let character = CharacterId(admit.character);
+        let _ = self.handle(effects, Handler::Enter(character), |game, ctx| {
+            let who = ctx.entity_of(character).ok_or(())?;
+            game.signed_in(ctx, who, &admit.account);
+            Ok::<_, ()>(())
+        });
     }
 
     /// A newer session of the character lives elsewhere.
@@ -193,6 +201,7 @@ impl<G: Game> Region<G> {
                 Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()),
                 Mover::default(),
             );
+            game.signed_in(ctx, entity, &fresh.account);
             game.entered(ctx, entity, Entrance::First);
             Ok::<_, ()>(slot)
         });
@@ -220,13 +229,16 @@ impl<G: Game> Region<G> {
             let discontinuity = view.body.discontinuity.wrapping_add(1);
             let body = Body { position, velocity: [0.0; 3], discontinuity, ..*view.body };
             ctx.world.put_body(slot, Some(body));
-            let (session, mover) = match fresh {
+            let (session, mover) = match &fresh {
                 Some(fresh) => {
-                    (Session::new(character, fresh.epoch, fresh.secret_hash, ctx.now_ms()), Mover::default())
+                    (Session::new(character, fresh.epoch, fresh.secret_hash.clone(), ctx.now_ms()), Mover::default())
                 }
                 None => record.session.ok_or(())?,
             };
             begin_session(ctx, slot, session, mover);
+            if let Some(fresh) = &fresh {
+                game.signed_in(ctx, entity, &fresh.account);
+            }
             game.entered(ctx, entity, Entrance::Return);
             Ok(slot)
         });

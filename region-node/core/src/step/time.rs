@@ -43,6 +43,7 @@ impl<G: Game> Region<G> {
         let leap_ms = leap_ms.min(proposed_ms.saturating_sub(self.world.state.core.now_ms).saturating_sub(1));
         // What is stored is shifted by signed numbers; no clock is off by 292 million years.
         let Some(later_ms) = i64::try_from(leap_ms).ok().filter(|later_ms| *later_ms > 0) else { return };
+        self.world.leapt = true;
         let state = &mut self.world.state;
         state.core.now_ms = state.core.now_ms.saturating_add(leap_ms);
         state.timers.shift(leap_ms);

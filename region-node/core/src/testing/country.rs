@@ -1,34 +1,74 @@
 //! Several regions of one world with the channels between them, tick by tick: what borders do, without a cluster.
 //!
 //! Messages, acknowledgements and ghosts take one tick. A region can be taken out of service: it takes part in nothing
-//! until it comes back, as one whose group has no majority. Every region is checked after every tick, and so is that
-//! nobody is in two places.
+//! until it comes back, as one whose group has no majority. As on a server, a region knows only the regions near it.
+//! After every tick, each region's invariants are checked, and that no entity is in two regions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, Neighbour, RegionEntry, SessionInputs,
+    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, Neighbour, RegionEntry, SessionInputs, Sleep,
     StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry, stored_input,
 };
-use marchland_types::limits::TICK_MS;
+use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
 use prost::Message as _;
 
 use super::script::{BEGIN_MS, WORLD};
+use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::{ENTRY_FORMAT, Region};
+use crate::upgrade::{RulesId, Untaken, order_rules, try_rules};
+
+/// Entries between two restores of a second replica.
+const RESTORE_EVERY: u64 = 64;
 
 /// One of the regions.
 struct Part<G: Game> {
     region: Region<G>,
+    /// See [`Country::add_replicas`].
+    replica: Option<Region<G>>,
     index: u64,
     told: u64,
     next: TickEntry,
     /// No owner: it stands still.
     stopped: bool,
+}
+
+impl<G: Game> Part<G> {
+    fn apply(&mut self, entry: &[u8]) -> Effects<G> {
+        self.index += 1;
+        let index = LogIndex(self.index);
+        let effects = self.region.apply(index, entry).unwrap_or_else(|fault| panic!("{fault}"));
+        if let Some(replica) = &mut self.replica {
+            let theirs = replica.apply(index, entry).unwrap_or_else(|fault| panic!("on a second replica: {fault}"));
+            let same = super::compare(index, &self.region, replica).and_then(|()| {
+                super::same_effects(&effects, &theirs).then_some(()).ok_or(super::Difference::Effects { index })
+            });
+            same.unwrap_or_else(|difference| panic!("the rules are not deterministic: {difference}"));
+            if self.index.is_multiple_of(RESTORE_EVERY) {
+                *replica = restored(replica);
+            }
+        }
+        effects
+    }
+}
+
+fn restored<G: Game>(region: &Region<G>) -> Region<G> {
+    let copy = Region::decode(region.game().clone(), &region.view().encode());
+    let copy = copy.unwrap_or_else(|error| panic!("the state cannot be restored: {error}"));
+    assert_eq!(copy.state_hash(), region.state_hash(), "a restored region is the same");
+    copy
+}
+
+/// Whether a server tells one region about the other.
+fn are_neighbours(a: &Neighbour, b: &Neighbour) -> bool {
+    let gap_x = (a.min_x - b.max_x).max(b.min_x - a.max_x).max(0.0);
+    let gap_z = (a.min_z - b.max_z).max(b.min_z - a.max_z).max(0.0);
+    gap_x * gap_x + gap_z * gap_z <= NEIGHBOURS_WITHIN_M * NEIGHBOURS_WITHIN_M
 }
 
 /// A character's numbers.
@@ -55,13 +95,22 @@ impl<G: Game> Country<G> {
     /// # Panics
     /// When the game cannot make a region of them.
     pub fn new(game: G, parameters: &[u8], columns: u32, rows: u32, side_m: f32) -> Self {
-        let game = Arc::new(game);
+        Self::with_cells(Arc::new(game), parameters, [columns, rows], [0.0; 2], [side_m; 2])
+    }
+
+    /// The same with regions of any `size` (east, south), the first of which starts at `origin`.
+    ///
+    /// # Panics
+    /// When the game cannot make a region of them.
+    pub fn with_cells(game: Arc<G>, parameters: &[u8], grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Self {
+        let [columns, rows] = grid;
+        let corner = |column: u32, row: u32| (origin[0] + column as f32 * size[0], origin[1] + row as f32 * size[1]);
         let mut map = Vec::new();
         for (row, column) in (0..rows).flat_map(|row| (0..columns).map(move |column| (row, column))) {
             let region = RegionId(row * columns + column + 1);
-            let (min_x, min_z) = (column as f32 * side_m, row as f32 * side_m);
+            let ((min_x, min_z), (max_x, max_z)) = (corner(column, row), corner(column + 1, row + 1));
             let group = GroupId::region(WORLD, region).0;
-            map.push(Neighbour { region: region.0, group, min_x, min_z, max_x: min_x + side_m, max_z: min_z + side_m });
+            map.push(Neighbour { region: region.0, group, min_x, min_z, max_x, max_z });
         }
         let mut country = Self {
             parts: BTreeMap::new(),
@@ -74,11 +123,13 @@ impl<G: Game> Country<G> {
         for number in 1..=columns * rows {
             let mut part = Part {
                 region: Region::new(country.game.clone()),
-                index: 1,
+                replica: None,
+                index: 0,
                 told: 0,
                 next: TickEntry::default(),
                 stopped: false,
             };
+            let own = country.map[number as usize - 1];
             let genesis = Genesis {
                 world: WORLD.0,
                 region: number,
@@ -86,11 +137,11 @@ impl<G: Game> Country<G> {
                 rules_version: country.game.rules_version(),
                 content_hash: country.game.content_hash(),
                 parameters: Bytes::copy_from_slice(parameters),
-                map: country.map.clone(),
+                map: country.map.iter().filter(|other| are_neighbours(&own, other)).copied().collect(),
                 map_epoch: 1,
                 vaults: 0,
             };
-            part.region.apply(LogIndex(1), &entry(region_entry::Body::Genesis(genesis))).expect("a genesis");
+            part.apply(&entry(region_entry::Body::Genesis(genesis)));
             country.parts.insert(RegionId(number), part);
         }
         country
@@ -117,10 +168,50 @@ impl<G: Game> Country<G> {
     /// When it cannot be.
     pub fn restore(&mut self, number: u32) {
         let part = self.parts.get_mut(&RegionId(number)).expect("a region");
-        let bytes = part.region.view().encode();
-        let restored = Region::decode(self.game.clone(), &bytes).expect("a state");
-        assert_eq!(restored.state_hash(), part.region.state_hash(), "a restored region is the same");
-        part.region = restored;
+        part.region = restored(&part.region);
+    }
+
+    /// Gives every region a second replica, which is often restored from a checkpoint. From then on a tick panics
+    /// if the two differ, and names the part of the state in which they do.
+    pub fn add_replicas(&mut self) {
+        self.parts.values_mut().for_each(|part| part.replica = Some(restored(&part.region)));
+    }
+
+    /// Upgrades every region to other rules, as an operator would.
+    ///
+    /// # Errors
+    /// The rules cannot take over a region. Nothing has changed then.
+    pub fn upgrade(&mut self, game: Arc<G>) -> Result<(), Untaken> {
+        for part in self.parts.values() {
+            try_rules(&game, &part.region.view().encode())?;
+        }
+        for part in self.parts.values_mut() {
+            part.apply(&order_rules(RulesId::of(&*game), false));
+            let state = part.region.view().encode();
+            let load = || Region::decode(game.clone(), &state).map_err(|error| Untaken(error.to_string()));
+            part.region = load()?;
+            part.replica = part.replica.as_ref().map(|_| load()).transpose()?;
+            part.apply(&order_rules(RulesId::of(&*game), true));
+        }
+        self.game = game;
+        Ok(())
+    }
+
+    /// Lets every region sleep until one tick before `wake_at_ms`. No region may have players or an earlier timer.
+    pub fn sleep(&mut self, wake_at_ms: u64) {
+        let sleep = entry(region_entry::Body::Sleep(Sleep { now_ms: self.now_ms, wake_at_ms }));
+        self.parts.values_mut().for_each(|part| drop(part.apply(&sleep)));
+        self.now_ms = self.now_ms.max(wake_at_ms.saturating_sub(TICK_MS));
+    }
+
+    /// The last handler that panicked in any region, and its message; once.
+    pub fn take_last_panic(&mut self) -> Option<(Handler, String)> {
+        self.parts.values_mut().find_map(|part| part.region.take_last_panic())
+    }
+
+    /// The time of the last tick, in milliseconds since 1970.
+    pub fn now_ms(&self) -> u64 {
+        self.now_ms
     }
 
     /// For whatever has no method here: the coming tick of a region.
@@ -139,12 +230,12 @@ impl<G: Game> Country<G> {
         part.next.messages.push(ChannelMessage { from_group, seq: part.told, cut: 0, map_epoch: 1, body: Some(body) });
     }
 
-    /// From here on everybody is shown by this map; a region goes by it when it is told so.
+    /// Replaces the map of the whole world. A region uses it once it is told.
     pub fn draw_map(&mut self, map: Vec<Neighbour>) {
         self.map = map;
     }
 
-    /// The map by which everybody is shown.
+    /// The map of the whole world.
     pub fn map(&self) -> &[Neighbour] {
         &self.map
     }
@@ -219,10 +310,8 @@ impl<G: Game> Country<G> {
         for (number, part) in self.parts.iter_mut().filter(|(_, part)| !part.stopped) {
             let mut tick = std::mem::take(&mut part.next);
             tick.now_ms = self.now_ms;
-            part.index += 1;
-            let effects = part.region.apply(LogIndex(part.index), &entry(region_entry::Body::Tick(tick)));
-            self.effects.insert(*number, effects.expect("a tick"));
-            part.region.check().expect("a state that can be");
+            self.effects.insert(*number, part.apply(&entry(region_entry::Body::Tick(tick))));
+            part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
         }
         self.deliver();
         self.show();
@@ -258,7 +347,9 @@ impl<G: Game> Country<G> {
                     self.ack(number, to, last);
                     continue;
                 }
-                let Some(receiver) = self.parts.get_mut(&RegionId(to.serial())) else { continue };
+                let Some(receiver) = self.parts.get_mut(&RegionId(to.serial())) else {
+                    panic!("region {number} posted to {to}, which does not exist; a server would retry forever");
+                };
                 let taken = receiver.region.taken_from(from);
                 let waits: BTreeSet<(u64, u64)> =
                     receiver.next.messages.iter().map(|m| (m.from_group, m.seq)).collect();
@@ -281,7 +372,7 @@ impl<G: Game> Country<G> {
         for (number, part) in
             self.parts.iter().filter(|(_, part)| !part.stopped && part.region.tick().0.is_multiple_of(2))
         {
-            for neighbour in self.map.iter().filter(|neighbour| neighbour.region != number.0) {
+            for neighbour in part.region.world().map().1.iter().filter(|neighbour| neighbour.region != number.0) {
                 shown.extend(part.region.ghosts_for(neighbour).map(|batch| (RegionId(neighbour.region), batch)));
             }
         }

@@ -3,6 +3,7 @@
 //! Nothing outside this folder writes the state but through `write`, which keeps the indexes, the hashes, the changes
 //! of the tick and the journal of a running handler in step with it.
 
+mod components;
 pub(crate) mod core;
 mod index;
 mod moved;
@@ -18,7 +19,7 @@ use marchland_proto::cluster;
 use marchland_proto::records::{OwnState, quantize};
 use marchland_proto::storage::Neighbour;
 use marchland_types::{
-    CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId,
+    CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId,
 };
 
 use self::core::Core;
@@ -30,11 +31,11 @@ pub(crate) use self::reach::Reach;
 use self::state::State;
 pub(crate) use self::write::{Undo, within_reach};
 use crate::codec::Writer;
-use crate::component::Component;
 use crate::entity::{Body, Identity};
 use crate::inventory::{Item, Ledger};
 use crate::session::{Mover, Session};
 use crate::stub::Stub;
+use crate::timer::{Timer, TimerId};
 
 /// The slot of every ghost: none.
 pub const GHOST_SLOT: u32 = u32::MAX;
@@ -60,6 +61,10 @@ pub struct World {
     pub(crate) map_changed: bool,
     /// Region time that passed with the tick that runs. Set before any rule runs, so it is no part of the state.
     pub(crate) passed_ms: u64,
+    /// Whether region time leapt before the running tick. Like `jumped`, it lasts for one entry.
+    pub(crate) leapt: bool,
+    /// Entities that [`crate::Context::jump`] moved in the running entry.
+    pub(crate) jumped: BTreeSet<EntityId>,
     pub(crate) scratch: Writer,
 }
 
@@ -138,6 +143,8 @@ impl World {
             channels_changed: true,
             map_changed: true,
             passed_ms: 0,
+            leapt: false,
+            jumped: BTreeSet::new(),
             scratch: Writer::new(),
         };
         for (slot, identity) in world.state.identities.iter() {
@@ -376,24 +383,28 @@ impl World {
         self.entity(entity)?.identity.character
     }
 
-    /// A component of an entity.
+    /// Whether region time leapt just before this tick, because the world was down. Timers were postponed by the leap.
     #[must_use]
-    pub fn get<C: Component>(&self, entity: EntityId) -> Option<&C> {
-        self.state.components.typed::<C>()?.get(self.slot_of(entity)?).map(|row| &row.0)
+    pub fn has_leapt(&self) -> bool {
+        self.leapt
     }
 
-    /// All entities that have a component, by slot.
-    pub fn with<C: Component>(&self) -> impl Iterator<Item = (EntityId, &C)> {
-        self.state.components.typed::<C>().into_iter().flat_map(|table| {
-            table.iter().filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0)))
-        })
+    /// An entity's timers, in the order in which they are due.
+    #[must_use]
+    pub fn timers_of(&self, entity: EntityId) -> Vec<(TimerId, Timer)> {
+        self.state.timers.of(entity)
     }
 
-    /// All entities that have a component which is wanted, by slot. The others cost a look at their component and no more.
-    pub fn with_wanted<C: Component>(&self, wanted: impl Fn(&C) -> bool) -> impl Iterator<Item = (EntityId, &C)> {
-        let rows = self.state.components.typed::<C>().into_iter().flat_map(|table| table.iter());
-        let wanted = rows.filter(move |(_, row)| wanted(&row.0));
-        wanted.filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0)))
+    /// How many timers an entity has.
+    #[must_use]
+    pub fn timer_count(&self, entity: EntityId) -> usize {
+        self.state.timers.ids_of(entity).count()
+    }
+
+    /// The number of a character's running command, or else of its last input.
+    #[must_use]
+    pub fn command_seq(&self, entity: EntityId) -> Option<CommandSeq> {
+        Some(self.state.movers.get(self.slot_of(entity)?)?.applied_seq)
     }
 
     /// What an entity holds, in the order in which it was acquired.

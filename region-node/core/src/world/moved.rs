@@ -28,6 +28,7 @@ impl World {
                 | Undo::Mover(..)
                 | Undo::Session(..)
                 | Undo::Component(..)
+                | Undo::Resource(..)
                 | Undo::TimerStarted(_)
                 | Undo::TimerStopped(..)
                 | Undo::Stream(..) => {}

@@ -181,7 +181,7 @@ impl State {
         self.movers.settle(scratch);
         self.sessions.settle(scratch);
         self.inventories.settle(scratch);
-        for column in self.components.columns.values_mut() {
+        for column in self.components.columns.values_mut().chain(self.components.resources.values_mut()) {
             column.settle(scratch);
         }
         if std::mem::take(&mut self.slots.changed) {
@@ -247,7 +247,7 @@ impl State {
             ("dormant characters", pick(self.dormants.sum(), &|| self.dormants.full_sum())),
             ("borders", pick(self.borders.sum(), &|| self.borders.full_sum())),
         ];
-        for column in self.components.columns.values() {
+        for column in self.components.columns.values().chain(self.components.resources.values()) {
             hashes.push((column.name(), pick(column.sum(), &|| column.full_sum())));
         }
         hashes

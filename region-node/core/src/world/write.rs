@@ -7,7 +7,7 @@ use marchland_types::{CellId, CharacterId, EntityId, ItemId, MoveNumber};
 
 use super::slots::SlotChange;
 use super::{World, cell_of};
-use crate::component::{Cell, Component, OldRow};
+use crate::component::{Cell, Component, OldRow, RESOURCE_SLOT};
 use crate::entity::{AUDIENCE_MAX, Body, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 use crate::inventory::Inventory;
 use crate::random::Pcg;
@@ -23,6 +23,7 @@ pub(crate) enum Undo {
     Session(u32, Option<Session>),
     Inventory(u32, Option<Inventory>),
     Component(u32, u32, OldRow),
+    Resource(u32, OldRow),
     TimerStarted(TimerId),
     TimerStopped(TimerId, Timer),
     Stream(u32, Option<Pcg>),
@@ -42,7 +43,25 @@ impl World {
 
     /// Ends a handler that panicked: nothing of it remains.
     pub(crate) fn roll_back(&mut self) {
-        for undo in self.journal.take().into_iter().flatten().rev() {
+        let journal = self.journal.take();
+        self.undo(journal.into_iter().flatten());
+        self.state.core.clone_from(&self.core_before);
+    }
+
+    /// How many writes the running handler has made.
+    pub(crate) fn journal_len(&self) -> usize {
+        self.journal.as_ref().map_or(0, Vec::len)
+    }
+
+    /// Undoes all but the first `kept` writes of the running handler. The caller restores the counters.
+    pub(crate) fn roll_back_to(&mut self, kept: usize) {
+        let Some(mut journal) = self.journal.take() else { return };
+        self.undo(journal.drain(kept.min(journal.len())..));
+        self.journal = Some(journal);
+    }
+
+    fn undo(&mut self, writes: impl DoubleEndedIterator<Item = Undo>) {
+        for undo in writes.rev() {
             match undo {
                 Undo::Slot(change) => self.state.slots.undo(change),
                 Undo::Identity(slot, old) => {
@@ -61,6 +80,7 @@ impl World {
                     self.put_inventory(slot, old);
                 }
                 Undo::Component(tag, slot, old) => self.state.components.column(tag).restore(slot, old),
+                Undo::Resource(tag, old) => self.state.components.resource_column(tag).restore(RESOURCE_SLOT, old),
                 Undo::TimerStarted(id) => {
                     self.state.timers.remove(id);
                 }
@@ -73,7 +93,6 @@ impl World {
                 }
             }
         }
-        self.state.core.clone_from(&self.core_before);
     }
 
     fn note(&mut self, undo: impl FnOnce() -> Undo) {
@@ -187,6 +206,24 @@ impl World {
         };
         let old = table.replace(slot, component.map(Cell));
         self.note(|| Undo::Component(C::TAG, slot, old.map(|old| Box::new(old) as _)));
+    }
+
+    pub(crate) fn component_mut<C: Component>(&mut self, slot: u32) -> Option<&mut C> {
+        let row = self.state.components.typed_mut::<C>()?.get_mut(slot)?;
+        if let Some(journal) = &mut self.journal {
+            journal.push(Undo::Component(C::TAG, slot, Some(Box::new(row.clone()))));
+        }
+        Some(&mut row.0)
+    }
+
+    pub(crate) fn resource_mut<R: Component>(&mut self, initial: impl FnOnce() -> R) -> Option<&mut R> {
+        let table = self.state.components.resource_mut::<R>()?;
+        let row = table.get(RESOURCE_SLOT).cloned().unwrap_or_else(|| Cell(initial()));
+        let old = table.replace(RESOURCE_SLOT, Some(row));
+        if let Some(journal) = &mut self.journal {
+            journal.push(Undo::Resource(R::TAG, old.map(|old| Box::new(old) as _)));
+        }
+        table.get_mut(RESOURCE_SLOT).map(|row| &mut row.0)
     }
 
     pub(crate) fn put_timer(&mut self, id: TimerId, timer: Option<Timer>) -> bool {
@@ -312,6 +349,8 @@ impl World {
         self.state.slots.rested();
         self.bodies_before.clear();
         self.identities_before.clear();
+        self.jumped.clear();
+        self.leapt = false;
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
     }

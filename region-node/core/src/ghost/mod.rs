@@ -3,6 +3,11 @@
 //! Ghosts come at 10 Hz as inputs of ticks, so that every replica sees the same. The newest batch of a neighbour
 //! replaces the one before; one that is silent for [`NEIGHBOUR_SILENT_MS`] shows nothing any more, and nothing is
 //! handed to it.
+//!
+//! A batch is a list of ghosts of a fixed size. If the game shows components on ghosts, the batch starts with
+//! [`DETAILED`], and each ghost is followed by its [`Details`].
+
+mod details;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,9 +15,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_types::{CharacterId, EntityId, GroupId, MoveNumber};
 
+use self::details::Details;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
+use crate::component::Registry;
 use crate::entity::{Body, Identity};
 use crate::hash::{hash, mix};
+use crate::world::EntityView;
 
 /// How far from a neighbour's ground an entity is shown to it, in metres.
 pub const GHOST_BAND_M: f32 = 40.0;
@@ -23,6 +31,30 @@ pub const GHOSTS_MAX: usize = 4_096;
 /// Bytes of one ghost, packed.
 const GHOST_BYTES: usize = 8 + 4 + 8 + 8 + 12 + 12 + 1 + 2 + 4;
 
+/// Starts a batch with details. A plain batch starts with an entity id, which is never 0.
+const DETAILED: [u8; 8] = [0; 8];
+/// Once a batch has this size, further ghosts show which components they have but not the values. The batches of all
+/// neighbours must fit into one log entry.
+const VALUES_MAX_BYTES: usize = 512 * 1024;
+
+/// Encodes a batch. `entities` must be in the order of their ids.
+pub(crate) fn pack(entities: &[EntityView<'_>], components: &Registry) -> Bytes {
+    let mut out = Writer::new();
+    let detailed = !components.on_ghosts.is_empty() && !entities.is_empty();
+    if detailed {
+        out.as_mut_vec().extend_from_slice(&DETAILED);
+    }
+    for view in entities {
+        Ghost::put(view.identity, view.body, &mut out);
+        if detailed {
+            let with_values = out.as_slice().len() < VALUES_MAX_BYTES;
+            out.bytes(view.identity.name.as_bytes());
+            out.nested(|out| Details::put(components, view.slot, with_values, out));
+        }
+    }
+    out.into_vec().into()
+}
+
 /// Whether an entity near a border is a reason for the region beyond it to be awake: things that only stand there are none.
 pub(crate) fn is_lively(identity: &Identity, body: &Body) -> bool {
     identity.character.is_some() || body.velocity != [0.0; 3]
@@ -31,7 +63,7 @@ pub(crate) fn is_lively(identity: &Identity, body: &Body) -> bool {
 /// An entity of a neighbour.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ghost {
-    /// What it is; without name, look and audience.
+    /// What it is, without look and audience. It has a name only if the game shows components on ghosts.
     pub identity: Identity,
     /// Where it was when its region showed it.
     pub body: Body,
@@ -62,7 +94,7 @@ impl Ghost {
 }
 
 /// What one neighbour showed last.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub(crate) struct Shown {
     /// Its tick.
     pub(crate) tick: u64,
@@ -70,6 +102,10 @@ pub(crate) struct Shown {
     pub(crate) heard_ms: u64,
     /// By entity.
     pub(crate) ghosts: Arc<[Ghost]>,
+    /// One for each ghost, or none at all.
+    details: Arc<[Details]>,
+    /// The batch as it came.
+    bytes: Bytes,
     /// The rectangle that holds them: least and greatest (east, south). Not state, but made from it.
     low: [f32; 2],
     high: [f32; 2],
@@ -77,7 +113,7 @@ pub(crate) struct Shown {
 }
 
 impl Shown {
-    fn new(tick: u64, heard_ms: u64, ghosts: Vec<Ghost>, sum: u64) -> Self {
+    fn new(tick: u64, heard_ms: u64, ghosts: Vec<Ghost>, details: Vec<Details>, bytes: Bytes) -> Self {
         let (mut low, mut high) = ([f32::MAX; 2], [f32::MIN; 2]);
         for ghost in &ghosts {
             for (axis, at) in [ghost.body.position[0], ghost.body.position[2]].into_iter().enumerate() {
@@ -85,22 +121,29 @@ impl Shown {
                 high[axis] = high[axis].max(at);
             }
         }
-        Self { tick, heard_ms, ghosts: ghosts.into(), low, high, sum }
+        Self { tick, heard_ms, ghosts: ghosts.into(), details: details.into(), low, high, sum: hash(20, &bytes), bytes }
     }
 
     fn read(tick: u64, heard_ms: u64, bytes: &[u8]) -> Result<Self, CodecError> {
-        if !bytes.len().is_multiple_of(GHOST_BYTES) || bytes.len() / GHOST_BYTES > GHOSTS_MAX {
-            return Err(CodecError::Invalid("ghosts that are cut short, or too many"));
-        }
-        let mut input = Reader::new(bytes);
-        let mut ghosts = Vec::with_capacity(bytes.len() / GHOST_BYTES);
+        let bytes = Bytes::copy_from_slice(bytes);
+        let detailed = bytes.strip_prefix(&DETAILED);
+        let mut input = Reader::new(detailed.unwrap_or(&bytes));
+        let (mut ghosts, mut details) = (Vec::with_capacity(GHOSTS_MAX.min(bytes.len() / GHOST_BYTES)), Vec::new());
         while input.left() > 0 {
-            ghosts.push(Ghost::take(&mut input)?);
+            if ghosts.len() == GHOSTS_MAX {
+                return Err(CodecError::Invalid("too many ghosts"));
+            }
+            let mut ghost = Ghost::take(&mut input)?;
+            if detailed.is_some() {
+                ghost.identity.name = input.text()?.into();
+                details.push(Details::new(bytes.slice_ref(input.bytes()?)));
+            }
+            ghosts.push(ghost);
         }
         if ghosts.windows(2).any(|pair| pair[0].identity.entity >= pair[1].identity.entity) {
             return Err(CodecError::Invalid("ghosts that are out of order"));
         }
-        Ok(Self::new(tick, heard_ms, ghosts, hash(20, bytes)))
+        Ok(Self::new(tick, heard_ms, ghosts, details, bytes))
     }
 
     /// Whether any of them may stand within `radius_m` of a place.
@@ -109,15 +152,12 @@ impl Shown {
         !self.ghosts.is_empty() && near(0, center[0]) && near(1, center[2])
     }
 
-    fn find(&self, entity: EntityId) -> Option<&Ghost> {
-        let at = self.ghosts.binary_search_by_key(&entity, |ghost| ghost.identity.entity).ok()?;
-        self.ghosts.get(at)
+    fn index_of(&self, entity: EntityId) -> Option<usize> {
+        self.ghosts.binary_search_by_key(&entity, |ghost| ghost.identity.entity).ok()
     }
 
-    fn bytes(&self) -> Writer {
-        let mut out = Writer::new();
-        self.ghosts.iter().for_each(|ghost| Ghost::put(&ghost.identity, &ghost.body, &mut out));
-        out
+    fn find(&self, entity: EntityId) -> Option<&Ghost> {
+        self.ghosts.get(self.index_of(entity)?)
     }
 }
 
@@ -143,7 +183,7 @@ impl Ghosts {
     pub(crate) fn expire(&mut self, now_ms: u64) {
         for shown in self.0.values_mut() {
             if !shown.ghosts.is_empty() && is_silent(shown, now_ms) {
-                *shown = Shown::new(shown.tick, shown.heard_ms, Vec::new(), hash(20, &[]));
+                *shown = Shown::new(shown.tick, shown.heard_ms, Vec::new(), Vec::new(), Bytes::new());
             }
         }
     }
@@ -184,6 +224,12 @@ impl Ghosts {
         })
     }
 
+    /// The components on the newest copy of an entity.
+    pub(crate) fn details(&self, entity: EntityId) -> Option<&Details> {
+        let shown = self.0.get(&self.find(entity)?.0)?;
+        shown.details.get(shown.index_of(entity)?)
+    }
+
     /// 0 while nobody ever showed anything.
     pub(crate) fn sum(&self, state: u64) -> u64 {
         self.0.iter().fold(state, |state, (from, shown)| {
@@ -195,7 +241,7 @@ impl Ghosts {
     pub(crate) fn full_sum(&self, state: u64) -> u64 {
         let mut copy = self.clone();
         for shown in copy.0.values_mut() {
-            shown.sum = hash(20, shown.bytes().as_slice());
+            shown.sum = hash(20, &shown.bytes);
         }
         copy.sum(state)
     }
@@ -206,7 +252,7 @@ impl Ghosts {
             out.u64(from.0);
             out.u64(shown.tick);
             out.u64(shown.heard_ms);
-            out.bytes(shown.bytes().as_slice());
+            out.bytes(&shown.bytes);
         }
     }
 

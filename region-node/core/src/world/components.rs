@@ -1,0 +1,67 @@
+//! Reads components and resources.
+
+use marchland_types::EntityId;
+
+use super::World;
+use crate::codec::Writer;
+use crate::component::{Cell, Component};
+
+impl World {
+    /// A component of an entity.
+    #[must_use]
+    pub fn get<C: Component>(&self, entity: EntityId) -> Option<&C> {
+        self.state.components.typed::<C>()?.get(self.slot_of(entity)?).map(|row| &row.0)
+    }
+
+    /// All entities that have a component, by slot.
+    pub fn with<C: Component>(&self) -> impl Iterator<Item = (EntityId, &C)> {
+        self.state.components.typed::<C>().into_iter().flat_map(|table| {
+            table.iter().filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0)))
+        })
+    }
+
+    /// All entities that have a component which is wanted, by slot. The others cost a look at their component and no more.
+    pub fn with_wanted<C: Component>(&self, wanted: impl Fn(&C) -> bool) -> impl Iterator<Item = (EntityId, &C)> {
+        let rows = self.state.components.typed::<C>().into_iter().flat_map(|table| table.iter());
+        let wanted = rows.filter(move |(_, row)| wanted(&row.0));
+        wanted.filter_map(|(slot, row)| Some((self.state.identities.get(slot)?.entity, &row.0)))
+    }
+
+    /// Whether an entity has the component with this tag. A ghost shows only those that
+    /// [`Registry::add_on_ghosts`](crate::Registry::add_on_ghosts) registered.
+    #[must_use]
+    pub fn has_component(&self, entity: EntityId, tag: u32) -> bool {
+        match self.slot_of(entity) {
+            Some(slot) => self.state.components.columns.get(&tag).is_some_and(|column| column.has_row(slot)),
+            None => self.state.borders.ghosts.details(entity).is_some_and(|details| details.has(tag)),
+        }
+    }
+
+    /// The value of a component that a ghost carries.
+    #[must_use]
+    pub fn get_on_ghost<C: Component>(&self, entity: EntityId) -> Option<&C> {
+        let row = self.state.borders.ghosts.details(entity)?.value(C::TAG, &self.state.components)?;
+        row.downcast_ref::<Cell<C>>().map(|row| &row.0)
+    }
+
+    /// Appends the encoded component of the entity in a slot. Returns whether the entity has it.
+    pub fn put_component_at(&self, slot: u32, tag: u32, out: &mut Writer) -> bool {
+        self.state.components.columns.get(&tag).is_some_and(|column| column.put_row(slot, out))
+    }
+
+    /// The encoded size of all components of the entity in a slot, in bytes.
+    #[must_use]
+    pub fn components_len(&self, slot: u32) -> usize {
+        let mut out = Writer::new();
+        for column in self.state.components.columns.values() {
+            column.put_row(slot, &mut out);
+        }
+        out.as_slice().len()
+    }
+
+    /// A resource, once it has been written.
+    #[must_use]
+    pub fn resource<R: Component>(&self) -> Option<&R> {
+        self.state.components.resource()
+    }
+}
