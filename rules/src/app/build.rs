@@ -1,0 +1,155 @@
+//! Checks an [`App`], and turns it into [`Rules`].
+
+use std::collections::BTreeSet;
+
+use marchland_region_core::{hash, mix};
+
+use super::{App, SetupError, SetupErrors, TypeInfo};
+use crate::SeenBy;
+use crate::data::code_of;
+use crate::map::Map;
+use crate::rules::{MapEntity, Rules};
+use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
+
+const OPEN_SIDE_M: f32 = 200.0;
+
+impl App {
+    /// Checks the game, loads its map, and returns its rules. The app is empty afterwards.
+    ///
+    /// # Errors
+    /// Every mistake that was found.
+    pub fn build(&mut self) -> Result<Rules, SetupErrors> {
+        let mut app = std::mem::take(self);
+        let map = app.map.map(|map| Map::load(map, &app.map_files)).transpose();
+        let map = map.unwrap_or_else(|error| {
+            app.errors.push(SetupError::Map(error));
+            None
+        });
+        let map_entities = app.map_entities(map.as_ref());
+        app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
+        app.check_routes();
+        let schema = app.schema();
+        app.check_types(&schema);
+        if !app.errors.is_empty() {
+            return Err(SetupErrors(app.errors));
+        }
+        let open_side_m = app.open_side_m.unwrap_or(OPEN_SIDE_M);
+        let ground_hash = map.as_ref().map_or(open_side_m.to_bits().into(), Map::hash);
+        let content_hash = app.content_hash(ground_hash, &map_entities);
+        Ok(Rules::new(app, map, open_side_m, map_entities, schema, content_hash))
+    }
+
+    fn map_entities(&mut self, map: Option<&Map>) -> Vec<MapEntity> {
+        let (mut entities, mut selectors) = (Vec::new(), BTreeSet::new());
+        for &(selector, ref spawner) in &self.spawners {
+            if !selectors.insert(selector) {
+                let (first, second) = ("one `map_object` call", "another");
+                self.errors.push(SetupError::Duplicate { what: "selector", name: selector, first, second });
+            }
+            let Some(Map { path: file, objects, .. }) = map else {
+                self.errors.extend(self.map.is_none().then_some(SetupError::NoMap(selector)));
+                continue;
+            };
+            let mut ids = BTreeSet::new();
+            for object in objects.iter().filter(|object| object.is(selector)) {
+                let id = object.id;
+                match spawner(object) {
+                    _ if !ids.insert(id) => self.errors.push(SetupError::ObjectId { file, id, selector }),
+                    Ok(spawn) => {
+                        let key = u64::from(code_of(selector)) << 32 | u64::from(id);
+                        entities.push(MapEntity { key, position: object.position, spawn });
+                    }
+                    Err(error) => self.errors.push(SetupError::MapObject { file, id, selector, error }),
+                }
+            }
+        }
+        entities
+    }
+
+    fn check_routes(&mut self) {
+        for (at, filter) in self.filters.iter().enumerate() {
+            let matching = self.routes.values_mut().filter(|route| filter.matches(route.name));
+            if matching.map(|route| route.filters.push(at)).count() == 0 {
+                self.errors.push(SetupError::UnusedFilter { pattern: filter.pattern, plugin: filter.plugin });
+            }
+        }
+        let names: BTreeSet<_> = self.routes.values().map(|route| route.name).collect();
+        for name in &names {
+            let prefixes = name.match_indices('.').map(|(end, _)| &name[..end]);
+            self.errors.extend(prefixes.filter(|prefix| names.contains(prefix)).map(|it| SetupError::Prefix(it, name)));
+        }
+        let unhandled = self.messages.values().filter(|message| message.received.is_none());
+        self.errors.extend(unhandled.map(|message| SetupError::NoHandler(message.name)));
+        self.errors.extend(self.plugins.missing());
+        self.errors.extend(self.max_speed.filter(|speed| !(speed.is_finite() && *speed > 0.0)).map(SetupError::Speed));
+    }
+
+    fn check_types(&mut self, schema: &Schema) {
+        let commands: Vec<_> = self.commands.values().flat_map(|it| [it.request.types(), it.reply.types()]).collect();
+        let stored = self.stored.iter().flat_map(|stored| &stored.versions).map(|shape| &shape.types);
+        for types in stored.chain(&commands).chain([&schema.types]) {
+            let conflicts = types.conflicts.iter();
+            self.errors.extend(conflicts.map(|(name, &[first, second])| SetupError::SameName {
+                name: name.clone(),
+                first,
+                second,
+            }));
+        }
+        for route in self.routes.values() {
+            let fields = route.request.types().definitions.into_values().flat_map(|definition| definition.fields);
+            let defaults = fields.filter(|field| field.default);
+            self.errors
+                .extend(defaults.map(|field| SetupError::DefaultInRequest { route: route.name, field: field.name }));
+        }
+    }
+
+    fn schema(&self) -> Schema {
+        let mut types = Types::default();
+        let mut name = |ty: &TypeInfo| (ty.describe)(&mut types).to_string();
+        let components = self.components.iter().map(|(&code, component)| ComponentSchema {
+            name: component.ty.name.to_owned(),
+            code,
+            seen_by: component.seen_by,
+            ty: (component.seen_by != SeenBy::Server).then(|| name(&component.ty)),
+            colour: component.colour.map(str::to_owned),
+        });
+        let mut components: Vec<_> = components.collect();
+        let routes = self.routes.iter().map(|(&code, route)| RouteSchema {
+            name: route.name.to_owned(),
+            code,
+            request: name(&route.request),
+            reply: name(&route.reply),
+            notify: route.notify,
+        });
+        let mut routes: Vec<_> = routes.collect();
+        let events =
+            self.events.iter().map(|(&code, event)| EventSchema { name: event.name.into(), code, ty: name(event) });
+        let mut events: Vec<_> = events.collect();
+        components.sort_by(|a, b| a.name.cmp(&b.name));
+        routes.sort_by(|a, b| a.name.cmp(&b.name));
+        events.sort_by(|a, b| a.name.cmp(&b.name));
+        Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events }
+    }
+
+    /// Covers all that replicas must agree on and that can be seen without running the rules. It ignores comments and
+    /// colours. Stored worlds contain it, so its definition cannot change.
+    fn content_hash(&self, ground_hash: u64, map_entities: &[MapEntity]) -> u64 {
+        let json = |value: serde_json::Result<Vec<u8>>| hash(0, &value.expect("a schema is plain data"));
+        let of = |ty: &TypeInfo| json(serde_json::to_vec(&ty.types().without_hints()));
+        let call = |name: &str, request, reply| hash(mix(of(request), of(reply)), name.as_bytes());
+        let parts = (self.routes.values().map(|route| call(route.name, &route.request, &route.reply)))
+            .chain(self.commands.iter().map(|(name, command)| call(name, &command.request, &command.reply)))
+            .chain(self.events.values().map(of))
+            .chain(
+                self.components
+                    .values()
+                    .map(|component| component.seen_by as u64 | u64::from(component.on_ghosts) << 8),
+            )
+            .chain(self.tables.iter().map(|(_, hash)| *hash))
+            .chain(map_entities.iter().map(|entity| entity.key))
+            .chain(self.max_speed.map(|speed| speed.to_bits().into()))
+            .chain(self.linger.map(crate::time::millis))
+            .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))));
+        parts.fold(mix(ground_hash, json(serde_json::to_vec(&self.stored))), mix)
+    }
+}

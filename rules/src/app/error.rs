@@ -1,0 +1,58 @@
+//! Mistakes in the setup of a game.
+
+use std::fmt;
+
+use marchland_maps::MapError;
+
+use crate::{Error, TableError};
+
+/// One mistake that [`App::build`](crate::App::build) found.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum SetupError {
+    #[error("{what} `{name}` is registered twice, by {first} and by {second}")]
+    Duplicate { what: &'static str, name: &'static str, first: &'static str, second: &'static str },
+    #[error("`{first}` and `{second}` hash to the same code; rename one of them")]
+    SameCode { first: &'static str, second: &'static str },
+    #[error("{first} and {second} are both named `{name}`; rename one, or give it another `name` attribute")]
+    SameName { name: String, first: &'static str, second: &'static str },
+    #[error("`{0}` is not a valid name; use lower-case words joined by dots, such as `shop.buy_item`")]
+    BadName(&'static str),
+    #[error("route `{0}` is also the first part of route `{1}`, which generated clients cannot express")]
+    Prefix(&'static str, &'static str),
+    #[error("plugin {plugin} requires plugin {required}, which the game does not add")]
+    MissingPlugin { plugin: &'static str, required: &'static str },
+    #[error("the filter `{pattern}` of {plugin} matches no route")]
+    UnusedFilter { pattern: &'static str, plugin: &'static str },
+    #[error("{0} has an `on_returned` handler, but no `on` handler")]
+    NoHandler(&'static str),
+    #[error(
+        "`{field}` in the request of route `{route}` has a `default`, but clients do not send zeros; use an Option"
+    )]
+    DefaultInRequest { route: &'static str, field: String },
+    #[error("{file} is a second table of {row}; give each table a row type of its own")]
+    SecondTable { row: &'static str, file: &'static str },
+    #[error(transparent)]
+    Table(TableError),
+    #[error(transparent)]
+    Map(MapError),
+    #[error("`map_object(\"{0}\")` needs a map; call `app.map`")]
+    NoMap(&'static str),
+    #[error("{file}: object {id} of `{selector}`: {error}")]
+    MapObject { file: &'static str, id: u32, selector: &'static str, error: Error },
+    #[error("{file}: two objects of `{selector}` have the id {id}; saving the map in Tiled gives each its own")]
+    ObjectId { file: &'static str, id: u32, selector: &'static str },
+    #[error("the maximum speed must be a positive number, not {0}")]
+    Speed(f32),
+}
+
+/// All mistakes in a game's setup, one per line.
+#[derive(Debug, thiserror::Error)]
+pub struct SetupErrors(pub Vec<SetupError>);
+
+impl fmt::Display for SetupErrors {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+    }
+}

@@ -1,0 +1,182 @@
+//! Registers what the world itself runs: systems, handlers of messages, and life-cycle hooks.
+
+use std::any::type_name;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{App, SetupError};
+use crate::schema::Role;
+use crate::{Component, Ctx, Entity, Error, Message, Result, wire};
+
+/// A hook, with its function's name for the log.
+pub(crate) struct Named<F: ?Sized> {
+    pub(crate) name: &'static str,
+    pub(crate) run: Box<F>,
+}
+
+pub(crate) type System = Named<dyn Fn(&mut Ctx<'_>) -> Result + Send + Sync>;
+pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync>;
+type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
+
+impl System {
+    fn new<F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static>(run: F) -> Self {
+        Self { name: type_name::<F>(), run: Box::new(run) }
+    }
+}
+
+impl EntityHook {
+    pub(super) fn new<F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static>(run: F) -> Self {
+        Self { name: type_name::<F>(), run: Box::new(run) }
+    }
+}
+
+impl Receiver {
+    fn new<M: Message, F: Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static>(run: F) -> Self {
+        let decode = |bytes: &[u8]| wire::decode_stored(bytes).map_err(|error| Error::Malformed(error.to_string()));
+        Self { name: type_name::<F>(), run: Box::new(move |ctx, entity, bytes| run(ctx, entity, decode(bytes)?)) }
+    }
+}
+
+pub(crate) struct MessageHandler {
+    pub(crate) name: &'static str,
+    /// Each with the plugin that registered it.
+    pub(crate) received: Option<(Receiver, &'static str)>,
+    pub(crate) returned: Option<(Receiver, &'static str)>,
+}
+
+#[derive(Default)]
+pub(crate) struct Hooks {
+    /// See [`App::every_character`].
+    pub(crate) equip: Vec<EntityHook>,
+    pub(crate) systems: Vec<System>,
+    pub(crate) added: BTreeMap<u32, Vec<EntityHook>>,
+    pub(crate) world_created: Vec<System>,
+    pub(crate) upgraded: Vec<System>,
+    pub(crate) redrawn: Vec<System>,
+    pub(crate) character_created: Vec<EntityHook>,
+    pub(crate) entered: Vec<EntityHook>,
+    pub(crate) left: Vec<EntityHook>,
+}
+
+impl App {
+    /// Handles a message that an entity receives from [`Ctx::send`], or from a timer.
+    pub fn on<M: Message>(
+        &mut self,
+        handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_receiver::<M>("the handler of", |message| &mut message.received, Receiver::new(handler))
+    }
+
+    /// Handles a message that [`Ctx::send`] could not deliver, because its handler failed or its receiver no longer
+    /// exists. This handler runs on the sender, for example to refund it.
+    pub fn on_returned<M: Message>(
+        &mut self,
+        handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_receiver::<M>("the `on_returned` handler of", |message| &mut message.returned, Receiver::new(handler))
+    }
+
+    fn add_receiver<M: Message>(
+        &mut self,
+        what: &'static str,
+        place: fn(&mut MessageHandler) -> &mut Option<(Receiver, &'static str)>,
+        receiver: Receiver,
+    ) -> &mut Self {
+        self.store::<M>(Role::Message);
+        let message = MessageHandler { name: M::NAME, received: None, returned: None };
+        let (message, second) = (self.messages.entry(M::CODE).or_insert(message), self.plugins.current());
+        if let Some((_, first)) = place(message).replace((receiver, second)) {
+            self.errors.push(SetupError::Duplicate { what, name: M::NAME, first, second });
+        }
+        self
+    }
+
+    /// Runs a system in every region on every tick, twenty times a second. A region without players in or near it
+    /// sleeps, and runs no systems.
+    pub fn every_tick(&mut self, system: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.systems.push(System::new(system));
+        self
+    }
+
+    /// Like [`App::every_tick`], but once per `period`. Use a timer for work that must also happen without players.
+    pub fn every<F>(&mut self, period: Duration, system: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
+    {
+        let number = move |ms: u64| ms / crate::time::millis(period).max(1);
+        let run = move |ctx: &mut Ctx<'_>| {
+            let now_ms = ctx.now().unix_ms();
+            if number(now_ms) == number(now_ms.saturating_sub(ctx.raw.passed_ms())) { Ok(()) } else { system(ctx) }
+        };
+        self.hooks.systems.push(System { name: type_name::<F>(), run: Box::new(run) });
+        self
+    }
+
+    /// Runs a system on every tick for each entity that has the component, in a transaction of its own.
+    pub fn each<C: Component>(
+        &mut self,
+        system: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        let name = std::any::type_name_of_val(&system);
+        let run = move |ctx: &mut Ctx<'_>| {
+            let removals = ctx.removals;
+            for entity in ctx.all::<C>() {
+                if ctx.removals == removals || ctx.raw.get::<crate::data::Stored<C>>(entity).is_some() {
+                    ctx.run_logged(name, Some(entity), |ctx| system(ctx, entity));
+                }
+            }
+            Ok(())
+        };
+        self.hooks.systems.push(System { name, run: Box::new(run) });
+        self.component::<C>()
+    }
+
+    /// Runs when an entity gains the component, within the transaction that adds it. Crossing a border and signing in
+    /// do not count.
+    pub fn on_add<C: Component>(
+        &mut self,
+        hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.hooks.added.entry(C::CODE).or_default().push(EntityHook::new(hook));
+        self.component::<C>()
+    }
+
+    /// Runs once in a new world, in one of its regions. It can spawn entities anywhere.
+    pub fn on_world_created(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.world_created.push(System::new(hook));
+        self
+    }
+
+    /// Runs in each region when these rules take it over. If it fails, the upgrade is refused.
+    pub fn on_upgraded(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.upgraded.push(System::new(hook));
+        self
+    }
+
+    /// Runs in a region whose [area](Ctx::area) has changed by a split, a merge or a moved border.
+    pub fn on_redrawn(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.redrawn.push(System::new(hook));
+        self
+    }
+
+    /// Runs when a character enters the world for the first time, before [`App::on_entered`].
+    pub fn on_character_created(
+        &mut self,
+        hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.hooks.character_created.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs each time that a character enters the world.
+    pub fn on_entered(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.entered.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs just before a character leaves the world.
+    pub fn on_left(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.left.push(EntityHook::new(hook));
+        self
+    }
+}

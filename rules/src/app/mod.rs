@@ -1,0 +1,252 @@
+//! [`App`]: where plugins register a game's parts.
+
+mod build;
+mod error;
+mod hooks;
+mod plugin;
+mod routes;
+
+use std::any::{Any, TypeId, type_name};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_region_core::{Game, OnGhosts, Registry, mix};
+
+pub use self::error::{SetupError, SetupErrors};
+pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, System};
+pub use self::plugin::Plugin;
+pub use self::routes::Call;
+pub(crate) use self::routes::{Command, Filter, Route};
+use crate::data::Stored;
+use crate::rules::{Wrapped, Wrapper};
+use crate::schema::{Role, Shape, StoredType, Type, Types};
+use crate::{Bundle, Component, Content, Ctx, Entity, MapObject, Message, Resource, Result, SeenBy};
+
+/// Collects a game's components, routes, systems and content.
+///
+/// Registration never fails. Mistakes are collected, and [`App::build`] reports all of them at startup.
+#[derive(Default)]
+pub struct App {
+    pub(crate) name: String,
+    pub(crate) version: u64,
+    pub(crate) max_speed: Option<f32>,
+    pub(crate) linger: Option<Duration>,
+    pub(crate) components: BTreeMap<u32, ComponentInfo>,
+    pub(crate) resources: BTreeMap<u32, ResourceInfo>,
+    pub(crate) events: BTreeMap<u32, TypeInfo>,
+    pub(crate) messages: BTreeMap<u32, MessageHandler>,
+    pub(crate) routes: BTreeMap<u32, Route>,
+    pub(crate) filters: Vec<Filter>,
+    pub(crate) commands: BTreeMap<&'static str, Command>,
+    pub(crate) hooks: Hooks,
+    pub(crate) stored: Vec<StoredType>,
+    pub(crate) retired: Vec<&'static str>,
+    /// Each is a `Table` of its type, with its hash.
+    pub(crate) tables: Vec<(Box<dyn Any + Send + Sync>, u64)>,
+    pub(crate) wrapped: Option<Box<dyn Wrapped>>,
+    pub(crate) parameters: Bytes,
+    map: Option<Content>,
+    map_files: Vec<Content>,
+    open_side_m: Option<f32>,
+    spawners: Vec<(&'static str, Spawner)>,
+    plugins: plugin::Plugins,
+    /// The Rust type behind each code.
+    codes: BTreeMap<u32, TypeInfo>,
+    errors: Vec<SetupError>,
+}
+
+/// Spawns the entity of one map object.
+pub(crate) type Spawn = Box<dyn Fn(&mut Ctx<'_>) -> Result<Entity> + Send + Sync>;
+type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>;
+
+#[derive(Clone, Copy)]
+pub(crate) struct TypeInfo {
+    pub(crate) name: &'static str,
+    pub(crate) describe: fn(&mut Types) -> Type,
+    id: TypeId,
+    path: &'static str,
+}
+
+impl TypeInfo {
+    fn of<M: Message>() -> Self {
+        Self { name: M::NAME, describe: M::describe, id: TypeId::of::<M>(), path: type_name::<M>() }
+    }
+
+    pub(crate) fn is<M: Message>(&self) -> bool {
+        self.id == TypeId::of::<M>()
+    }
+
+    pub(crate) fn types(&self) -> Types {
+        let mut types = Types::default();
+        (self.describe)(&mut types);
+        types
+    }
+}
+
+pub(crate) struct ComponentInfo {
+    pub(crate) ty: TypeInfo,
+    pub(crate) seen_by: SeenBy,
+    pub(crate) on_ghosts: bool,
+    pub(crate) colour: Option<&'static str>,
+    pub(crate) register: fn(&mut Registry),
+}
+
+pub(crate) struct ResourceInfo {
+    pub(crate) default: Box<dyn Any + Send + Sync>,
+    pub(crate) register: fn(&mut Registry),
+}
+
+impl App {
+    /// An empty game. Generated clients are named after it.
+    #[must_use]
+    pub fn new(name: &str) -> Self {
+        Self { name: name.to_owned(), version: 1, ..Self::default() }
+    }
+
+    /// Sets the version of the rules, which is 1 by default. Raise it when you change what a handler does, so that a
+    /// running world switches by an upgrade. Changes to types, routes, the map and tables are detected without it.
+    pub fn version(&mut self, version: u64) -> &mut Self {
+        self.version = version;
+        self
+    }
+
+    /// Sets the full speed of characters in metres per second, which is 5 by default.
+    pub fn max_speed(&mut self, metres_per_second: f32) -> &mut Self {
+        self.max_speed = Some(metres_per_second);
+        self
+    }
+
+    /// Sets how long a character stays in the world after its connection is lost, which is 15 s by default.
+    pub fn linger(&mut self, duration: Duration) -> &mut Self {
+        self.linger = Some(duration);
+        self
+    }
+
+    /// Uses a map that was drawn in Tiled. New characters appear at the objects of its layer `spawn`.
+    pub fn map(&mut self, map: Content) -> &mut Self {
+        self.map = Some(map);
+        self
+    }
+
+    /// Includes a tileset or template that the map names.
+    pub fn map_file(&mut self, file: Content) -> &mut Self {
+        self.map_files.push(file);
+        self
+    }
+
+    /// Uses an open square instead of a map. New characters appear at its centre. By default its side is 200 m.
+    pub fn open_ground(&mut self, side_m: f32) -> &mut Self {
+        self.open_side_m = Some(side_m);
+        self
+    }
+
+    /// Spawns an entity for each map object whose class or layer is `selector`, once in the world's life. An object
+    /// that is added later is spawned by the upgrade. Moving or deleting an object does not affect its entity.
+    pub fn map_object<B: Bundle>(
+        &mut self,
+        selector: &'static str,
+        components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static,
+    ) -> &mut Self {
+        B::register(self);
+        let spawner = move |object: &MapObject| -> Result<Spawn> {
+            let (bundle, position) = (components(object)?, object.position);
+            Ok(Box::new(move |ctx| ctx.spawn(position, bundle.copy())))
+        };
+        self.spawners.push((selector, Box::new(spawner)));
+        self
+    }
+
+    /// Loads a table from a CSV or TOML file, with one `R` per row. Rules read it with [`Ctx::table`].
+    pub fn table<R: Message>(&mut self, file: Content) -> &mut Self {
+        match file.table::<R>() {
+            _ if self.tables.iter().any(|(table, _)| table.is::<crate::Table<R>>()) => {
+                self.errors.push(SetupError::SecondTable { row: R::NAME, file: file.path });
+            }
+            Ok(table) => {
+                let hash = mix(R::CODE.into(), table.hash);
+                self.tables.push((Box::new(table), hash));
+            }
+            Err(errors) => self.errors.extend(errors.into_iter().map(SetupError::Table)),
+        }
+        self
+    }
+
+    /// Registers a component. The methods that name a component's type register it too.
+    pub fn component<C: Component>(&mut self) -> &mut Self {
+        let register = |registry: &mut Registry| {
+            registry.add_on_ghosts::<Stored<C>>(if C::ON_GHOSTS { OnGhosts::Value } else { OnGhosts::Presence });
+        };
+        if self.store::<C>(Role::Component) {
+            let info = ComponentInfo {
+                ty: TypeInfo::of::<C>(),
+                seen_by: C::SEEN_BY,
+                on_ghosts: C::ON_GHOSTS,
+                colour: C::COLOUR,
+                register,
+            };
+            self.components.insert(C::CODE, info);
+        }
+        self
+    }
+
+    /// Gives the default of a component to every character that lacks it, including existing ones.
+    pub fn every_character<C: Component + Default>(&mut self) -> &mut Self {
+        let equip = EntityHook::new(|ctx, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) });
+        self.hooks.equip.push(EntityHook { name: type_name::<C>(), ..equip });
+        self.component::<C>()
+    }
+
+    /// Registers a resource.
+    pub fn resource<R: Resource>(&mut self) -> &mut Self {
+        if self.store::<R>(Role::Resource) {
+            let info = ResourceInfo { default: Box::new(R::default()), register: Registry::add_resource::<Stored<R>> };
+            self.resources.insert(R::CODE, info);
+        }
+        self
+    }
+
+    /// Registers an event, which rules send to clients with [`Ctx::tell`] or [`Ctx::announce`].
+    pub fn event<E: Message>(&mut self) -> &mut Self {
+        if self.claim::<E>() {
+            self.events.insert(E::CODE, TypeInfo::of::<E>());
+        }
+        self
+    }
+
+    /// Allows an upgrade although the component, resource or message of this name no longer exists. Stored components
+    /// and resources are kept, unread. Pending timers and messages are dropped.
+    pub fn retire(&mut self, name: &'static str) -> &mut Self {
+        self.retired.push(name);
+        self
+    }
+
+    /// Runs a game that implements the [`Game`] trait inside this app, so that it can gain plugins. It keeps its ground,
+    /// its way of placing new characters, and its stored data. `parameters` are those of [`Game::ground`].
+    pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
+        self.wrapped = Some(Box::new(Wrapper(game)));
+        self.parameters = parameters.into();
+        self
+    }
+
+    /// Returns whether `M`'s code is free, or already its own.
+    fn claim<M: Message>(&mut self) -> bool {
+        let (new, owner) = (TypeInfo::of::<M>(), *self.codes.entry(M::CODE).or_insert_with(TypeInfo::of::<M>));
+        if owner.id != new.id {
+            self.errors.push(match owner.name == new.name {
+                true => SetupError::SameName { name: new.name.to_owned(), first: owner.path, second: new.path },
+                false => SetupError::SameCode { first: owner.name, second: new.name },
+            });
+        }
+        owner.id == new.id
+    }
+
+    /// Adds a type to the stored schema. Returns whether it is new there.
+    fn store<M: Message>(&mut self, role: Role) -> bool {
+        let is_new = self.claim::<M>() && !self.stored.iter().any(|known| known.role == role && known.name == M::NAME);
+        if is_new {
+            self.stored.push(StoredType { role, name: M::NAME.to_owned(), versions: Shape::versions_of::<M>() });
+        }
+        is_new
+    }
+}

@@ -1,0 +1,62 @@
+//! Plugins, and their dependencies on each other.
+
+use std::any::type_name;
+
+use super::{App, SetupError};
+
+/// A part of a game that registers itself. Any `fn(&mut App)` is a plugin; implement the trait for one with settings.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a plugin",
+    label = "expected a function like `fn(app: &mut App)`"
+)]
+pub trait Plugin {
+    /// Registers the plugin's components, routes and hooks.
+    fn build(self, app: &mut App);
+}
+
+impl<F: FnOnce(&mut App)> Plugin for F {
+    fn build(self, app: &mut App) {
+        self(app);
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Plugins {
+    added: Vec<&'static str>,
+    /// The one that is being built.
+    current: Option<&'static str>,
+    /// Each plugin with one that it requires.
+    required: Vec<(&'static str, &'static str)>,
+}
+
+impl Plugins {
+    pub(super) fn current(&self) -> &'static str {
+        self.current.unwrap_or("the app")
+    }
+
+    pub(super) fn missing(&self) -> impl Iterator<Item = SetupError> {
+        let missing = self.required.iter().filter(|(_, required)| !self.added.contains(required));
+        missing.map(|&(plugin, required)| SetupError::MissingPlugin { plugin, required })
+    }
+}
+
+fn name_of<P>() -> &'static str {
+    type_name::<P>().trim_end_matches("::{{closure}}")
+}
+
+impl App {
+    /// Adds a plugin. Hooks, systems and filters run in the order in which they are added.
+    pub fn plugin<P: Plugin>(&mut self, plugin: P) -> &mut Self {
+        self.plugins.added.push(name_of::<P>());
+        let outer = self.plugins.current.replace(name_of::<P>());
+        plugin.build(self);
+        self.plugins.current = outer;
+        self
+    }
+
+    /// Stops the start unless the game adds this plugin too, before or after the current one.
+    pub fn requires<P: Plugin>(&mut self, _plugin: P) -> &mut Self {
+        self.plugins.required.push((self.plugins.current(), name_of::<P>()));
+        self
+    }
+}

@@ -1,0 +1,188 @@
+//! Registers what callers outside the world can reach: routes with their filters, and admin commands.
+
+use super::{App, SetupError, TypeInfo};
+use crate::data::code_of;
+use crate::wire::{self, Source};
+use crate::{Ctx, Entity, Error, Message, Result};
+
+/// Decodes a request, runs a handler and encodes its reply.
+type Handler = Box<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>> + Send + Sync>;
+
+pub(crate) struct Route {
+    pub(crate) name: &'static str,
+    pub(crate) request: TypeInfo,
+    pub(crate) reply: TypeInfo,
+    pub(crate) notify: bool,
+    pub(crate) handler: Handler,
+    /// Indexes of the filters that match it.
+    pub(crate) filters: Vec<usize>,
+    plugin: &'static str,
+}
+
+pub(crate) struct Filter {
+    pub(crate) is_before: bool,
+    pub(crate) run: Box<FilterFn>,
+    pub(super) pattern: &'static str,
+    pub(super) plugin: &'static str,
+}
+
+type FilterFn = dyn Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync;
+
+impl Filter {
+    pub(super) fn matches(&self, route: &str) -> bool {
+        self.pattern.strip_suffix('*').map_or(self.pattern == route, |prefix| route.starts_with(prefix))
+    }
+}
+
+pub(crate) struct Command {
+    pub(crate) request: TypeInfo,
+    pub(crate) reply: TypeInfo,
+    pub(crate) for_character: bool,
+    /// The entity is the character, if the command is for one.
+    pub(crate) handler: Handler,
+    plugin: &'static str,
+}
+
+/// The call of a route, as a filter sees it.
+pub struct Call<'a> {
+    pub(crate) route: &'a Route,
+    pub(crate) request: &'a [u8],
+    pub(crate) reply: Option<Vec<u8>>,
+}
+
+impl Call<'_> {
+    /// The route's name.
+    #[must_use]
+    pub fn route(&self) -> &'static str {
+        self.route.name
+    }
+
+    /// The request, if it is a valid `M`.
+    #[must_use]
+    pub fn request<M: Message>(&self) -> Option<M> {
+        self.route.request.is::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
+    }
+
+    /// The reply, if the route has run and its reply is an `M`.
+    #[must_use]
+    pub fn reply<M: Message>(&self) -> Option<M> {
+        M::decode(self.reply.as_ref().filter(|_| self.route.reply.is::<M>())?).ok()
+    }
+}
+
+fn typed<Request: Message, Reply: Message>(
+    handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
+) -> Handler {
+    Box::new(move |ctx, who, bytes| {
+        let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
+        Ok(handler(ctx, who, request)?.encode())
+    })
+}
+
+impl App {
+    /// Adds a route that players call, such as `shop.buy`. The handler gets the caller's character and the request, and
+    /// returns the reply. It runs exactly once per call, and has no effect if it fails.
+    ///
+    /// If the handler fails because an entity is across a border, the caller is handed to that region, and the call
+    /// runs there.
+    pub fn route<Request: Message, Reply: Message>(
+        &mut self,
+        name: &'static str,
+        handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_route(name, [TypeInfo::of::<Request>(), TypeInfo::of::<Reply>()], false, typed(handler))
+    }
+
+    /// Adds a route without a reply. It is as reliable as any other, but generated clients do not wait for it.
+    pub fn notify<Request: Message>(
+        &mut self,
+        name: &'static str,
+        handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_route(name, [TypeInfo::of::<Request>(), TypeInfo::of::<()>()], true, typed(handler))
+    }
+
+    fn add_route(
+        &mut self,
+        name: &'static str,
+        [request, reply]: [TypeInfo; 2],
+        notify: bool,
+        handler: Handler,
+    ) -> &mut Self {
+        self.check_name(name);
+        let plugin = self.plugins.current();
+        let route = Route { name, request, reply, notify, handler, filters: Vec::new(), plugin };
+        if let Some(other) = self.routes.insert(code_of(name), route) {
+            self.errors.push(match other.name == name {
+                true => SetupError::Duplicate { what: "route", name, first: other.plugin, second: plugin },
+                false => SetupError::SameCode { first: other.name, second: name },
+            });
+        }
+        self
+    }
+
+    /// Runs a filter before each route that matches `pattern`: a route's name, a prefix such as `chat.*`, or `*`. It is
+    /// part of the route's transaction, so it refuses the call by failing.
+    pub fn before(
+        &mut self,
+        pattern: &'static str,
+        filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.filters.push(Filter { is_before: true, run: Box::new(filter), pattern, plugin: self.plugins.current() });
+        self
+    }
+
+    /// Like [`App::before`], but runs after the route has succeeded. If it fails, the route is rolled back too.
+    pub fn after(
+        &mut self,
+        pattern: &'static str,
+        filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.filters.push(Filter { is_before: false, run: Box::new(filter), pattern, plugin: self.plugins.current() });
+        self
+    }
+
+    /// Adds a command that an operator runs with `marchland admin call NAME JSON`, in every region or in one.
+    pub fn command<Request: Message, Reply: Message>(
+        &mut self,
+        name: &'static str,
+        handler: impl Fn(&mut Ctx<'_>, Request) -> Result<Reply> + Send + Sync + 'static,
+    ) -> &mut Self {
+        let types = [TypeInfo::of::<Request>(), TypeInfo::of::<Reply>()];
+        self.add_command(name, types, false, typed(move |ctx, _, request| handler(ctx, request)))
+    }
+
+    /// Adds a command that an operator runs on an online character: `marchland admin call NAME JSON --character Ada`.
+    pub fn character_command<Request: Message, Reply: Message>(
+        &mut self,
+        name: &'static str,
+        handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_command(name, [TypeInfo::of::<Request>(), TypeInfo::of::<Reply>()], true, typed(handler))
+    }
+
+    fn add_command(
+        &mut self,
+        name: &'static str,
+        [request, reply]: [TypeInfo; 2],
+        for_character: bool,
+        handler: Handler,
+    ) -> &mut Self {
+        self.check_name(name);
+        let plugin = self.plugins.current();
+        if let Some(other) = self.commands.insert(name, Command { request, reply, for_character, handler, plugin }) {
+            self.errors.push(SetupError::Duplicate { what: "command", name, first: other.plugin, second: plugin });
+        }
+        self
+    }
+
+    fn check_name(&mut self, name: &'static str) {
+        let is_word = |word: &str| {
+            word.starts_with(|first: char| first.is_ascii_lowercase())
+                && word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+        };
+        if !name.split('.').all(is_word) {
+            self.errors.push(SetupError::BadName(name));
+        }
+    }
+}

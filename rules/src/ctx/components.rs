@@ -1,0 +1,156 @@
+//! Entities, their components, and resources.
+
+use glam::Vec2;
+use marchland_region_core::{AUDIENCE_MAX, ENTITIES_MAX, Ground, Spawn};
+
+use super::Ctx;
+use super::transaction::{Touch, settle_component, settle_resource};
+use crate::data::Stored;
+use crate::{Audience, Bundle, Component, Entity, Error, Resource, Result, SeenBy};
+
+impl Ctx<'_> {
+    /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
+    pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Result<Entity> {
+        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
+        if !(at.cmpge(low).all() && at.cmple(high).all()) {
+            return Err(Error::Blocked(at));
+        }
+        self.attempt(|ctx| {
+            let limit = ENTITIES_MAX as usize;
+            let entity = ctx.raw.spawn(Spawn::new(B::CODES[0]).at(ctx.on_ground(at)));
+            let entity =
+                entity.ok_or(Error::Limit { what: "the region's entities".into(), found: limit + 1, limit })?;
+            ctx.add(entity, components).map(|()| entity)
+        })
+    }
+
+    /// Removes an entity with its components, timers and items.
+    pub fn despawn(&mut self, entity: Entity) -> Result {
+        self.local(entity)?;
+        self.removals += 1;
+        if self.raw.despawn(entity) { Ok(()) } else { Err(Error::IsACharacter(entity)) }
+    }
+
+    /// Limits which players see an entity. Rules still find it.
+    pub fn show_to(&mut self, entity: Entity, audience: Audience) -> Result {
+        self.local(entity)?;
+        Error::check_limit(audience.characters().len(), AUDIENCE_MAX, || "the characters of an audience".into())?;
+        self.raw.set_audience(entity, audience);
+        Ok(())
+    }
+
+    /// Adds or replaces a component, or a tuple of them.
+    pub fn insert<B: Bundle>(&mut self, entity: Entity, components: B) -> Result {
+        self.local(entity)?;
+        self.attempt(|ctx| ctx.add(entity, components))
+    }
+
+    fn add<B: Bundle>(&mut self, entity: Entity, components: B) -> Result {
+        let hooks = &self.rules.app.hooks.added;
+        let new = B::CODES.iter().filter(|code| hooks.contains_key(code) && !self.raw.has_component(entity, **code));
+        let hooks: Vec<_> = new.flat_map(|code| &hooks[code]).collect();
+        components.put(self, entity)?;
+        hooks.into_iter().try_for_each(|hook| self.attempt_as(Some(entity), |ctx| (hook.run)(ctx, entity)))
+    }
+
+    pub(crate) fn put<C: Component>(&mut self, entity: Entity, component: C) -> Result {
+        if !self.rules.app.components.get(&C::CODE).is_some_and(|known| known.ty.is::<C>()) {
+            return Err(Error::NotRegistered { name: C::NAME, method: "component" });
+        }
+        self.touch::<C>(entity);
+        self.raw.set(entity, Stored(component));
+        Ok(())
+    }
+
+    /// Takes a component off an entity, and returns it if the entity had it.
+    pub fn remove<C: Component>(&mut self, entity: Entity) -> Result<Option<C>> {
+        self.local(entity)?;
+        self.touch::<C>(entity);
+        self.removals += 1;
+        Ok(self.raw.remove::<Stored<C>>(entity).map(|stored| stored.0))
+    }
+
+    /// Whether an entity or a ghost has a component.
+    #[must_use]
+    pub fn has<C: Component>(&self, entity: Entity) -> bool {
+        self.raw.has_component(entity, C::CODE)
+    }
+
+    /// A component. On a ghost it must be [`Component::ON_GHOSTS`], and can be about 150 ms old.
+    #[inline]
+    pub fn get<C: Component>(&self, entity: Entity) -> Result<&C> {
+        match self.raw.get::<Stored<C>>(entity) {
+            Some(stored) => Ok(&stored.0),
+            None => self.get_on_ghost(entity),
+        }
+    }
+
+    fn get_on_ghost<C: Component>(&self, entity: Entity) -> Result<&C> {
+        let is_ghost = self.raw.slot_of(entity).is_none();
+        let value = is_ghost.then(|| self.raw.get_on_ghost::<Stored<C>>(entity)).flatten();
+        value.map(|stored| &stored.0).ok_or_else(|| self.why_not::<C>(entity))
+    }
+
+    /// A component, to be changed in place. Clients receive the change when the handler succeeds.
+    #[inline]
+    pub fn get_mut<C: Component>(&mut self, entity: Entity) -> Result<&mut C> {
+        if self.raw.get::<Stored<C>>(entity).is_none() {
+            return Err(self.why_not::<C>(entity));
+        }
+        self.touch::<C>(entity);
+        self.raw.get_mut::<Stored<C>>(entity).map(|stored| &mut stored.0).ok_or(Error::NoEntity(entity))
+    }
+
+    #[cold]
+    fn why_not<C: Component>(&self, entity: Entity) -> Error {
+        match self.exists(entity) && !self.has::<C>(entity) {
+            true => Error::NoComponent { entity, component: C::NAME },
+            false => self.not_local(entity),
+        }
+    }
+
+    #[inline]
+    fn touch<C: Component>(&mut self, entity: Entity) {
+        let (is_seen, settles) = (C::SEEN_BY != SeenBy::Server, !C::FIXED_SIZE || C::LOSSY);
+        if is_seen || settles {
+            let before = if is_seen { self.owned_hash(entity, C::CODE) } else { None };
+            let settle = settles.then_some(settle_component::<C> as _);
+            self.touched.push(Touch { entity, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
+        }
+    }
+
+    /// This region's entities that have a component. Ghosts are not included.
+    #[must_use]
+    pub fn all<C: Component>(&self) -> Vec<Entity> {
+        self.iter::<C>().map(|(entity, _)| entity).collect()
+    }
+
+    /// Like [`Ctx::all`], with the components.
+    pub fn iter<C: Component>(&self) -> impl Iterator<Item = (Entity, &C)> {
+        self.raw.with::<Stored<C>>().map(|(entity, stored)| (entity, &stored.0))
+    }
+
+    /// This region's value of a resource.
+    pub fn resource<R: Resource>(&self) -> Result<&R> {
+        let default = || self.rules.app.resources.get(&R::CODE)?.default.downcast_ref();
+        let value = self.raw.resource::<Stored<R>>().map(|stored| &stored.0).or_else(default);
+        value.ok_or(Error::NotRegistered { name: R::NAME, method: "resource" })
+    }
+
+    /// This region's value of a resource, to be changed in place.
+    pub fn resource_mut<R: Resource>(&mut self) -> Result<&mut R> {
+        self.resource::<R>()?;
+        if !R::FIXED_SIZE || R::LOSSY {
+            let settle = Some(settle_resource::<R> as _);
+            self.touched.push(Touch {
+                entity: Entity(0),
+                code: R::CODE,
+                seen_by: SeenBy::Server,
+                before: None,
+                settle,
+            });
+        }
+        let value = self.raw.resource_mut(|| Stored(R::default())).map(|stored| &mut stored.0);
+        value.ok_or(Error::NotRegistered { name: R::NAME, method: "resource" })
+    }
+}

@@ -1,0 +1,130 @@
+//! [`Ctx`]: what a handler can read and do.
+
+mod components;
+mod events;
+mod items;
+pub(crate) mod mail;
+pub(crate) mod replicate;
+mod space;
+pub(crate) mod timers;
+mod transaction;
+
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use marchland_region_core::{Context, GroupId, Writer};
+
+use self::mail::Envelope;
+pub use self::space::Walk;
+use self::transaction::Touch;
+use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::rules::{Account, Rules};
+use crate::{CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
+
+/// One region of the world, as a handler sees it.
+///
+/// It holds the region's own entities, and *ghosts*: read-only copies of the entities within 40 m beyond its borders.
+/// Queries find both. Changing a ghost fails with [`Error::Remote`]; a route then runs again in the ghost's region, and
+/// other handlers use [`Ctx::send`].
+pub struct Ctx<'a> {
+    pub(crate) raw: Context<'a, Rules>,
+    pub(crate) rules: &'a Rules,
+    /// The entity for which the handler runs. It is the sender of messages.
+    subject: Option<Entity>,
+    /// Writes that open transactions must check or replicate when they commit.
+    touched: Vec<Touch>,
+    /// Changed components that their owners have not been sent yet.
+    unsent: Vec<(Entity, u32)>,
+    /// Messages to entities of this region, which are delivered when the handler has committed.
+    outbox: VecDeque<Envelope>,
+    /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
+    sent: usize,
+    /// Counts removed components and entities, so that a loop can tell whether its list is still current.
+    pub(crate) removals: u64,
+    /// The region of the last ghost that was out of the handler's reach.
+    pub(crate) needed: Cell<Option<GroupId>>,
+    scratch: Writer,
+}
+
+impl<'a> Ctx<'a> {
+    pub(crate) fn new(raw: Context<'a, Rules>, rules: &'a Rules) -> Self {
+        let (touched, unsent, outbox, needed, scratch) = Default::default();
+        Self { raw, rules, subject: None, touched, unsent, outbox, sent: 0, removals: 0, needed, scratch }
+    }
+
+    /// The time of this tick. It follows the servers' clocks, and never goes back.
+    #[must_use]
+    pub fn now(&self) -> Time {
+        Time::from_unix_ms(self.raw.now_ms())
+    }
+
+    /// The time since the previous tick: normally 50 ms, and at most a second.
+    #[must_use]
+    pub fn delta(&self) -> Duration {
+        Duration::from_millis(self.raw.passed_ms())
+    }
+
+    /// The region's random generator, which is the same on every replica.
+    pub fn random(&mut self) -> &mut Pcg {
+        self.raw.random(FRAMEWORK_CODE)
+    }
+
+    /// The table that [`App::table`](crate::App::table) loaded.
+    pub fn table<R: Message>(&self) -> Result<&'a Table<R>> {
+        let table = self.rules.app.tables.iter().find_map(|(table, _)| table.downcast_ref());
+        table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
+    }
+
+    /// A character's name. Other entities have an empty one.
+    pub fn name(&self, entity: Entity) -> Result<&str> {
+        Ok(&self.raw.entity(entity).ok_or(Error::NoEntity(entity))?.identity.name)
+    }
+
+    /// The id of the character that an entity is, if it is one.
+    #[must_use]
+    pub fn character_id(&self, entity: Entity) -> Option<CharacterId> {
+        self.raw.character_of(entity)
+    }
+
+    /// The account with which a character's player signed in: the subject of the sign-in token.
+    pub fn account(&self, character: Entity) -> Result<&str> {
+        self.local(character)?;
+        let account = self.raw.get::<Stored<Account>>(character).ok_or(Error::NotACharacter(character))?;
+        Ok(&account.0.id)
+    }
+
+    /// Whether an entity is in this region or near it.
+    #[must_use]
+    pub fn exists(&self, entity: Entity) -> bool {
+        self.raw.entity(entity).is_some()
+    }
+
+    /// Whether an entity is a ghost.
+    #[must_use]
+    pub fn is_ghost(&self, entity: Entity) -> bool {
+        self.raw.ghost_of(entity).is_some()
+    }
+
+    /// The engine's context, for the components of a [wrapped](crate::App::wrap) game. It checks no limits.
+    pub fn engine(&mut self) -> &mut Context<'a, Rules> {
+        self.removals += 1;
+        &mut self.raw
+    }
+
+    /// The slot of an entity that this region can change.
+    fn local(&self, entity: Entity) -> Result<u32> {
+        self.raw.slot_of(entity).ok_or_else(|| self.not_local(entity))
+    }
+
+    #[cold]
+    fn not_local(&self, entity: Entity) -> Error {
+        match self.raw.ghost_of(entity) {
+            Some(group) => {
+                self.needed.set(Some(group));
+                Error::Remote(entity)
+            }
+            None => Error::NoEntity(entity),
+        }
+    }
+}

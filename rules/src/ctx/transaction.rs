@@ -1,0 +1,119 @@
+//! Transactions: a handler takes effect completely or not at all.
+//!
+//! A handler changes components in place, so limits are checked and clients' views are updated when it commits.
+
+use super::Ctx;
+use crate::data::Stored;
+use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
+use crate::{Entity, Error, Message, Result, SeenBy};
+
+/// A write that needs work at the commit. Most components need none.
+pub(super) struct Touch {
+    /// Entity 0 stands for a resource.
+    pub(super) entity: Entity,
+    pub(super) code: u32,
+    pub(super) seen_by: SeenBy,
+    /// For a character's visible component, the hash of its encoding before the write.
+    pub(super) before: Option<u64>,
+    /// Rounds the value and checks its size.
+    pub(super) settle: Option<fn(&mut Ctx<'_>, Entity) -> Result>,
+}
+
+pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) -> Result {
+    if M::LOSSY
+        && let Some(value) = ctx.raw.get_mut::<Stored<M>>(entity)
+    {
+        *value = value.clone();
+    }
+    let Some(slot) = ctx.raw.slot_of(entity) else { return Ok(()) };
+    let what = || format!("after writing {}, the bytes of all components of entity {entity}", M::NAME);
+    Error::check_limit(ctx.raw.components_len(slot), ENTITY_MAX_BYTES, what)
+}
+
+pub(super) fn settle_resource<M: Message>(ctx: &mut Ctx<'_>, _: Entity) -> Result {
+    if M::LOSSY
+        && let Some(value) = ctx.raw.resource_mut(|| Stored(M::zero()))
+    {
+        *value = value.clone();
+    }
+    let size = ctx.raw.resource::<Stored<M>>().map_or(0, |value| value.0.encode().len());
+    Error::check_limit(size, RESOURCE_MAX_BYTES, || format!("the bytes of resource {}", M::NAME))
+}
+
+impl Ctx<'_> {
+    /// Runs `work` as a nested transaction. If it fails, only its own writes are undone.
+    #[inline]
+    pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let (savepoint, touched, unsent, outbox) =
+            (self.raw.savepoint(), self.touched.len(), self.unsent.len(), self.outbox.len());
+        let mut result = work(self);
+        if self.touched.len() > touched && result.is_ok() {
+            result = self.commit(touched).and(result);
+        }
+        if result.is_err() {
+            self.raw.roll_back_to(savepoint);
+            self.touched.truncate(touched);
+            self.unsent.truncate(unsent);
+            self.outbox.truncate(outbox);
+            self.removals += 1;
+        }
+        result
+    }
+
+    /// [`Ctx::attempt`] on behalf of an entity.
+    #[inline]
+    pub(crate) fn attempt_as<T>(
+        &mut self,
+        subject: Option<Entity>,
+        work: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        let outer = std::mem::replace(&mut self.subject, subject);
+        let result = self.attempt(work);
+        self.subject = outer;
+        result
+    }
+
+    /// Runs a handler that has no caller, and logs its failure.
+    #[inline]
+    pub(crate) fn run_logged(
+        &mut self,
+        name: &'static str,
+        subject: Option<Entity>,
+        work: impl FnOnce(&mut Self) -> Result,
+    ) {
+        if let Err(error) = self.attempt_as(subject, work) {
+            self.log_failure(name, &error);
+        }
+    }
+
+    pub(crate) fn log_failure(&self, name: &'static str, error: &Error) {
+        self.rules.log.failure(name, error, self.now());
+    }
+
+    fn commit(&mut self, first: usize) -> Result {
+        let mut touched = std::mem::take(&mut self.touched);
+        // The sort is stable, so the first write of a component, which knows its earlier value, stays first.
+        touched[first..].sort_by_key(|touch| (touch.entity, touch.code));
+        let result = touched[first..].chunk_by(|a, b| a.entity == b.entity).try_for_each(|touches| {
+            for writes in touches.chunk_by(|a, b| a.code == b.code) {
+                if let Some(settle) = writes.iter().find_map(|write| write.settle) {
+                    settle(self, writes[0].entity)?;
+                }
+                self.note_for_owner(&writes[0])?;
+            }
+            let is_public = touches.iter().any(|touch| touch.seen_by == SeenBy::Everyone);
+            if is_public { self.update_look(touches[0].entity) } else { Ok(()) }
+        });
+        touched.truncate(first);
+        self.touched = touched;
+        result
+    }
+
+    /// Delivers the messages that committed handlers sent within this region, and sends owners their changes.
+    pub(crate) fn finish(mut self) {
+        while let Some(envelope) = self.outbox.pop_front() {
+            self.deliver(envelope);
+        }
+        self.send_to_owners();
+    }
+}

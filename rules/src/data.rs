@@ -1,0 +1,209 @@
+//! The traits of a game's data: messages, components and resources.
+
+use marchland_region_core::{self as engine, CodecError, Reader, Writer};
+use serde::{Deserialize, Serialize};
+
+use crate::schema::{Shape, Type, Types};
+use crate::wire::{self, DecodeError, Input, Key, Source};
+use crate::{App, Ctx, Entity, Result};
+
+/// Data with a protobuf encoding: a request, a reply, an event, a message to an entity, a row of a table, or a part of
+/// another message. Derive it for a struct or an enum.
+///
+/// | Attribute | Effect |
+/// |---|---|
+/// | `#[message(name = "Old")]` | Keeps the stored name after the type is renamed |
+/// | `#[message(from = Old)]` | Migrates stored values with `From<Old>` |
+/// | `#[field(number = 4)]` | Sets the field's number; by default it is the previous number plus one |
+/// | `#[field(default = 100)]` | The field's value in data that was stored before it was added; by default zero |
+/// | `#[field(bar = 100)]` | `/play` shows the field as a bar that is full at this value |
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a message",
+    label = "expected a struct with `#[derive(Message)]`, or `()`",
+    note = "wrap a number, a string, a list or an enum without data in a struct"
+)]
+pub trait Message: Sized + Send + Sync + 'static {
+    /// Identifies the type in stored data and for clients.
+    const NAME: &'static str;
+    /// Stands for [`Message::NAME`] on the wire.
+    const CODE: u32 = code_of(Self::NAME);
+    /// 1, plus the number of migrations that lead to this type.
+    const VERSION: u8 = 1;
+    #[doc(hidden)]
+    const FIXED_SIZE: bool;
+    #[doc(hidden)]
+    const LOSSY: bool = false;
+
+    /// The protobuf encoding.
+    fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.write_fields(&mut out);
+        out
+    }
+
+    /// Decodes protobuf, and skips unknown fields.
+    fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        wire::decode(bytes, Source::Other)
+    }
+
+    #[doc(hidden)]
+    fn zero() -> Self;
+    #[doc(hidden)]
+    fn duplicate(&self) -> Self;
+    #[doc(hidden)]
+    fn write_fields(&self, out: &mut Vec<u8>);
+    #[doc(hidden)]
+    fn read_field(&mut self, key: Key, input: &mut Input<'_>) -> Result<(), DecodeError>;
+    #[doc(hidden)]
+    fn describe(types: &mut Types) -> Type;
+
+    #[doc(hidden)]
+    fn migrate(version: u8, _bytes: &[u8]) -> Result<Self, DecodeError> {
+        Err(DecodeError::UnknownVersion(version))
+    }
+
+    #[doc(hidden)]
+    fn earlier_versions() -> Vec<Shape> {
+        Vec::new()
+    }
+}
+
+/// The clients that receive a component and its changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SeenBy {
+    /// No client.
+    Server,
+    /// The player whose character has it.
+    Owner,
+    /// Every player who sees the entity.
+    Everyone,
+}
+
+/// Data on an entity. It crosses borders with the entity, and a character keeps it while offline.
+///
+/// The derive takes the attributes of [`Message`], written as `#[component(…)]`, and these:
+///
+/// | Attribute | Effect |
+/// |---|---|
+/// | `seen_by = everyone`, `owner` or `server` | See [`SeenBy`]; by default `server` |
+/// | `on_ghosts` | See [`Component::ON_GHOSTS`] |
+/// | `colour = "#c9a227"` | The colour in `/play` of entities that are spawned with this component first |
+#[diagnostic::on_unimplemented(message = "`{Self}` is not a component", label = "add `#[derive(Component)]` to it")]
+pub trait Component: Message {
+    /// The clients that receive it.
+    const SEEN_BY: SeenBy = SeenBy::Server;
+    /// Whether rules can read it across a border. By default they can if everyone sees it, or if it has no strings,
+    /// lists or maps. It is then copied to the neighbouring region ten times a second.
+    const ON_GHOSTS: bool = Self::FIXED_SIZE || matches!(Self::SEEN_BY, SeenBy::Everyone);
+    /// `#rrggbb`.
+    const COLOUR: Option<&'static str> = None;
+}
+
+/// Data of which each region has one value. It starts as `Default::default()`, also in a region that a split creates.
+///
+/// The derive takes the attributes of [`Message`], written as `#[resource(…)]`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a resource",
+    label = "add `#[derive(Resource, Default)]` to it"
+)]
+pub trait Resource: Message + Default {}
+
+/// A component, or a tuple of up to eight. The first one is the kind of a new entity, by which clients choose how to
+/// draw it.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a component or a tuple of components",
+    label = "add `#[derive(Component)]` to each type"
+)]
+pub trait Bundle: Send + Sync + 'static {
+    #[doc(hidden)]
+    const CODES: &'static [u32];
+    #[doc(hidden)]
+    fn register(app: &mut App);
+    #[doc(hidden)]
+    fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result;
+    #[doc(hidden)]
+    fn copy(&self) -> Self;
+}
+
+#[diagnostic::do_not_recommend]
+impl<C: Component> Bundle for C {
+    const CODES: &'static [u32] = &[C::CODE];
+
+    fn register(app: &mut App) {
+        app.component::<C>();
+    }
+
+    fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result {
+        ctx.put(entity, self)
+    }
+
+    fn copy(&self) -> Self {
+        self.duplicate()
+    }
+}
+
+macro_rules! tuples {
+    ($(($($component:ident $at:tt),+))*) => {$(
+        #[diagnostic::do_not_recommend]
+        impl<$($component: Component),+> Bundle for ($($component,)+) {
+            const CODES: &'static [u32] = &[$($component::CODE),+];
+
+            fn register(app: &mut App) {
+                $(app.component::<$component>();)+
+            }
+
+            fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result {
+                $(ctx.put(entity, self.$at)?;)+
+                Ok(())
+            }
+
+            fn copy(&self) -> Self {
+                ($(self.$at.duplicate(),)+)
+            }
+        }
+    )*};
+}
+
+tuples! {
+    (A 0) (A 0, B 1) (A 0, B 1, C 2) (A 0, B 1, C 2, D 3) (A 0, B 1, C 2, D 3, E 4) (A 0, B 1, C 2, D 3, E 4, F 5)
+    (A 0, B 1, C 2, D 3, E 4, F 5, G 6) (A 0, B 1, C 2, D 3, E 4, F 5, G 6, H 7)
+}
+
+/// The code of everything that the framework itself sends or stores. Codes of names are above it, and those of a wrapped
+/// `Game` must be below it.
+pub(crate) const FRAMEWORK_CODE: u32 = 1_000_000;
+
+/// The code of a name: its FNV-1a hash, within the range of protobuf field numbers. It is stored, so it cannot change.
+pub(crate) const fn code_of(name: &str) -> u32 {
+    const RANGE: std::ops::Range<u32> = 1 << 20..1 << 28;
+    let (mut hash, mut at) = (0x811c_9dc5_u32, 0);
+    while at < name.len() {
+        hash = (hash ^ name.as_bytes()[at] as u32).wrapping_mul(0x0100_0193);
+        at += 1;
+    }
+    RANGE.start + hash % (RANGE.end - RANGE.start)
+}
+
+/// A message as the engine stores it.
+pub(crate) struct Stored<M>(pub(crate) M);
+
+impl<M: Message> Clone for Stored<M> {
+    fn clone(&self) -> Self {
+        Self(self.0.duplicate())
+    }
+}
+
+impl<M: Message> engine::Component for Stored<M> {
+    const TAG: u32 = M::CODE;
+    const NAME: &'static str = M::NAME;
+
+    fn put(&self, out: &mut Writer) {
+        wire::write_stored(&self.0, out.as_mut_vec());
+    }
+
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let decoded = wire::decode_stored(input.raw(input.left())?);
+        decoded.map(Self).map_err(|_| CodecError::Invalid("they were written for another definition of the type"))
+    }
+}

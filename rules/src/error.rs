@@ -1,0 +1,81 @@
+//! Why a handler fails.
+
+use std::borrow::Cow;
+
+use glam::Vec2;
+use marchland_region_core::InventoryError;
+
+use crate::Entity;
+
+/// The result of a handler.
+pub type Result<T = (), E = Error> = std::result::Result<T, E>;
+
+/// Fails a handler and undoes everything that it did. The caller of a route receives the text.
+///
+/// [`Error::Refused`] is a normal outcome. The other variants usually mean a mistake in the rules, so they are logged.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum Error {
+    #[error("{0}")]
+    Refused(Cow<'static, str>),
+    #[error("the request is malformed: {0}")]
+    Malformed(String),
+    #[error("entity {0} is not in or near this region")]
+    NoEntity(Entity),
+    #[error("entity {entity} has no {component}")]
+    NoComponent { entity: Entity, component: &'static str },
+    #[error("entity {0} is across a region border")]
+    Remote(Entity),
+    #[error("entity {0} is not a character")]
+    NotACharacter(Entity),
+    #[error("entity {0} is a character, and only leaves when its player does")]
+    IsACharacter(Entity),
+    #[error("{name} is not registered; call `app.{method}` for it")]
+    NotRegistered { name: &'static str, method: &'static str },
+    #[error("{what} would be {found}, but the limit is {limit}")]
+    Limit { what: Cow<'static, str>, found: usize, limit: usize },
+    #[error("position {0} is in a wall or outside the map")]
+    Blocked(Vec2),
+    #[error("the receiver has too many unacknowledged messages")]
+    Congested,
+    #[error(transparent)]
+    Item(#[from] InventoryError),
+    #[error("the handler panicked")]
+    Panicked,
+}
+
+impl Error {
+    pub(crate) fn check_limit(found: usize, limit: usize, what: impl FnOnce() -> String) -> Result {
+        if found <= limit { Ok(()) } else { Err(Self::Limit { what: what().into(), found, limit }) }
+    }
+}
+
+/// Refuses a request with a reason for the player: `return refuse("the well is dry")`.
+pub fn refuse<T>(reason: impl Into<Cow<'static, str>>) -> Result<T> {
+    Err(Error::Refused(reason.into()))
+}
+
+/// Turns `None`, `false` or an error into a refusal.
+pub trait OrRefuse<T> {
+    /// The value, or a refusal with this reason for the player.
+    fn or_refuse(self, reason: impl Into<Cow<'static, str>>) -> Result<T>;
+}
+
+impl<T> OrRefuse<T> for Option<T> {
+    fn or_refuse(self, reason: impl Into<Cow<'static, str>>) -> Result<T> {
+        self.map_or_else(|| refuse(reason), Ok)
+    }
+}
+
+impl<T, E> OrRefuse<T> for Result<T, E> {
+    fn or_refuse(self, reason: impl Into<Cow<'static, str>>) -> Result<T> {
+        self.ok().or_refuse(reason)
+    }
+}
+
+impl OrRefuse<()> for bool {
+    fn or_refuse(self, reason: impl Into<Cow<'static, str>>) -> Result {
+        self.then_some(()).or_refuse(reason)
+    }
+}

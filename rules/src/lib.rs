@@ -1,0 +1,67 @@
+//! The typed rules API. Games use it through the crate `marchland`, which adds the server.
+//!
+//! An [`App`] collects what plugins register, and [`App::build`] turns it into [`Rules`], an implementation of the
+//! engine's [`Game`](engine::Game) trait. Everything here is a deterministic function of a region's state.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `app` | registration, and the checks at startup |
+//! | `ctx` | what a handler can do, and the transaction around it |
+//! | `rules` | dispatches the engine's calls to handlers |
+//! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
+//! | [`testing`] | a world for tests of rules |
+
+// The derives refer to `::marchland`.
+extern crate self as marchland;
+
+mod app;
+mod content;
+mod ctx;
+mod data;
+mod error;
+pub mod filters;
+pub mod limits;
+mod map;
+mod rules;
+pub mod schema;
+mod table;
+pub mod testing;
+mod time;
+#[doc(hidden)]
+pub mod wire;
+
+pub use bytes::Bytes;
+pub use glam::{self, Vec2};
+pub use libm;
+pub use marchland_derive::{Component, Message, Resource};
+/// The lower-level API: the `Game` trait and its context.
+pub use marchland_region_core as engine;
+pub use marchland_region_core::{Audience, Item, Pcg};
+pub use marchland_types::{CharacterId, EntityId as Entity, ItemId};
+pub use serde_json::json;
+pub use tracing;
+
+pub use crate::app::{App, Call, Plugin, SetupError, SetupErrors};
+pub use crate::content::Content;
+pub use crate::ctx::{Ctx, Walk};
+pub use crate::data::{Bundle, Component, Message, Resource, SeenBy};
+pub use crate::error::{Error, OrRefuse, Result, refuse};
+pub use crate::map::MapObject;
+pub use crate::rules::{AnyGround, Rules};
+pub use crate::table::{Table, TableError};
+pub use crate::time::Time;
+
+/// What most rules need.
+pub mod prelude {
+    pub use std::collections::{BTreeMap, BTreeSet};
+    pub use std::time::Duration;
+
+    pub use tracing::{debug, error, info, warn};
+
+    pub use crate::filters::{cooldown, rate_limit};
+    pub use crate::testing::TestWorld;
+    pub use crate::{
+        App, Call, CharacterId, Component, Ctx, Entity, Error, ItemId, MapObject, Message, OrRefuse, Plugin, Resource,
+        Result, Time, Vec2, Walk, content, refuse,
+    };
+}

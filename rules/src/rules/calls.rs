@@ -1,0 +1,132 @@
+//! Runs the calls of players and operators.
+
+use std::collections::BTreeMap;
+use std::sync::PoisonError;
+
+use bytes::Bytes;
+use marchland_region_core::{Code, Refusal};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::Rules;
+use crate::app::{Call, Command, Route};
+use crate::data::Stored;
+use crate::limits::MESSAGE_MAX_BYTES;
+use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
+
+/// How often one call may move its character. A second move helps when the other entity crossed at the same time. A
+/// call that needs entities in two regions would otherwise move forever.
+const MOVES_MAX: u32 = 2;
+
+/// How often a character was handed to another region for the command with this number.
+#[derive(Message)]
+#[message(name = "MarchlandMoves")]
+pub(super) struct Moves {
+    seq: u64,
+    count: u32,
+}
+
+/// The body of an admin command.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Order {
+    command: Option<String>,
+    character: Option<String>,
+    #[serde(default)]
+    arguments: Json,
+}
+
+fn refusal(code: Code, text: impl ToString) -> Refusal {
+    let text = text.to_string();
+    Refusal { code, body: Bytes::copy_from_slice(&text.as_bytes()[..text.floor_char_boundary(MESSAGE_MAX_BYTES)]) }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        refusal(if matches!(error, Error::Malformed(_)) { Code::Malformed } else { Code::Refused }, error)
+    }
+}
+
+fn checked_reply(reply: Vec<u8>) -> Result<Bytes> {
+    Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into()).map(|()| reply.into())
+}
+
+impl Rules {
+    pub(super) fn call_route(
+        &self,
+        ctx: &mut Ctx<'_>,
+        who: Entity,
+        route: &Route,
+        request: &[u8],
+    ) -> Result<Bytes, Refusal> {
+        let result = ctx.attempt_as(Some(who), |ctx| {
+            let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>| {
+                let filters = route.filters.iter().map(|at| &self.app.filters[*at]);
+                filters.filter(|it| it.is_before == call.reply.is_none()).try_for_each(|it| (it.run)(ctx, who, call))
+            };
+            let mut call = Call { route, request, reply: None };
+            filter(ctx, &call)?;
+            call.reply = Some((route.handler)(ctx, who, request)?);
+            filter(ctx, &call)?;
+            checked_reply(call.reply.unwrap_or_default())
+        });
+        let Err(error) = &result else { return Ok(result?) };
+        if let Some(group) = ctx.needed.get() {
+            let seq = ctx.raw.command_seq(who).unwrap_or_default().0;
+            let count =
+                ctx.raw.get::<Stored<Moves>>(who).filter(|moves| moves.0.seq == seq).map_or(0, |moves| moves.0.count);
+            if count < MOVES_MAX && ctx.raw.retry_in(who, group) {
+                ctx.raw.set(who, Stored(Moves { seq, count: count + 1 }));
+                return Ok(Refusal::from(error.clone()).body);
+            }
+        }
+        self.log.route_failure(route.name, error, ctx.now());
+        Ok(result?)
+    }
+
+    pub(super) fn call_command(&self, ctx: &mut Ctx<'_>, body: &[u8], operator: &str) -> Result<Bytes, Refusal> {
+        if let Some(code) = &*self.test_code.lock().unwrap_or_else(PoisonError::into_inner) {
+            return Ok(ctx.attempt(|ctx| code(ctx)).map(|()| Bytes::new())?);
+        }
+        let order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
+        let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
+        let Some(command) = self.app.commands.get(name.as_str()) else {
+            let known: Vec<_> = self.app.commands.keys().copied().collect();
+            let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
+            return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
+        };
+        let request = command.request.types().encode_json(command.request.name, &order.arguments);
+        let request = request.map_err(|error| refusal(Code::Malformed, format!("invalid arguments: {error}")))?;
+        let who = match (command.for_character, order.character) {
+            (true, Some(character)) => Some(find_character(ctx, &character)?),
+            (false, None) => None,
+            (true, None) => return Err(refusal(Code::Malformed, format!("{name} needs a character"))),
+            (false, Some(_)) => return Err(refusal(Code::Malformed, format!("{name} does not take a character"))),
+        };
+        let reply = ctx.attempt_as(who, |ctx| {
+            let reply = checked_reply((command.handler)(ctx, who.unwrap_or_default(), &request)?)?;
+            let reply = command.reply.types().to_json(command.reply.name, &reply);
+            reply.map_err(|error| Error::Malformed(error.to_string()))
+        })?;
+        tracing::info!(target: "marchland_rules", operator, "ran admin command {name}");
+        Ok(reply.to_string().into())
+    }
+
+    fn list_commands(&self) -> Json {
+        let describe = |(name, command): (&&str, &Command)| {
+            let types = command.request.types();
+            let fields = types.definitions[command.request.name].fields.iter();
+            let arguments: BTreeMap<_, _> = fields.map(|field| (&field.name, field.ty.to_string())).collect();
+            json!({ "name": name, "character": command.for_character, "arguments": arguments })
+        };
+        self.app.commands.iter().map(describe).collect()
+    }
+}
+
+/// By name, or else by id.
+fn find_character(ctx: &Ctx<'_>, wanted: &str) -> Result<Entity, Refusal> {
+    let mut characters = ctx.raw.entities().map(|view| view.identity).filter(|identity| identity.character.is_some());
+    let named = characters.find(|identity| *identity.name == *wanted).map(|identity| identity.entity);
+    let found = named.or_else(|| ctx.raw.entity_of(CharacterId(wanted.parse().ok()?)));
+    found.ok_or_else(|| refusal(Code::NotAdmitted, format!("character {wanted:?} is not in this region")))
+}

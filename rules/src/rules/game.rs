@@ -1,0 +1,232 @@
+//! The engine's calls. Each goes to the wrapped game, if there is one, and then to the app's handlers.
+
+use bytes::Bytes;
+use marchland_region_core::{
+    Action, ActionName, BadParameters, CharacterId, Code, Context, Entrance, Game, GroupId, Guide, LINGER_DEFAULT_MS,
+    Letter, OpenGround, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+};
+
+use super::calls::Moves;
+use super::life_cycle::{Record, run_hooks, run_systems};
+use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
+use crate::Entity;
+use crate::ctx::mail::Held;
+use crate::ctx::replicate::Stale;
+use crate::ctx::timers::Pending;
+use crate::data::{FRAMEWORK_CODE, Stored};
+
+const MAX_SPEED: f32 = 5.0;
+/// Ticks between two attempts to deliver held messages and missed changes.
+const RETRY_EVERY_TICKS: u64 = 4;
+
+impl Rules {
+    fn wrapped(&self) -> Option<&dyn Wrapped> {
+        self.app.wrapped.as_deref()
+    }
+
+    fn describe_message(&self, type_name: &str, body: &[u8]) -> Option<String> {
+        self.schema.to_json(type_name, body).ok().map(|json| json.to_string())
+    }
+}
+
+impl Game for Rules {
+    type Ground = AnyGround;
+
+    fn rules_version(&self) -> u64 {
+        self.app.version
+    }
+
+    fn content_hash(&self) -> u64 {
+        self.content_hash
+    }
+
+    fn components(&self, registry: &mut Registry) {
+        self.wrapped().inspect(|game| game.components(registry));
+        self.app.components.values().for_each(|component| (component.register)(registry));
+        self.app.resources.values().for_each(|resource| (resource.register)(registry));
+        registry.add::<Stored<Account>>();
+        registry.add::<Stored<Moves>>();
+        registry.add::<Stored<Pending>>();
+        registry.add::<Stored<Speed>>();
+        registry.add::<Stored<Stale>>();
+        registry.add_resource::<Stored<Held>>();
+        registry.add_resource::<Stored<Record>>();
+    }
+
+    fn actions(&self) -> &'static [ActionName] {
+        self.wrapped().map_or(&[], Wrapped::actions)
+    }
+
+    fn guide(&self) -> Option<Guide> {
+        Some(self.wrapped().and_then(Wrapped::guide).unwrap_or_default())
+    }
+
+    fn schema(&self) -> Option<String> {
+        serde_json::to_string(&self.schema).ok()
+    }
+
+    fn describe(&self, action: Action<'_>) -> Option<String> {
+        let Some(route) = self.app.routes.get(&action.code) else { return self.wrapped()?.describe(action) };
+        Some(format!("{} {}", route.name, self.describe_message(route.request.name, action.body).unwrap_or_default()))
+    }
+
+    fn describe_answer(&self, action: u32, code: Code, body: &[u8]) -> Option<String> {
+        match self.app.routes.get(&action) {
+            Some(route) if code == Code::Ok => self.describe_message(route.reply.name, body),
+            Some(_) => (!body.is_empty()).then(|| format!("refused: {:?}", String::from_utf8_lossy(body))),
+            None => self.wrapped()?.describe_answer(action, code, body),
+        }
+    }
+
+    fn ground(&self, parameters: &[u8]) -> Result<AnyGround, BadParameters> {
+        match (self.wrapped(), &self.map) {
+            (Some(game), _) => game.ground(parameters),
+            (None, Some(map)) => Ok(AnyGround::new(map.drawn.ground.clone())),
+            (None, None) => Ok(AnyGround::new(OpenGround::new(self.open_side_m))),
+        }
+    }
+
+    fn genesis(&self, raw: &mut Context<'_, Self>) {
+        self.wrapped().inspect(|game| game.genesis(raw));
+        self.with_ctx(raw, |ctx| self.record_schema(ctx));
+        raw.after(0, Timer { entity: None, code: FRAMEWORK_CODE, argument: 0 });
+    }
+
+    fn accepts(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.wrapped().map_or(Ok(()), |game| game.accepts(state))?;
+        self.check_stored(state)
+    }
+
+    fn upgraded(&self, raw: &mut Context<'_, Self>, from: RulesId) {
+        self.wrapped().inspect(|game| game.upgraded(raw, from));
+        self.with_ctx(raw, |ctx| self.upgrade(ctx));
+    }
+
+    fn redrawn(&self, raw: &mut Context<'_, Self>, before: Option<[[f32; 2]; 2]>) {
+        self.wrapped().inspect(|game| game.redrawn(raw, before));
+        self.with_ctx(raw, |ctx| self.redraw(ctx, before.is_some()));
+    }
+
+    fn enter(&self, raw: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn {
+        if let Some(game) = self.wrapped() {
+            return game.enter(raw, character, name);
+        }
+        let at = self.with_ctx(raw, |ctx| ctx.spawn_point());
+        Spawn::new(CHARACTER_KIND).at([at.x, 0.0, at.y])
+    }
+
+    fn signed_in(&self, raw: &mut Context<'_, Self>, who: Entity, account: &str) {
+        self.wrapped().inspect(|game| game.signed_in(raw, who, account));
+        raw.set(who, Stored(Account { id: account.to_owned() }));
+        raw.remove::<Stored<Moves>>(who);
+        self.with_ctx(raw, |ctx| ctx.send_all_owned(who));
+    }
+
+    fn entered(&self, raw: &mut Context<'_, Self>, who: Entity, entrance: Entrance) {
+        self.wrapped().inspect(|game| game.entered(raw, who, entrance));
+        self.with_ctx(raw, |ctx| self.enter_world(ctx, who, entrance));
+    }
+
+    fn leaving(&self, raw: &mut Context<'_, Self>, who: Entity) {
+        self.wrapped().inspect(|game| game.leaving(raw, who));
+        self.with_ctx(raw, |ctx| run_hooks(ctx, &self.app.hooks.left, who));
+    }
+
+    fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
+        match (self.app.routes.get(&action.code), self.wrapped()) {
+            (Some(route), _) => self.with_ctx(raw, |ctx| self.call_route(ctx, who, route, action.body)),
+            (None, Some(game)) => game.command(raw, who, action),
+            (None, None) => Err(Refusal::unknown_action()),
+        }
+    }
+
+    fn timer(&self, raw: &mut Context<'_, Self>, timer: Timer) {
+        match (timer.entity, self.wrapped()) {
+            (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx)),
+            (_, Some(game)) if !self.app.messages.contains_key(&timer.code) => game.timer(raw, timer),
+            (Some(entity), _) => self.with_ctx(raw, |ctx| ctx.fire(entity, &timer)),
+            (None, _) => {}
+        }
+    }
+
+    fn tick(&self, raw: &mut Context<'_, Self>) {
+        self.wrapped().inspect(|game| game.tick(raw));
+        self.with_ctx(raw, |ctx| {
+            if ctx.raw.has_leapt() {
+                let entities: Vec<_> = ctx.raw.with::<Stored<Pending>>().map(|(entity, _)| entity).collect();
+                entities.into_iter().for_each(|entity| ctx.restart_fixed_timers(entity));
+            }
+            if ctx.raw.tick().0.is_multiple_of(RETRY_EVERY_TICKS) {
+                ctx.retry_held();
+                let stale: Vec<_> = ctx.raw.with::<Stored<Stale>>().map(|(entity, _)| entity).collect();
+                stale.into_iter().for_each(|who| ctx.send_all_owned(who));
+            }
+            run_systems(ctx, &self.app.hooks.systems);
+        });
+    }
+
+    fn may_cross(&self, world: &World, who: Entity) -> bool {
+        self.wrapped().is_none_or(|game| game.may_cross(world, who))
+    }
+
+    fn attached(&self, world: &World, who: Entity) -> Vec<Entity> {
+        self.wrapped().map_or_else(Vec::new, |game| game.attached(world, who))
+    }
+
+    fn carrier(&self, world: &World, who: Entity) -> Option<Entity> {
+        self.wrapped()?.carrier(world, who)
+    }
+
+    fn departing(&self, raw: &mut Context<'_, Self>, who: Entity, to: GroupId) {
+        self.wrapped().inspect(|game| game.departing(raw, who, to));
+    }
+
+    fn arrived(&self, raw: &mut Context<'_, Self>, who: Entity, from: GroupId) {
+        self.wrapped().inspect(|game| game.arrived(raw, who, from));
+        self.with_ctx(raw, |ctx| self.catch_up(ctx, who));
+    }
+
+    fn returned(&self, raw: &mut Context<'_, Self>, letter: Letter<'_>) {
+        match letter.code {
+            FRAMEWORK_CODE => self.with_ctx(raw, |ctx| ctx.receive(letter.body, true)),
+            _ => _ = self.wrapped().inspect(|game| game.returned(raw, letter)),
+        }
+    }
+
+    fn letter(&self, raw: &mut Context<'_, Self>, letter: Letter<'_>) {
+        match letter.code {
+            FRAMEWORK_CODE => self.with_ctx(raw, |ctx| ctx.receive(letter.body, false)),
+            _ => _ = self.wrapped().inspect(|game| game.letter(raw, letter)),
+        }
+    }
+
+    fn order(&self, raw: &mut Context<'_, Self>, order: Order<'_>) -> Result<Bytes, Refusal> {
+        match (order.code, self.wrapped()) {
+            (FRAMEWORK_CODE, _) => self.with_ctx(raw, |ctx| self.call_command(ctx, order.body, order.actor)),
+            (_, Some(game)) => game.order(raw, order),
+            (_, None) => Err(Refusal::unknown_action()),
+        }
+    }
+
+    fn max_speed(&self) -> f32 {
+        self.app.max_speed.or_else(|| self.wrapped().map(Wrapped::max_speed)).unwrap_or(MAX_SPEED)
+    }
+
+    fn speed(&self, world: &World, who: Entity) -> f32 {
+        let full = self.wrapped().map_or_else(|| Game::max_speed(self), |game| game.speed(world, who));
+        world.get::<Stored<Speed>>(who).map_or(full, |speed| full * speed.0.share)
+    }
+
+    fn linger_ms(&self) -> u64 {
+        let wrapped = || self.wrapped().map_or(LINGER_DEFAULT_MS, Wrapped::linger_ms);
+        self.app.linger.map_or_else(wrapped, crate::time::millis)
+    }
+
+    fn ticked(&self, world: &World, ground: &AnyGround) {
+        self.wrapped().inspect(|game| game.ticked(world, ground));
+    }
+
+    fn check(&self, world: &World, ground: &AnyGround) -> Result<(), String> {
+        self.wrapped().map_or(Ok(()), |game| game.check(world, ground))
+    }
+}

@@ -1,0 +1,145 @@
+//! What the framework does when a world is created, upgraded or redrawn, and when a character enters.
+
+use std::collections::BTreeSet;
+
+use glam::Vec2;
+use marchland_region_core::{Entrance, Ground, StoredState};
+
+use super::Rules;
+use crate::app::{EntityHook, System};
+use crate::data::Stored;
+use crate::schema::{StoredType, check_upgrade};
+use crate::{Ctx, Entity, Message, Result};
+
+/// What a region remembers about the rules that it has had.
+#[derive(Message, Default)]
+#[message(name = "MarchlandRecord")]
+pub(super) struct Record {
+    /// The JSON of every [`StoredType`], including retired ones.
+    schema: String,
+    /// The map objects of the whole world that have been spawned. Regions record the same ones, so that an object is
+    /// not spawned again when its place passes to another region.
+    map_objects: BTreeSet<u64>,
+}
+
+impl Record {
+    fn types(&self) -> serde_json::Result<Vec<StoredType>> {
+        if self.schema.is_empty() { Ok(Vec::new()) } else { serde_json::from_str(&self.schema) }
+    }
+}
+
+fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
+    &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
+}
+
+pub(super) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
+    for system in systems {
+        ctx.run_logged(system.name, None, |ctx| (system.run)(ctx));
+    }
+}
+
+pub(super) fn run_hooks(ctx: &mut Ctx<'_>, hooks: &[EntityHook], entity: Entity) {
+    for hook in hooks {
+        ctx.run_logged(hook.name, Some(entity), |ctx| (hook.run)(ctx, entity));
+    }
+}
+
+/// Whether a position is in this region's area. Each position of the map is in exactly one.
+fn owns(ctx: &Ctx<'_>, position: Vec2) -> bool {
+    let [low, high] = ctx.raw.ground().bounds().map(Vec2::from);
+    let position = position.min(Vec2::new(high.x.next_down(), high.y.next_down())).max(low);
+    ctx.area().is_some_and(|[low, high]| position.cmpge(low).all() && position.cmplt(high).all())
+}
+
+impl Rules {
+    pub(super) fn check_stored(&self, state: StoredState<'_>) -> Result<(), String> {
+        let Some(Stored(record)) = state.resource::<Stored<Record>>() else { return Ok(()) };
+        let recorded = record.types().map_err(|error| format!("a newer Marchland recorded the schema: {error}"))?;
+        let refused = check_upgrade(&recorded, &self.app.stored, &self.app.retired);
+        if refused.is_empty() {
+            Ok(())
+        } else {
+            Err(refused.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
+        }
+    }
+
+    pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
+        let record = record(ctx);
+        let mut types = record.types().expect("it was checked before the upgrade");
+        types.retain(|old| !self.app.stored.iter().any(|new| new.is(old)));
+        types.extend(self.app.stored.iter().cloned());
+        record.schema = serde_json::to_string(&types).expect("a schema is plain data");
+    }
+
+    /// Records all map objects, and returns those that are new.
+    fn record_map_objects(&self, ctx: &mut Ctx<'_>) -> Vec<&super::MapEntity> {
+        let known = &mut record(ctx).map_objects;
+        self.map_entities.iter().filter(|entity| known.insert(entity.key)).collect()
+    }
+
+    fn spawn_map_objects(&self, ctx: &mut Ctx<'_>, mut failed: impl FnMut(&Ctx<'_>, crate::Error)) {
+        for entity in self.record_map_objects(ctx) {
+            if owns(ctx, entity.position)
+                && let Err(error) = (entity.spawn)(ctx)
+            {
+                failed(ctx, error);
+            }
+        }
+    }
+
+    /// Runs in a new region's first tick. Its genesis is too early, because the region does not know the time yet.
+    pub(super) fn create(&self, ctx: &mut Ctx<'_>) {
+        self.spawn_map_objects(ctx, |ctx, error| ctx.log_failure("spawning a map object", &error));
+        if owns(ctx, self.spawn_points[0]) {
+            run_systems(ctx, &self.app.hooks.world_created);
+        }
+    }
+
+    /// # Panics
+    /// If a step fails. The engine tries an upgrade on a copy first, and refuses it if it panics.
+    pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>) {
+        self.record_schema(ctx);
+        self.spawn_map_objects(ctx, |_, error| panic!("cannot spawn a new map object: {error}"));
+        for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
+            ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
+            self.equip(ctx, entity);
+        }
+        for hook in &self.app.hooks.upgraded {
+            ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
+        }
+    }
+
+    pub(super) fn redraw(&self, ctx: &mut Ctx<'_>, had_area: bool) {
+        if !had_area {
+            // A split gave it an area, and the entities come from the region that had that.
+            self.record_schema(ctx);
+            self.record_map_objects(ctx);
+        }
+        ctx.retry_held();
+        run_systems(ctx, &self.app.hooks.redrawn);
+    }
+
+    pub(super) fn enter_world(&self, ctx: &mut Ctx<'_>, who: Entity, entrance: Entrance) {
+        self.catch_up(ctx, who);
+        if entrance == Entrance::First {
+            run_hooks(ctx, &self.app.hooks.character_created, who);
+        }
+        run_hooks(ctx, &self.app.hooks.entered, who);
+    }
+
+    /// An entity comes from a vault or another region, where time and rules may have been different.
+    pub(super) fn catch_up(&self, ctx: &mut Ctx<'_>, entity: Entity) {
+        ctx.restart_fixed_timers(entity);
+        ctx.run_logged("showing an entity", None, |ctx| ctx.refresh_look(entity));
+        if ctx.character_id(entity).is_some() {
+            run_hooks(ctx, &self.app.hooks.equip, entity);
+        }
+    }
+
+    fn equip(&self, ctx: &mut Ctx<'_>, entity: Entity) {
+        if ctx.character_id(entity).is_some() {
+            run_hooks(ctx, &self.app.hooks.equip, entity);
+            ctx.send_all_owned(entity);
+        }
+    }
+}

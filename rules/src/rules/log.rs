@@ -1,0 +1,55 @@
+//! Logs failed handlers. Nothing here is part of the state.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::{Error, Time};
+
+/// A system that fails does so twenty times a second for each entity.
+const REPEAT_AFTER: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(crate) struct Log {
+    /// When each handler's failure was last logged.
+    logged: Mutex<BTreeMap<&'static str, Time>>,
+    /// The first failure of a handler without a caller since a test last looked.
+    unseen: Mutex<Option<String>>,
+}
+
+impl Log {
+    /// A handler that has no caller failed.
+    pub(crate) fn failure(&self, handler: &'static str, error: &Error, now: Time) {
+        let hint =
+            if matches!(error, Error::Remote(_)) { "; outside a route, use `ctx.send` to change it" } else { "" };
+        if let Some(text) = self.write(handler, error, hint, now) {
+            self.unseen.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(text);
+        }
+    }
+
+    /// A route failed. A client can cause that with a bad request, which is not worth a warning.
+    pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
+        if matches!(error, Error::NotRegistered { .. } | Error::Limit { .. } | Error::NoComponent { .. }) {
+            self.write(route, error, "", now);
+        }
+    }
+
+    fn write(&self, handler: &'static str, error: &Error, hint: &str, now: Time) -> Option<String> {
+        if let Error::Refused(reason) = error {
+            tracing::debug!(target: "marchland_rules", "{handler} refused: {reason}");
+            return None;
+        }
+        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
+        if logged.get(handler).is_some_and(|last| now - *last < REPEAT_AFTER) {
+            return None;
+        }
+        logged.insert(handler, now);
+        let text = format!("{handler} failed and was rolled back: {error}{hint}");
+        tracing::warn!(target: "marchland_rules", "{text}");
+        Some(text)
+    }
+
+    pub(crate) fn take_unseen(&self) -> Option<String> {
+        self.unseen.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
+}

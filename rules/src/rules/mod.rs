@@ -1,0 +1,113 @@
+//! [`Rules`]: a built [`App`], as the engine runs it.
+
+mod calls;
+mod game;
+mod life_cycle;
+mod log;
+mod wrapped;
+
+use std::sync::Mutex;
+
+use glam::Vec2;
+use marchland_maps::TiledMap;
+use marchland_region_core::Context;
+
+use self::log::Log;
+pub use self::wrapped::AnyGround;
+pub(crate) use self::wrapped::{Wrapped, Wrapper};
+use crate::app::Spawn;
+use crate::map::{Map, SPAWN_LAYER};
+use crate::schema::Schema;
+use crate::{App, Bytes, Ctx, Message, Result, SeenBy};
+
+/// The kind of every character.
+const CHARACTER_KIND: u32 = 1;
+
+/// A checked game. It implements the engine's [`Game`](crate::engine::Game) trait.
+pub struct Rules {
+    pub(crate) app: App,
+    pub(crate) map: Option<Map>,
+    /// At least one.
+    pub(crate) spawn_points: Vec<Vec2>,
+    /// The codes of the components that everyone sees, ascending.
+    pub(crate) public: Vec<u32>,
+    /// The codes of the components that a character's own player sees.
+    pub(crate) owned: Vec<u32>,
+    pub(crate) log: Log,
+    /// Code that a [`TestWorld`](crate::testing::TestWorld) runs through an admin command. A server never sets it.
+    pub(crate) test_code: Mutex<Option<TestCode>>,
+    open_side_m: f32,
+    map_entities: Vec<MapEntity>,
+    schema: Schema,
+    content_hash: u64,
+}
+
+pub(crate) type TestCode = Box<dyn Fn(&mut Ctx<'_>) -> Result + Send>;
+
+/// An entity that a map object becomes.
+pub(crate) struct MapEntity {
+    /// Identifies the object and its selector in the region's record.
+    pub(crate) key: u64,
+    pub(crate) position: Vec2,
+    pub(crate) spawn: Spawn,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandAccount")]
+pub(crate) struct Account {
+    pub(crate) id: String,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandSpeed")]
+pub(crate) struct Speed {
+    pub(crate) share: f32,
+}
+
+impl Rules {
+    pub(crate) fn new(
+        app: App,
+        map: Option<Map>,
+        open_side_m: f32,
+        map_entities: Vec<MapEntity>,
+        schema: Schema,
+        content_hash: u64,
+    ) -> Self {
+        let seen = |by: &[SeenBy]| -> Vec<u32> {
+            app.components.iter().filter(|(_, it)| by.contains(&it.seen_by)).map(|(code, _)| *code).collect()
+        };
+        let spawn_points = match &map {
+            Some(map) => map.drawn.places(SPAWN_LAYER).map(Vec2::from).collect(),
+            None => vec![Vec2::splat(open_side_m / 2.0)],
+        };
+        let (public, owned) = (seen(&[SeenBy::Everyone]), seen(&[SeenBy::Everyone, SeenBy::Owner]));
+        let (log, test_code) = Default::default();
+        Self { app, map, spawn_points, public, owned, log, test_code, open_side_m, map_entities, schema, content_hash }
+    }
+
+    /// What clients can know about the game.
+    #[must_use]
+    pub fn client_schema(&self) -> &Schema {
+        &self.schema
+    }
+
+    /// The map, if the game has one.
+    #[must_use]
+    pub fn map(&self) -> Option<&TiledMap> {
+        self.map.as_ref().map(|map| &map.drawn)
+    }
+
+    /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
+    #[must_use]
+    pub fn parameters(&self) -> Bytes {
+        self.app.parameters.clone()
+    }
+
+    /// Runs the framework's part of one call from the engine.
+    fn with_ctx<T>(&self, raw: &mut Context<'_, Self>, work: impl FnOnce(&mut Ctx<'_>) -> T) -> T {
+        let mut ctx = Ctx::new(raw.lend(), self);
+        let result = work(&mut ctx);
+        ctx.finish();
+        result
+    }
+}

@@ -1,0 +1,268 @@
+//! Converts between JSON and protobuf by a description, for admin commands, tables and tools.
+//!
+//! A struct is an object, a map is an object with its keys as text, and bytes are a list of numbers. An enum is the name
+//! of its variant, or `{"Variant": {…}}` if it has data. Durations and times are milliseconds.
+
+use serde_json::{Map, Value as Json};
+
+use super::{Definition, Field, Kind, Scalar, Type, Types};
+use crate::wire::{self, DecodeError, Input, Key, Source, Value, WireType, write_key, write_nested, write_varint};
+
+/// JSON that does not fit its type.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}{problem}", if path.is_empty() { String::new() } else { format!("`{}`: ", path.join(".")) })]
+pub struct JsonError {
+    /// The fields that lead to the value.
+    pub path: Vec<String>,
+    /// What is wrong with it.
+    pub problem: String,
+}
+
+impl JsonError {
+    pub(crate) fn new(problem: impl Into<String>) -> Self {
+        Self { path: Vec::new(), problem: problem.into() }
+    }
+
+    fn expected(expected: impl std::fmt::Display, found: &Json) -> Self {
+        let found = found.to_string();
+        Self::new(format!("expected {expected}, found {}", &found[..found.floor_char_boundary(60)]))
+    }
+
+    pub(crate) fn within(mut self, field: &str) -> Self {
+        self.path.insert(0, field.to_owned());
+        self
+    }
+}
+
+impl Definition {
+    pub(crate) fn names(&self) -> String {
+        self.fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Spreadsheets capitalise words as they are typed, so an exact match is only preferred.
+    fn variant(&self, name: &str) -> Option<&Field> {
+        let exact = self.fields.iter().find(|variant| variant.name == name);
+        exact.or_else(|| self.fields.iter().find(|variant| variant.name.eq_ignore_ascii_case(name)))
+    }
+}
+
+impl Field {
+    pub(crate) fn is_required(&self) -> bool {
+        !self.default && matches!(self.ty, Type::Scalar(_) | Type::Named(_))
+    }
+}
+
+impl Types {
+    /// Encodes JSON as a message of the named type. Unknown fields are refused, and so are missing ones, unless they
+    /// are containers or have a default. Numbers, booleans and durations such as `"1.5s"` may be given as text.
+    pub fn encode_json(&self, type_name: &str, json: &Json) -> Result<Vec<u8>, JsonError> {
+        let mut out = Vec::new();
+        self.write_message(&self.definitions[type_name], json, &mut out).map(|()| out)
+    }
+
+    fn write_message(&self, definition: &Definition, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
+        if definition.kind == Kind::Oneof {
+            let chosen = match json {
+                Json::String(name) => Some((name, &Json::Null)),
+                Json::Object(object) if object.len() == 1 => object.iter().next(),
+                _ => None,
+            };
+            let chosen = chosen.and_then(|(name, data)| Some((definition.variant(name)?, data)));
+            let (variant, data) = chosen.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
+            return self
+                .write_field(&variant.ty, variant.number, data, out)
+                .map_err(|error| error.within(&variant.name));
+        }
+        let object = match json {
+            Json::Null => &Map::new(),
+            Json::Object(object) => object,
+            _ => return Err(JsonError::expected(format!("an object with {}", definition.names()), json)),
+        };
+        if let Some(unknown) = object.keys().find(|key| definition.fields.iter().all(|field| field.name != **key)) {
+            let known = if definition.fields.is_empty() { "no fields".to_owned() } else { one_of(definition) };
+            return Err(JsonError::new(format!("unknown field; expected {known}")).within(unknown));
+        }
+        for field in &definition.fields {
+            let written = match object.get(&field.name).filter(|value| !value.is_null()) {
+                Some(value) => self.write_field(&field.ty, field.number, value, out),
+                None if field.is_required() => Err(JsonError::new(format!("missing; expected {}", field.ty))),
+                None => Ok(()),
+            };
+            written.map_err(|error| error.within(&field.name))?;
+        }
+        Ok(())
+    }
+
+    fn write_field(&self, ty: &Type, number: u32, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
+        let mut written = Ok(());
+        match (ty, json) {
+            (Type::Optional(ty), _) => return self.write_field(ty, number, json, out),
+            (Type::List(ty), Json::Array(values)) => {
+                return values.iter().try_for_each(|value| self.write_field(ty, number, value, out));
+            }
+            (Type::Map(key_type, value_type), Json::Object(entries)) => {
+                for (key, value) in entries {
+                    write_nested(number, out, |out| {
+                        written = (self.write_field(key_type, 1, &Json::String(key.clone()), out))
+                            .and_then(|()| self.write_field(value_type, 2, value, out));
+                    });
+                    written.clone().map_err(|error| error.within(key))?;
+                }
+            }
+            (Type::List(_) | Type::Map(..), _) => return Err(JsonError::expected(format!("a {ty}"), json)),
+            (Type::Scalar(scalar), _) => written = write_scalar(*scalar, number, json, out),
+            (Type::Named(name), _) => match &self.definitions[name] {
+                definition if definition.kind == Kind::Enum => {
+                    let variant = json.as_str().and_then(|name| definition.variant(name));
+                    let variant = variant.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
+                    write_key(number, WireType::Varint, out);
+                    write_varint(variant.number.into(), out);
+                }
+                definition => write_nested(number, out, |out| written = self.write_message(definition, json, out)),
+            },
+        }
+        written
+    }
+
+    /// Decodes a message of the named type. Absent fields appear with their zero values.
+    pub fn to_json(&self, type_name: &str, bytes: &[u8]) -> Result<Json, DecodeError> {
+        let definition = self.definitions.get(type_name).ok_or(DecodeError::Invalid)?;
+        self.read_message(&definition.fields, definition.kind, Input::new(bytes, Source::Other))
+    }
+
+    fn read_message(&self, fields: &[Field], kind: Kind, input: Input<'_>) -> Result<Json, DecodeError> {
+        let listed = if kind == Kind::Oneof { &fields[..1] } else { fields };
+        let mut object: Map<_, _> = listed.iter().map(|field| (field.name.clone(), self.zero(&field.ty))).collect();
+        input.fields(|key, input| {
+            let Some(field) = fields.iter().find(|field| field.number == key.number) else { return input.skip(key) };
+            if kind == Kind::Oneof {
+                object.clear();
+            }
+            self.read_field(&field.ty, key, input, object.entry(&field.name).or_insert(Json::Null))
+        })?;
+        Ok(Json::Object(object))
+    }
+
+    fn zero(&self, ty: &Type) -> Json {
+        match ty {
+            Type::Optional(_) => Json::Null,
+            Type::List(_) => Json::Array(Vec::new()),
+            Type::Map(..) => Json::Object(Map::new()),
+            Type::Scalar(_) | Type::Named(_) => {
+                self.read_value(ty, &mut Input::new(&[0; 8], Source::Other)).unwrap_or_default()
+            }
+        }
+    }
+
+    fn read_field(&self, ty: &Type, key: Key, input: &mut Input<'_>, json: &mut Json) -> Result<(), DecodeError> {
+        match (ty, json) {
+            (Type::List(ty), Json::Array(values)) if key.wire == self.wire_type(ty) => {
+                values.push(self.read_value(ty, input)?);
+            }
+            (Type::List(ty), Json::Array(values)) => {
+                key.expect(WireType::Length)?;
+                let mut packed = input.delimited()?;
+                while !packed.rest().is_empty() {
+                    values.push(self.read_value(ty, &mut packed)?);
+                }
+            }
+            (Type::Map(key_type, value_type), Json::Object(entries)) => {
+                key.expect(WireType::Length)?;
+                let fields =
+                    [Field::new("key", 1, (**key_type).clone()), Field::new("value", 2, (**value_type).clone())];
+                let mut entry = self.read_message(&fields, Kind::Struct, input.delimited()?)?;
+                let text = entry["key"].as_str().map_or_else(|| entry["key"].to_string(), str::to_owned);
+                entries.insert(text, entry["value"].take());
+            }
+            (Type::Optional(ty), json) => self.read_field(ty, key, input, json)?,
+            (ty, json) => {
+                key.expect(self.wire_type(ty))?;
+                *json = self.read_value(ty, input)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn read_value(&self, ty: &Type, input: &mut Input<'_>) -> Result<Json, DecodeError> {
+        fn read<T: Value>(input: &mut Input<'_>) -> Result<T, DecodeError> {
+            let mut value = T::zero();
+            value.read(input).map(|()| value)
+        }
+        Ok(match ty {
+            Type::Named(name) => match &self.definitions[name] {
+                Definition { kind: Kind::Enum, fields, .. } => {
+                    let number = input.varint()?;
+                    let variant = fields.iter().find(|variant| u64::from(variant.number) == number);
+                    variant.ok_or(DecodeError::UnknownVariant(number))?.name.as_str().into()
+                }
+                Definition { kind, fields, .. } => self.read_message(fields, *kind, input.delimited()?)?,
+            },
+            Type::Scalar(Scalar::Bool) => read::<bool>(input)?.into(),
+            Type::Scalar(Scalar::F32) => read::<f32>(input)?.into(),
+            Type::Scalar(Scalar::F64) => read::<f64>(input)?.into(),
+            Type::Scalar(Scalar::String) => read::<String>(input)?.into(),
+            Type::Scalar(Scalar::Bytes) => input.delimited()?.rest().into(),
+            Type::Scalar(Scalar::I8 | Scalar::I16 | Scalar::I32 | Scalar::I64) => read::<i64>(input)?.into(),
+            Type::Scalar(_) => input.varint()?.into(),
+            Type::Optional(_) | Type::List(_) | Type::Map(..) => return Err(DecodeError::Invalid),
+        })
+    }
+
+    fn wire_type(&self, ty: &Type) -> WireType {
+        match ty {
+            Type::Named(name) if self.definitions[name].kind == Kind::Enum => WireType::Varint,
+            Type::Scalar(Scalar::F32) => WireType::Fixed32,
+            Type::Scalar(Scalar::F64) => WireType::Fixed64,
+            Type::Scalar(scalar) if !matches!(scalar, Scalar::String | Scalar::Bytes) => WireType::Varint,
+            _ => WireType::Length,
+        }
+    }
+}
+
+fn one_of(definition: &Definition) -> String {
+    format!("one of {}", definition.names())
+}
+
+fn write_scalar(scalar: Scalar, number: u32, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
+    let text = json.as_str().map_or_else(|| json.to_string(), |text| text.trim().to_owned());
+    macro_rules! put {
+        ($value:expr, $($expected:tt)+) => {{
+            let value = $value.ok_or_else(|| JsonError::expected(format!($($expected)+), json))?;
+            wire::Field::write_field(&value, number, true, out);
+        }};
+    }
+    match (scalar, scalar.range()) {
+        (Scalar::Bool, _) => put!(parse_bool(&text), "true or false"),
+        (Scalar::F32, _) => put!(text.parse::<f32>().ok().filter(|value| value.is_finite()), "a number"),
+        (Scalar::F64, _) => put!(text.parse::<f64>().ok().filter(|value| value.is_finite()), "a number"),
+        (Scalar::String, _) => put!(json.as_str().map(str::to_owned), "a string"),
+        (Scalar::Duration, _) if json.is_string() => put!(parse_duration_ms(&text), "a duration such as 500ms or 1.5s"),
+        (_, Some((min, max))) => {
+            let value = text.parse::<i128>().ok().filter(|value| (min..=max).contains(value));
+            if min < 0 {
+                put!(value.map(|value| value as i64), "an integer from {min} to {max}");
+            } else {
+                put!(value.map(|value| value as u64), "an integer from {min} to {max}");
+            }
+        }
+        (_, None) => {
+            put!(serde_json::from_value::<Vec<u8>>(json.clone()).ok().map(bytes::Bytes::from), "a list of bytes")
+        }
+    }
+    Ok(())
+}
+
+fn parse_bool(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "1" => Some(true),
+        "false" | "no" | "0" => Some(false),
+        _ => None,
+    }
+}
+
+fn parse_duration_ms(text: &str) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic())?);
+    let units = [("ms", 1.0), ("s", 1e3), ("m", 6e4), ("min", 6e4), ("h", 36e5), ("d", 864e5)];
+    let ms = number.trim().parse::<f64>().ok()? * units.iter().find(|(name, _)| *name == unit)?.1;
+    (0.0..1e18).contains(&ms).then_some((ms + 0.5) as u64)
+}

@@ -1,0 +1,258 @@
+//! Descriptions of a game's types, routes and events.
+//!
+//! Clients and generators read a [`Schema`] as JSON. Each region also records the [`Shape`] of every stored type, so
+//! that an upgrade can refuse rules that would misread it.
+
+mod change;
+mod json;
+mod sample;
+
+use std::any::TypeId;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::change::{Incompatible, Shape};
+pub(crate) use self::change::{Role, StoredType, check_upgrade};
+pub use self::json::JsonError;
+use crate::wire::DecodeError;
+use crate::{Pcg, SeenBy};
+
+/// What a client can know about a game. It has no server-only types.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the types describe the fields")]
+pub struct Schema {
+    /// [`Schema::FORMAT`].
+    pub format: u32,
+    pub name: String,
+    pub types: Types,
+    pub components: Vec<ComponentSchema>,
+    pub routes: Vec<RouteSchema>,
+    pub events: Vec<EventSchema>,
+}
+
+impl Schema {
+    /// The version of the JSON.
+    pub const FORMAT: u32 = 1;
+
+    /// A random, valid message of the named type.
+    pub fn sample(&self, type_name: &str, random: &mut Pcg) -> Vec<u8> {
+        self.types.sample(type_name, random, None)
+    }
+
+    /// Decodes a message of the named type. See [`Types::to_json`].
+    pub fn to_json(&self, type_name: &str, bytes: &[u8]) -> Result<serde_json::Value, DecodeError> {
+        self.types.to_json(type_name, bytes)
+    }
+}
+
+/// A component. Its code is also the kind of entities that are spawned with it first.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see the `Component` trait")]
+pub struct ComponentSchema {
+    pub name: String,
+    pub code: u32,
+    pub seen_by: SeenBy,
+    /// Absent if no client sees it.
+    #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
+    pub ty: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub colour: Option<String>,
+}
+
+/// A route, with the names of its types.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see `App::route`")]
+pub struct RouteSchema {
+    pub name: String,
+    pub code: u32,
+    pub request: String,
+    pub reply: String,
+    pub notify: bool,
+}
+
+/// An event.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see `App::event`")]
+pub struct EventSchema {
+    pub name: String,
+    pub code: u32,
+    #[serde(rename = "type")]
+    pub ty: String,
+}
+
+/// Named types, and all that they refer to.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Types {
+    /// By name.
+    pub definitions: BTreeMap<String, Definition>,
+    /// The Rust type behind each name, with its path.
+    #[serde(skip)]
+    owners: BTreeMap<String, (TypeId, &'static str)>,
+    /// Names that two Rust types have, with the paths of both.
+    #[serde(skip)]
+    pub(crate) conflicts: BTreeMap<String, [&'static str; 2]>,
+}
+
+impl Types {
+    #[doc(hidden)]
+    pub fn define<T: 'static>(
+        &mut self,
+        name: &str,
+        doc: &str,
+        kind: Kind,
+        fields: impl FnOnce(&mut Self) -> Vec<Field>,
+    ) -> Type {
+        if self.claim(name, TypeId::of::<T>(), std::any::type_name::<T>()) {
+            let fields = fields(self);
+            self.definitions.insert(name.to_owned(), Definition { doc: doc.to_owned(), kind, fields });
+        }
+        Type::Named(name.to_owned())
+    }
+
+    /// Returns whether the name is new.
+    fn claim(&mut self, name: &str, id: TypeId, path: &'static str) -> bool {
+        match self.owners.get(name) {
+            None => return self.owners.insert(name.to_owned(), (id, path)).is_none(),
+            Some((owner, other)) if *owner != id => _ = self.conflicts.insert(name.to_owned(), [other, path]),
+            Some(_) => {}
+        }
+        false
+    }
+
+    /// The types of one message.
+    pub fn of<M: crate::Message>() -> Self {
+        let mut types = Self::default();
+        M::describe(&mut types);
+        types
+    }
+
+    /// Keeps only what decides the encoding.
+    pub(crate) fn without_hints(mut self) -> Self {
+        for definition in self.definitions.values_mut() {
+            definition.doc.clear();
+            for field in &mut definition.fields {
+                (field.doc, field.bar) = (String::new(), None);
+            }
+        }
+        self
+    }
+}
+
+/// A struct or an enum.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Definition {
+    /// Its doc comment, on one line.
+    pub doc: String,
+    /// How it is encoded.
+    pub kind: Kind,
+    /// Its fields or variants, in the order of the source.
+    pub fields: Vec<Field>,
+}
+
+/// How a named type is encoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Kind {
+    /// A protobuf message.
+    Struct,
+    /// A protobuf enum.
+    Enum,
+    /// A message with one `oneof`, whose members are messages.
+    Oneof,
+}
+
+/// A field or a variant.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see the attributes of `Message`")]
+pub struct Field {
+    pub name: String,
+    pub number: u32,
+    pub doc: String,
+    #[serde(rename = "type")]
+    pub ty: Type,
+    /// Whether it has a default, and so is always written.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub default: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bar: Option<f64>,
+}
+
+impl Field {
+    pub(crate) fn new(name: &str, number: u32, ty: Type) -> Self {
+        Self { name: name.to_owned(), number, doc: String::new(), ty, default: false, bar: None }
+    }
+}
+
+/// The type of a field. A container never holds another container.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[expect(missing_docs, reason = "the names are enough")]
+pub enum Type {
+    Named(String),
+    Optional(Box<Type>),
+    List(Box<Type>),
+    Map(Box<Type>, Box<Type>),
+    #[serde(untagged)]
+    Scalar(Scalar),
+}
+
+/// Signed integers use the zigzag encoding. Ids, durations and times are `uint64`, the last two in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[expect(missing_docs, reason = "they are named after the Rust types")]
+pub enum Scalar {
+    Bool,
+    U8,
+    U16,
+    U32,
+    U64,
+    I8,
+    I16,
+    I32,
+    I64,
+    F32,
+    F64,
+    String,
+    Bytes,
+    Entity,
+    Character,
+    Item,
+    Duration,
+    Time,
+    /// A variant of an enum without data.
+    Unit,
+}
+
+impl Scalar {
+    /// The values of an integer type, an id, a duration or a time.
+    fn range(self) -> Option<(i128, i128)> {
+        Some(match self {
+            Self::U8 => (0, u8::MAX.into()),
+            Self::U16 => (0, u16::MAX.into()),
+            Self::U32 => (0, u32::MAX.into()),
+            Self::U64 | Self::Entity | Self::Character | Self::Item | Self::Duration | Self::Time => {
+                (0, u64::MAX.into())
+            }
+            Self::I8 => (i8::MIN.into(), i8::MAX.into()),
+            Self::I16 => (i16::MIN.into(), i16::MAX.into()),
+            Self::I32 => (i32::MIN.into(), i32::MAX.into()),
+            Self::I64 => (i64::MIN.into(), i64::MAX.into()),
+            Self::Bool | Self::F32 | Self::F64 | Self::String | Self::Bytes | Self::Unit => return None,
+        })
+    }
+}
+
+impl fmt::Display for Type {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Scalar(scalar) => f.write_str(&format!("{scalar:?}").to_lowercase()),
+            Self::Named(name) => f.write_str(name),
+            Self::Optional(value) => write!(f, "optional {value}"),
+            Self::List(value) => write!(f, "list of {value}"),
+            Self::Map(key, value) => write!(f, "map from {key} to {value}"),
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! Tables of game data, such as items and prices, read from CSV or TOML at startup.
+
+mod csv;
+mod toml;
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use marchland_region_core::hash;
+use serde_json::Value as Json;
+
+use crate::limits::TABLE_MAX_BYTES;
+use crate::schema::{JsonError, Scalar, Type, Types};
+use crate::{Content, Message};
+
+/// The field by which [`Table::by_id`] finds a row.
+const ID: &str = "id";
+/// Errors that are reported for one file. A wrong column would otherwise fill the screen.
+const ERRORS_MAX: usize = 10;
+
+/// The rows of a table, in the order of the file. It dereferences to a slice.
+#[derive(Debug)]
+pub struct Table<R> {
+    rows: Vec<R>,
+    by_id: BTreeMap<String, usize>,
+    /// Of the values, so that saving the file in another way does not change the world's content.
+    pub(crate) hash: u64,
+}
+
+/// A mistake in a table.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{file}: {place}{}{problem}", if place.is_empty() { "" } else { ": " })]
+pub struct TableError {
+    /// As it was given to [`content!`](crate::content).
+    pub file: &'static str,
+    /// Such as `row 3, column C (price)`; empty for the file as a whole.
+    pub place: String,
+    /// What is wrong.
+    pub problem: String,
+}
+
+/// A [`TableError`] without its file.
+struct Fault {
+    place: String,
+    problem: String,
+}
+
+impl Fault {
+    fn new(place: impl Into<String>, problem: impl Into<String>) -> Self {
+        Self { place: place.into(), problem: problem.into() }
+    }
+}
+
+/// A row as a format's reader delivers it.
+struct Row<'a> {
+    values: Result<Json, JsonError>,
+    /// Names the place of a field in the file.
+    place: &'a dyn Fn(&str) -> String,
+}
+
+impl<R> Deref for Table<R> {
+    type Target = [R];
+
+    fn deref(&self) -> &[R] {
+        &self.rows
+    }
+}
+
+impl<R: Message> Table<R> {
+    /// The row whose field `id` has this value.
+    pub fn by_id(&self, id: impl ToString) -> Option<&R> {
+        self.by_id.get(&id.to_string()).map(|at| &self.rows[*at])
+    }
+
+    /// Reads a `.csv`, `.tsv` or `.toml` file. [`App::table`](crate::App::table) calls this.
+    pub fn load(path: &'static str, bytes: &[u8]) -> Result<Self, Vec<TableError>> {
+        let types = Types::of::<R>();
+        let mut table = Self { rows: Vec::new(), by_id: BTreeMap::new(), hash: 0 };
+        let mut faults = Vec::new();
+        let mut add = |row: Row<'_>| {
+            if let Err(error) = row.values.and_then(|values| table.add(&types, &values)) {
+                let field = error.path.first().map_or("", String::as_str);
+                let inner = JsonError { path: error.path.iter().skip(1).cloned().collect(), problem: error.problem };
+                faults.push(Fault::new((row.place)(field), inner.to_string()));
+            }
+            faults.len() < ERRORS_MAX
+        };
+        let definition = &types.definitions[R::NAME];
+        let read = match path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase().as_str() {
+            _ if bytes.len() > TABLE_MAX_BYTES => {
+                Err(Fault::new("", format!("the file has {} bytes, but the limit is {TABLE_MAX_BYTES}", bytes.len())))
+            }
+            "csv" | "tsv" | "txt" => text(bytes).and_then(|text| csv::read(&text, definition, &mut add)),
+            "toml" => text(bytes).and_then(|text| toml::read(&text, &mut add)),
+            _ => Err(Fault::new("", "expected a .csv, .tsv or .toml file")),
+        };
+        faults.extend(read.err());
+        if faults.is_empty() {
+            return Ok(table);
+        }
+        Err(faults.into_iter().map(|Fault { place, problem }| TableError { file: path, place, problem }).collect())
+    }
+
+    fn add(&mut self, types: &Types, values: &Json) -> Result<(), JsonError> {
+        let is_duration = |ty: &Type| *csv::element(ty) == Type::Scalar(Scalar::Duration);
+        let fields = &types.definitions[R::NAME].fields;
+        if let Some(field) = fields.iter().find(|field| is_duration(&field.ty) && values[&field.name].is_number()) {
+            return Err(JsonError::new("expected a duration with a unit, such as \"1.5s\"").within(&field.name));
+        }
+        let unreadable = |error: crate::wire::DecodeError| JsonError::new(error.to_string());
+        let row = R::decode(&types.encode_json(R::NAME, values)?).map_err(unreadable)?;
+        let bytes = row.encode();
+        if let Some(id) = types.to_json(R::NAME, &bytes).map_err(unreadable)?.get(ID) {
+            let text = id.as_str().map_or_else(|| id.to_string(), str::to_owned);
+            if self.by_id.insert(text, self.rows.len()).is_some() {
+                return Err(JsonError::new(format!("an earlier row also has the id {id}")).within(ID));
+            }
+        }
+        self.hash = hash(self.hash, &bytes);
+        self.rows.push(row);
+        Ok(())
+    }
+}
+
+impl Content {
+    pub(crate) fn table<R: Message>(self) -> Result<Table<R>, Vec<TableError>> {
+        Table::load(self.path, self.bytes)
+    }
+}
+
+/// Decodes UTF-8, UTF-16 with a byte order mark, or else Windows-1252, which Excel writes for plain "CSV".
+fn text(bytes: &[u8]) -> Result<String, Fault> {
+    if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
+        return Err(Fault::new("", "this is a spreadsheet's own format; save it as CSV"));
+    }
+    let fallback = if str::from_utf8(bytes).is_ok() { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
+    match fallback.decode(bytes) {
+        (text, _, false) if !text.contains('\0') => Ok(text.replace("\r\n", "\n").replace('\r', "\n")),
+        _ => Err(Fault::new("", "the text encoding is not recognised; save the file as UTF-8")),
+    }
+}

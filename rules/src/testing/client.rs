@@ -1,0 +1,102 @@
+//! One player's client and edge: it numbers inputs, sends them until a region has applied them, and keeps what it is
+//! sent.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use bytes::Bytes;
+use marchland_proto::cluster::StoredReply;
+use marchland_proto::records::quantize;
+use marchland_proto::storage::{SessionInputs, StoredInput, stored_input};
+use marchland_region_core::testing::Country;
+use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M};
+
+use crate::ctx::replicate::{REMOVED, RESET};
+use crate::data::FRAMEWORK_CODE;
+use crate::wire::{DecodeError, Input, Source};
+use crate::{CharacterId, Rules};
+
+/// A test that never looks at events must not run out of memory.
+const EVENTS_MAX: usize = 65_536;
+
+#[derive(Default)]
+pub(super) struct Client {
+    pub(super) character: u64,
+    pub(super) name: String,
+    /// The region that keeps the character while it is offline.
+    pub(super) kept_in: Option<u32>,
+    pub(super) epoch: u64,
+    /// Whether it acknowledges nothing.
+    pub(super) is_stalled: bool,
+    /// The reply to the latest command, with the command's number.
+    pub(super) reply: Option<StoredReply>,
+    pub(super) events: VecDeque<(u32, Bytes)>,
+    pub(super) own: BTreeMap<u32, Bytes>,
+    last_seq: u64,
+    last_reply_seq: u64,
+    unapplied: VecDeque<StoredInput>,
+}
+
+impl Client {
+    pub(super) fn new(character: u64, name: &str) -> Self {
+        Self { character, name: name.to_owned(), ..Self::default() }
+    }
+
+    /// Starts a new session.
+    pub(super) fn sign_in(&mut self, country: &mut Country<Rules>, region: u32) {
+        let (character, name, epoch) = (self.character, std::mem::take(&mut self.name), self.epoch + 1);
+        country.enter(region, character, &name);
+        *self = Self { character, name, epoch, ..Self::default() };
+    }
+
+    /// Queues an input, and returns its number.
+    pub(super) fn input(&mut self, duration_ms: u32, what: stored_input::What) -> u64 {
+        self.last_seq += 1;
+        self.unapplied.push_back(StoredInput { seq: self.last_seq, client_tick: 0, duration_ms, what: Some(what) });
+        self.last_seq
+    }
+
+    pub(super) fn send(&mut self, country: &mut Country<Rules>) {
+        let Some(region) = country.place_of(self.character) else { return };
+        let Some(session) = country.region(region).session(CharacterId(self.character)) else { return };
+        self.unapplied.retain(|input| input.seq >= session.next_seq);
+        let (character, epoch, inputs) = (self.character, self.epoch, self.unapplied.iter().cloned().collect());
+        let acked_reply_seq = if self.is_stalled { 0 } else { self.last_reply_seq };
+        country.pending(region).sessions.push(SessionInputs { character, epoch, attach: 1, inputs, acked_reply_seq });
+    }
+
+    pub(super) fn receive(&mut self, country: &Country<Rules>) {
+        let replies = country.effects.values().flat_map(|effects| &effects.replies);
+        for sent in replies.filter(|sent| (sent.character.0, sent.epoch.0) == (self.character, self.epoch)) {
+            if sent.reply.reply_seq <= self.last_reply_seq {
+                continue;
+            }
+            self.last_reply_seq = sent.reply.reply_seq;
+            match (sent.reply.command_seq, sent.reply.code) {
+                (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &sent.reply.body),
+                (0, code) => self.events.push_back((code, sent.reply.body.clone())),
+                _ => self.reply = Some(sent.reply.clone()),
+            }
+        }
+        let Some(world) = country.place_of(self.character).map(|region| country.region(region).world()) else { return };
+        let Some([x, _, z]) = world.entity_of(CharacterId(self.character)).and_then(|own| world.position(own)) else {
+            return;
+        };
+        for area in country.effects.values().flat_map(|effects| &effects.area_events) {
+            let offset = glam::Vec2::new((area.event.x - quantize(x)) as f32, (area.event.z - quantize(z)) as f32);
+            if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M {
+                self.events.push_back((area.event.kind, area.event.body.clone()));
+            }
+        }
+        self.events.drain(..self.events.len().saturating_sub(EVENTS_MAX));
+    }
+}
+
+/// Applies a look, or an event with a player's own components, as a client does.
+pub(super) fn apply_components(components: &mut BTreeMap<u32, Bytes>, body: &Bytes) {
+    let applied: Result<(), DecodeError> = Input::new(body, Source::Other).fields(|key, input| match key.number {
+        RESET => input.varint().map(|_| components.clear()),
+        REMOVED => input.varint().map(|code| drop(components.remove(&(code as u32)))),
+        code => input.delimited().map(|value| drop(components.insert(code, body.slice_ref(value.rest())))),
+    });
+    applied.expect("the server sends valid components");
+}

@@ -1,0 +1,336 @@
+//! A world for tests of rules.
+//!
+//! ```
+//! # extern crate marchland_rules as marchland;
+//! use marchland::prelude::*;
+//!
+//! #[derive(Component, Default)]
+//! struct Purse {
+//!     gold: u32,
+//! }
+//!
+//! fn beg(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
+//!     ctx.get_mut::<Purse>(who)?.gold += 1;
+//!     Ok(())
+//! }
+//!
+//! let mut world = TestWorld::new(|app: &mut App| {
+//!     app.every_character::<Purse>().route("beg", beg);
+//! });
+//! let ada = world.join("Ada");
+//! world.act(ada, "beg", ()).unwrap();
+//! assert_eq!(world.get::<Purse>(ada).gold, 1);
+//! ```
+
+mod client;
+mod players;
+mod random;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use glam::Vec2;
+use marchland_proto::storage::AdminOrder;
+use marchland_region_core::testing::Country;
+use marchland_region_core::{Code, Game, Ground, OrderOutcome, Refusal, Region, Untaken, World};
+use marchland_types::RegionId;
+use serde_json::{Value as Json, json};
+
+use self::client::Client;
+use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::{App, Bundle, Component, Ctx, Entity, Plugin, Result, Rules, Time};
+
+/// How long regions stay awake without players, as on a server.
+const IDLE_MS: u64 = 3_000;
+/// The longest that the world waits for a handoff or a reply.
+const PATIENCE_TICKS: u32 = 400;
+
+/// Why a call had no effect: the text that its caller receives.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Refused(pub String);
+
+impl From<Refusal> for Refused {
+    fn from(refusal: Refusal) -> Self {
+        let text = String::from_utf8_lossy(&refusal.body).into_owned();
+        Self(if text.is_empty() { format!("{:?}", refusal.code) } else { text })
+    }
+}
+
+impl PartialEq<&str> for Refused {
+    fn eq(&self, text: &&str) -> bool {
+        self.0 == *text
+    }
+}
+
+/// The server's own regions, borders and handoffs, in one thread and with a clock that the test advances.
+///
+/// Every region has a second replica that is often restored from a checkpoint. A method panics if the two differ, if a
+/// handler panics, or if a system, timer or message handler fails with anything but a refusal. The clock starts on
+/// 14 November 2023 at 22:13:20 UTC.
+pub struct TestWorld {
+    country: Country<Rules>,
+    rules: Arc<Rules>,
+    regions: u32,
+    clients: BTreeMap<Entity, Client>,
+    orders: u64,
+    /// When a region last had players or work.
+    active_ms: u64,
+}
+
+fn build(game: impl Plugin) -> Arc<Rules> {
+    Arc::new(App::new("test").plugin(game).build().unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+impl TestWorld {
+    /// A new world with one region.
+    pub fn new(game: impl Plugin) -> Self {
+        Self::with_grid(game, 1, 1)
+    }
+
+    /// A new world that is cut into regions, like one started with `--grid`.
+    pub fn with_grid(game: impl Plugin, columns: u32, rows: u32) -> Self {
+        let rules = build(game);
+        let ground = rules.ground(&rules.parameters()).unwrap_or_else(|error| panic!("{error}"));
+        let [low, high] = ground.bounds().map(Vec2::from);
+        let size = (high - low) / Vec2::new(columns as f32, rows as f32);
+        let mut country =
+            Country::with_cells(rules.clone(), &rules.parameters(), [columns, rows], low.into(), size.into());
+        country.add_replicas();
+        let active_ms = country.now_ms();
+        let mut world =
+            Self { country, rules, regions: columns * rows, clients: BTreeMap::new(), orders: 0, active_ms };
+        world.tick();
+        world.settle();
+        world
+    }
+
+    /// The time of the last tick.
+    #[must_use]
+    pub fn now(&self) -> Time {
+        Time::from_unix_ms(self.country.now_ms())
+    }
+
+    /// Runs one tick of 50 ms in every region.
+    pub fn tick(&mut self) {
+        self.clients.values_mut().for_each(|client| client.send(&mut self.country));
+        self.country.tick();
+        self.clients.values_mut().for_each(|client| client.receive(&self.country));
+        if self.each_region().any(|region| region.world().session_count() > 0 || region.is_busy()) {
+            self.active_ms = self.country.now_ms();
+        }
+        if let Some(failure) = self.rules.log.take_unseen() {
+            panic!("{failure}");
+        }
+        if let Some((handler, text)) = self.country.take_last_panic() {
+            panic!("{handler} panicked: {text}");
+        }
+    }
+
+    /// Lets time pass. Without players the regions sleep between their timers, so even days pass quickly.
+    pub fn advance(&mut self, duration: Duration) {
+        let end_ms = (self.now() + duration).unix_ms();
+        while self.country.now_ms() < end_ms {
+            if self.country.now_ms() >= self.active_ms + IDLE_MS {
+                let due_ms = self.each_region().filter_map(Region::next_due_ms).min();
+                self.country.sleep(due_ms.unwrap_or(end_ms).min(end_ms));
+            }
+            self.tick();
+        }
+    }
+
+    /// Stops the whole world for a while, and restarts it from its checkpoints.
+    pub fn restart(&mut self, downtime: Duration) {
+        (1..=self.regions).for_each(|region| self.country.restore(region));
+        self.country.leap(crate::time::millis(downtime));
+        self.tick();
+    }
+
+    /// Upgrades the world to other rules.
+    ///
+    /// # Errors
+    /// Why a server would refuse the upgrade. The world keeps its rules then.
+    pub fn upgrade(&mut self, game: impl Plugin) -> Result<(), Untaken> {
+        let rules = build(game);
+        self.country.upgrade(rules.clone())?;
+        self.rules = rules;
+        self.settle();
+        Ok(())
+    }
+
+    /// Runs ticks until handoffs have arrived, and ghosts show the result.
+    fn settle(&mut self) {
+        for _ in 0..PATIENCE_TICKS {
+            self.tick();
+            let is_done = |region: &Region<Rules>| {
+                region.left_behind() == 0 && region.outbox().all(|(_, mut waiting)| waiting.next().is_none())
+            };
+            if self.each_region().all(is_done) {
+                break;
+            }
+        }
+        (0..if self.regions > 1 { 4 } else { 0 }).for_each(|_| self.tick());
+    }
+
+    fn each_region(&self) -> impl Iterator<Item = &Region<Rules>> {
+        (1..=self.regions).map(|number| self.country.region(number))
+    }
+
+    /// The number of the region that has an entity. `None` during a handoff, and for an entity that does not exist.
+    #[must_use]
+    pub fn region_of(&self, entity: Entity) -> Option<u32> {
+        self.country.region_of(entity)
+    }
+
+    #[track_caller]
+    fn world_of(&self, entity: Entity) -> &World {
+        let region = self.region_of(entity);
+        let missing = || panic!("entity {entity} is despawned, offline, or between two regions");
+        self.country.region(region.unwrap_or_else(missing)).world()
+    }
+
+    /// An entity's component. It panics if there is none.
+    #[must_use]
+    #[track_caller]
+    pub fn get<C: Component>(&self, entity: Entity) -> &C {
+        match self.world_of(entity).get::<Stored<C>>(entity) {
+            Some(stored) => &stored.0,
+            None => panic!("entity {entity} has no {}", C::NAME),
+        }
+    }
+
+    /// Whether an entity exists and has a component.
+    #[must_use]
+    pub fn has<C: Component>(&self, entity: Entity) -> bool {
+        self.region_of(entity).is_some() && self.world_of(entity).get::<Stored<C>>(entity).is_some()
+    }
+
+    /// The entities of all regions that have a component, ordered by id.
+    #[must_use]
+    pub fn all<C: Component>(&self) -> Vec<Entity> {
+        let found = self.each_region().flat_map(|region| region.world().with::<Stored<C>>());
+        let mut entities: Vec<_> = found.map(|(entity, _)| entity).collect();
+        entities.sort_unstable();
+        entities
+    }
+
+    /// Where an entity is.
+    #[must_use]
+    #[track_caller]
+    pub fn position(&self, entity: Entity) -> Vec2 {
+        let [x, _, z] = self.world_of(entity).position(entity).unwrap_or_default();
+        Vec2::new(x, z)
+    }
+
+    /// Runs code like a handler in the region of an entity, for one tick. The code runs on both replicas.
+    pub fn run<T: Send + 'static>(
+        &mut self,
+        near: Entity,
+        code: impl Fn(&mut Ctx<'_>) -> Result<T> + Send + 'static,
+    ) -> Result<T, Refused> {
+        let region = self.wait_for(near);
+        self.run_in(region, code)
+    }
+
+    fn run_in<T: Send + 'static>(
+        &mut self,
+        region: u32,
+        code: impl Fn(&mut Ctx<'_>) -> Result<T> + Send + 'static,
+    ) -> Result<T, Refused> {
+        let (rules, result) = (self.rules.clone(), Arc::new(Mutex::new(None)));
+        let output = result.clone();
+        let set_code = |code| *rules.test_code.lock().unwrap_or_else(PoisonError::into_inner) = code;
+        set_code(Some(Box::new(move |ctx| code(ctx).map(|value| *output.lock().expect("one thread") = Some(value)))));
+        let outcome = self.order(region, String::new());
+        set_code(None);
+        outcome?;
+        Ok(result.lock().expect("one thread").take().expect("the code has run"))
+    }
+
+    fn order(&mut self, region: u32, body: String) -> Result<bytes::Bytes, Refusal> {
+        self.orders += 1;
+        let order = AdminOrder { id: self.orders, code: FRAMEWORK_CODE, body: body.into(), ..AdminOrder::default() };
+        self.country.pending(region).orders.push(order);
+        self.tick();
+        match self.country.effects[&RegionId(region)].orders[0].1.clone() {
+            OrderOutcome::Done(reply) => Ok(reply),
+            OrderOutcome::Refused(refusal) => Err(refusal),
+            outcome @ (OrderOutcome::Panicked(_) | OrderOutcome::Repeated) => panic!("{outcome:?}"),
+        }
+    }
+
+    /// The region of an entity, after its handoff if one is under way.
+    #[track_caller]
+    fn wait_for(&mut self, entity: Entity) -> u32 {
+        if self.region_of(entity).is_none() {
+            self.settle();
+        }
+        self.world_of(entity).region().0
+    }
+
+    /// Gives an entity components.
+    #[track_caller]
+    pub fn insert<B: Bundle>(&mut self, entity: Entity, components: B) {
+        self.run(entity, move |ctx| ctx.insert(entity, components.copy())).expect("cannot insert");
+        self.settle();
+    }
+
+    /// Spawns an entity, and waits until it is in its region.
+    #[track_caller]
+    pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Entity {
+        let holds = |region: &&Region<Rules>| {
+            let [low, high] = region.world().own_ground().unwrap_or_default().map(Vec2::from);
+            at.cmpge(low).all() && at.cmplt(high).all()
+        };
+        let region = self.each_region().find(holds).map_or(1, |region| region.world().region().0);
+        let entity = self.run_in(region, move |ctx| ctx.spawn(at, components.copy())).expect("cannot spawn");
+        self.settle();
+        entity
+    }
+
+    /// Teleports an entity, and waits for its handoffs. As on a server, an entity that is less than 4 m beyond a border
+    /// stays in its region.
+    #[track_caller]
+    pub fn place(&mut self, entity: Entity, at: Vec2) {
+        self.run(entity, move |ctx| ctx.teleport(entity, at)).expect("cannot teleport");
+        self.settle_at_home(entity);
+    }
+
+    fn settle_at_home(&mut self, entity: Entity) {
+        for _ in 0..PATIENCE_TICKS {
+            let is_home = self.region_of(entity).is_some() && {
+                let (world, at) = (self.world_of(entity), self.position(entity));
+                let [low, high] = world.own_ground().unwrap_or_default().map(Vec2::from);
+                (low - at).max(at - high).max_element() < marchland_region_core::HYSTERESIS_M
+            };
+            if is_home {
+                break;
+            }
+            self.tick();
+        }
+        self.settle();
+    }
+
+    /// Runs an admin command in every region, and returns each reply.
+    pub fn command(&mut self, name: &str, arguments: Json) -> Result<Vec<Json>, Refused> {
+        let body = json!({ "command": name, "arguments": arguments }).to_string();
+        (1..=self.regions).map(|region| Ok(reply(&self.order(region, body.clone())?))).collect()
+    }
+
+    /// Runs an admin command on the online character with this name.
+    pub fn character_command(&mut self, name: &str, character: &str, arguments: Json) -> Result<Json, Refused> {
+        let body = json!({ "command": name, "character": character, "arguments": arguments }).to_string();
+        for region in 1..=self.regions {
+            match self.order(region, body.clone()) {
+                Err(refusal) if refusal.code == Code::NotAdmitted => {}
+                outcome => return Ok(reply(&outcome?)),
+            }
+        }
+        Err(Refused(format!("character {character:?} is not online")))
+    }
+}
+
+fn reply(body: &[u8]) -> Json {
+    serde_json::from_slice(body).expect("commands reply with JSON")
+}

@@ -1,0 +1,162 @@
+//! What the players of a [`TestWorld`] do and see.
+
+use std::collections::BTreeMap;
+
+use glam::Vec2;
+use marchland_proto::storage::{DetachOrder, StoredAction, StoredMove, stored_input::What};
+use marchland_region_core::{Code, Game, Refusal};
+use marchland_types::SecretTag;
+use marchland_types::limits::TICK_MS;
+
+use super::client::{Client, apply_components};
+use super::{PATIENCE_TICKS, Refused, TestWorld};
+use crate::data::code_of;
+use crate::limits::REQUEST_MAX_BYTES;
+use crate::{CharacterId, Component, Entity, Error, Message};
+
+impl TestWorld {
+    /// Signs a player in, and returns their character. Its account has the same name. A name that was used before
+    /// returns to its character.
+    pub fn join(&mut self, name: &str) -> Entity {
+        let known = self.clients.iter().find(|(_, client)| client.name == name).map(|(entity, _)| *entity);
+        let character = self.clients.len() as u64 + 1;
+        let online_in =
+            known.filter(|entity| self.clients[entity].kept_in.is_none()).map(|entity| self.wait_for(entity));
+        let known = known.and_then(|entity| self.clients.remove(&entity));
+        let mut client = known.unwrap_or_else(|| Client::new(character, name));
+        // Like a server, it spreads new characters over the regions, which then hand them to the right one.
+        let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.regions + 1);
+        client.sign_in(&mut self.country, region);
+        self.tick();
+        client.receive(&self.country);
+        let effects = self.country.effects.values().flat_map(|effects| &effects.attached);
+        let attached = effects.filter(|answer| answer.character == client.character).map(|answer| answer.entity).last();
+        let entity = Entity(attached.filter(|entity| *entity != 0).expect("the character was not admitted"));
+        self.clients.insert(entity, client);
+        self.settle_at_home(entity);
+        entity
+    }
+
+    /// Signs a player out.
+    #[track_caller]
+    pub fn leave(&mut self, character: Entity) {
+        let region = self.wait_for(character);
+        let client = self.client(character);
+        client.kept_in = Some(region);
+        let (character, epoch) = (client.character, client.epoch);
+        let session = self.country.region(region).session(CharacterId(character));
+        let SecretTag(secret_tag) = session.expect("the character is online").session.secret_tag();
+        self.country.pending(region).detaches.push(DetachOrder {
+            character,
+            epoch,
+            attach: 1,
+            goodbye: true,
+            secret_tag,
+        });
+        self.tick();
+    }
+
+    /// Makes a client stop or resume acknowledging events, as one with a bad connection does.
+    pub fn stall(&mut self, character: Entity, is_stalled: bool) {
+        self.client(character).is_stalled = is_stalled;
+    }
+
+    #[track_caller]
+    pub(super) fn client(&mut self, character: Entity) -> &mut Client {
+        match self.clients.get_mut(&character) {
+            Some(client) => client,
+            None => panic!("entity {character} is not a player's character"),
+        }
+    }
+
+    /// Calls a route as a player, and runs ticks until the reply arrives.
+    #[track_caller]
+    pub fn call<Reply: Message>(&mut self, who: Entity, route: &str, request: impl Message) -> Result<Reply, Refused> {
+        if let Some(found) = self.rules.app.routes.get(&code_of(route)) {
+            assert!(found.reply.is::<Reply>(), "route {route} replies with {}, not {}", found.reply.name, Reply::NAME);
+        }
+        self.call_encoded(who, route, request).map(|reply| Reply::decode(&reply).expect("a valid reply"))
+    }
+
+    /// Like [`TestWorld::call`], for a test that does not look at the reply.
+    #[track_caller]
+    pub fn act(&mut self, who: Entity, route: &str, request: impl Message) -> Result<(), Refused> {
+        self.call_encoded(who, route, request).map(drop)
+    }
+
+    #[track_caller]
+    fn call_encoded<M: Message>(&mut self, who: Entity, route: &str, request: M) -> Result<bytes::Bytes, Refused> {
+        let Some(found) = self.rules.app.routes.get(&code_of(route)) else { panic!("the game has no route {route}") };
+        assert!(found.request.is::<M>(), "route {route} takes {}, not {}", found.request.name, M::NAME);
+        self.call_code(who, code_of(route), request.encode())
+    }
+
+    /// Sends an action with any code and body, for example to a [wrapped](crate::App::wrap) game.
+    #[track_caller]
+    pub fn call_code(&mut self, who: Entity, code: u32, body: Vec<u8>) -> Result<bytes::Bytes, Refused> {
+        Error::check_limit(body.len(), REQUEST_MAX_BYTES, || "the bytes of the request".into())
+            .map_err(Refusal::from)?;
+        self.wait_for(who);
+        let seq = self.client(who).input(0, What::Action(StoredAction { code, body: body.into() }));
+        for _ in 0..PATIENCE_TICKS {
+            self.tick();
+            if let Some(reply) = self.client(who).reply.take_if(|reply| reply.command_seq == seq) {
+                return match Code::from_u32(reply.code).unwrap_or(Code::Internal) {
+                    Code::Ok => Ok(reply.body),
+                    code => Err(Refusal { code, body: reply.body }.into()),
+                };
+            }
+        }
+        panic!("character {who} got no reply");
+    }
+
+    /// Walks a character in a straight line, as its player would. It panics if a wall is in the way.
+    #[track_caller]
+    pub fn walk_to(&mut self, who: Entity, target: Vec2) {
+        let step_m = self.rules.max_speed() * TICK_MS as f32 / 1000.0;
+        let (mut nearest_m, mut stuck) = (f32::MAX, 0);
+        while stuck < PATIENCE_TICKS {
+            self.wait_for(who);
+            let way = target - self.position(who);
+            if way.length() < 0.01 {
+                return self.settle();
+            }
+            (nearest_m, stuck) = if way.length() < nearest_m { (way.length(), 0) } else { (nearest_m, stuck + 1) };
+            self.step(who, (way / step_m).clamp_length_max(1.0));
+            self.tick();
+        }
+        panic!("character {who} is stuck at {} on its way to {target}", self.position(who));
+    }
+
+    pub(super) fn step(&mut self, who: Entity, direction: Vec2) {
+        let yaw = (direction.to_angle() * (256.0 / std::f32::consts::TAU)) as i32 as u32 & 255;
+        self.client(who).input(TICK_MS as u32, What::Move(StoredMove { x: direction.x, z: direction.y, yaw }));
+    }
+
+    /// Takes the events of one type that a player has received.
+    #[track_caller]
+    pub fn events<E: Message>(&mut self, player: Entity) -> Vec<E> {
+        let events = &mut self.client(player).events;
+        let found = events.iter().filter(|(code, _)| *code == E::CODE).map(|(_, body)| E::decode(body));
+        let found = found.collect::<Result<_, _>>().expect("valid events");
+        events.retain(|(code, _)| *code != E::CODE);
+        found
+    }
+
+    /// A component as a player's client knows it, whatever the distance to the entity.
+    #[must_use]
+    #[track_caller]
+    pub fn seen_by<C: Component>(&self, player: Entity, entity: Entity) -> Option<C> {
+        let mut components = BTreeMap::new();
+        if player == entity {
+            components.clone_from(&self.clients[&player].own);
+        } else {
+            let identity = self.world_of(entity).own(entity)?.identity;
+            let character = CharacterId(self.clients[&player].character);
+            if identity.audience == crate::Audience::Public || identity.audience.characters().contains(&character) {
+                apply_components(&mut components, &identity.look);
+            }
+        }
+        components.get(&C::CODE).map(|bytes| C::decode(bytes).expect("a valid component"))
+    }
+}

@@ -1,0 +1,53 @@
+//! Players who do everything at random.
+
+use std::f32::consts::TAU;
+use std::time::Duration;
+
+use glam::Vec2;
+use marchland_proto::storage::{StoredAction, stored_input::What};
+
+use super::TestWorld;
+use crate::{Entity, Pcg};
+
+const PLAYERS: usize = 6;
+
+impl TestWorld {
+    /// Lets six players walk, call every route with random requests, and sign out and in. This finds panics, failing
+    /// systems and non-determinism. `check` runs after every tick; the same seed gives the same game.
+    pub fn play_randomly(&mut self, seed: u64, duration: Duration, mut check: impl FnMut(&Self)) {
+        let (mut random, end) = (Pcg::new(seed, 0), self.now() + duration);
+        let players: Vec<Entity> = (1..=PLAYERS).map(|number| self.join(&format!("Random {number}"))).collect();
+        let mut headings = [Vec2::ZERO; PLAYERS];
+        while self.now() < end {
+            for (&who, heading) in players.iter().zip(&mut headings) {
+                let is_offline = self.client(who).kept_in.is_some();
+                match random.below(400) {
+                    0..8 if is_offline => {
+                        let name = self.client(who).name.clone();
+                        self.join(&name);
+                    }
+                    _ if is_offline => {}
+                    0 => self.leave(who),
+                    1..10 => *heading = Vec2::from_angle(random.between(0.0, TAU)),
+                    10..14 => *heading = Vec2::ZERO,
+                    14..80 => self.call_randomly(who, &mut random),
+                    _ if self.region_of(who).is_some() => self.step(who, *heading),
+                    _ => {}
+                }
+            }
+            self.tick();
+            check(self);
+        }
+    }
+
+    fn call_randomly(&mut self, who: Entity, random: &mut Pcg) {
+        let (rules, mut near) = (self.rules.clone(), Vec::new());
+        let schema = rules.client_schema();
+        let Some(route) = schema.routes.get(random.below(schema.routes.len() as u32) as usize) else { return };
+        if let Some(world) = self.region_of(who).map(|_| self.world_of(who)) {
+            world.each_near(world.position(who).unwrap_or_default(), 10.0, |found| near.push(found.entity));
+        }
+        let body = schema.types.sample(&route.request, random, Some(&near)).into();
+        self.client(who).input(0, What::Action(StoredAction { code: route.code, body }));
+    }
+}

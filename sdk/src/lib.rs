@@ -1,0 +1,85 @@
+//! Write an online world in plain Rust.
+//!
+//! ```no_run
+//! use marchland::prelude::*;
+//!
+//! #[derive(Component, Default)]
+//! #[component(seen_by = owner)]
+//! struct Purse {
+//!     gold: u32,
+//! }
+//!
+//! fn beg(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
+//!     ctx.get_mut::<Purse>(who)?.gold += 1;
+//!     Ok(())
+//! }
+//!
+//! fn main() -> ExitCode {
+//!     App::new("mygame").every_character::<Purse>().route("purse.beg", beg).run()
+//! }
+//! ```
+//!
+//! [`App`] registers a game's parts, [`Ctx`] is what a handler can do, and [`testing::TestWorld`] tests it. The manual's
+//! page `docs/rules.md` explains the concepts.
+
+#[cfg(feature = "simulation")]
+mod simulate;
+
+use std::process::ExitCode;
+use std::sync::{Arc, OnceLock};
+
+pub use marchland_rules::*;
+use marchland_server::command;
+use marchland_server::served::Served;
+
+#[cfg(feature = "simulation")]
+pub use crate::simulate::simulate;
+/// The simulator, for tests with players and invariants of your own.
+#[cfg(feature = "simulation")]
+pub use simulation::studio;
+
+/// What most games need.
+pub mod prelude {
+    pub use std::process::ExitCode;
+
+    pub use marchland_rules::prelude::*;
+
+    pub use crate::Run;
+}
+
+/// Adds `run` to [`App`]. It is a trait because the rules do not depend on the server.
+pub trait Run {
+    /// The whole `main` of a game's server. Without arguments it starts a local world; `help` lists its commands.
+    fn run(&mut self) -> ExitCode;
+}
+
+impl Run for App {
+    fn run(&mut self) -> ExitCode {
+        // The server takes a function pointer, which cannot capture the rules.
+        static SERVED: OnceLock<Served<Rules>> = OnceLock::new();
+        match served(self) {
+            Ok(served) => {
+                assert!(SERVED.set(served).is_ok(), "a process runs one app");
+                command::main(|_| {
+                    let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
+                    Ok(Served { game: Arc::clone(game), parameters: parameters.clone(), map_json: map_json.clone() })
+                })
+            }
+            Err(error) => command::report(Err(error)),
+        }
+    }
+}
+
+/// Builds an app into what a server or the simulator runs.
+///
+/// # Errors
+/// The mistakes in the app's setup.
+pub fn served(app: &mut App) -> anyhow::Result<Served<Rules>> {
+    let rules = app.build()?;
+    let (map, parameters) = (rules.map().cloned(), rules.parameters());
+    let served = Served::new(rules, parameters);
+    match map {
+        Some(map) => served.on_map(&map),
+        None => Ok(served),
+    }
+}
