@@ -38,10 +38,16 @@ const WAITING_MAX: usize = 1024;
 /// How many of the newest operations are searched for a record of the same change.
 const RECENT: u32 = 32;
 
+/// As much of a text as a record may hold.
+pub(crate) fn recordable(text: &str) -> String {
+    let mut text = text.replace(char::is_control, " ");
+    text.truncate(text.floor_char_boundary(ORDER_TEXT_MAX_BYTES));
+    text
+}
+
 /// The record of a change, without key and actor.
 pub(crate) fn record_of(what: What, reason: &str) -> OperationOrder {
-    let mut reason = reason.replace(char::is_control, " ");
-    reason.truncate(reason.floor_char_boundary(ORDER_TEXT_MAX_BYTES));
+    let reason = recordable(reason);
     let change = Some(Change::Direct(DirectChange { what: Some(what) }));
     OperationOrder { reason, change, ..OperationOrder::default() }
 }

@@ -3,6 +3,7 @@
 mod audit;
 mod backend;
 pub mod backup;
+pub mod call;
 pub mod client;
 pub mod command;
 pub mod health;

@@ -25,6 +25,7 @@ use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, ReplicaId
 use tonic::{Request, Response, Status};
 
 use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
+use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
 use crate::{AdminBackend, AdminToken};
@@ -270,7 +271,10 @@ impl Admin for AdminService {
 
     async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
         let operator = self.viewer(&request)?;
-        Ok(Response::new(operator.operate(&*self.backend, request.into_inner()).await))
+        Ok(Response::new(match request.into_inner().what {
+            Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
+            what => operator.operate(&*self.backend, OperateRequest { what }).await,
+        }))
     }
 
     async fn admit_ticket(&self, request: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {

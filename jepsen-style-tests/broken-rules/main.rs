@@ -5,6 +5,8 @@
 //! whenever that one comes to it. And a node whose configuration has a file [`SLOW_FILE`] beside it takes that long for every tick; one with a
 //! file [`RULES_FILE`] has rules of that version, as if a studio had changed them.
 
+mod orders;
+
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
@@ -16,8 +18,8 @@ use marchland_jepsen::broken::{
     LETTER_LOOPS, LETTER_PANICS, RULES_FILE, RULES_THAT_REFUSE, SAY_PANIC, SLOW_FILE, TICK_LOOPS, TICK_PANICS,
 };
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Letter, Refusal, Registry,
-    RulesId, Spawn, Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Context, EntityId, Entrance, Game, Letter, Order, Refusal,
+    Registry, RulesId, Spawn, Timer, World,
 };
 use marchland_server::served::Served;
 
@@ -71,6 +73,7 @@ impl Game for Broken {
 
     fn components(&self, registry: &mut Registry) {
         self.0.components(registry);
+        registry.add::<orders::Tally>();
     }
 
     fn actions(&self) -> &'static [ActionName] {
@@ -124,6 +127,10 @@ impl Game for Broken {
             }
             _ => {}
         }
+    }
+
+    fn order(&self, ctx: &mut Context<'_, Self>, order: Order<'_>) -> Result<Bytes, Refusal> {
+        orders::run(ctx, order)
     }
 
     fn tick(&self, ctx: &mut Context<'_, Self>) {

@@ -16,3 +16,5 @@ pub const LETTER_LOOPS: u32 = 2;
 pub const TICK_PANICS: u32 = 3;
 /// A letter after which the game's tick does not return.
 pub const TICK_LOOPS: u32 = 4;
+/// An admin command that returns its body and the operator's name.
+pub const ORDER_ECHO: u32 = 7;

@@ -751,7 +751,7 @@ pub struct RegisterNodeRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
-    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6")]
+    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7")]
     pub what: ::core::option::Option<operate_request::What>,
 }
 /// Nested message and enum types in `OperateRequest`.
@@ -772,7 +772,42 @@ pub mod operate_request {
         /// this node alone, and how far its groups are with this change
         #[prost(message, tag = "6")]
         Own(super::super::super::storage::v1::NodeChange),
+        /// passed on to the region's owner, not to the directory's leader
+        #[prost(message, tag = "7")]
+        Call(super::RegionCall),
     }
+}
+/// Runs an admin command of the game in one region. A caller may repeat the request: the command runs at most once.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RegionCall {
+    #[prost(uint32, tag = "1")]
+    pub region: u32,
+    /// with a random id; the node sets the actor
+    #[prost(message, optional, tag = "2")]
+    pub order: ::core::option::Option<super::super::storage::v1::AdminOrder>,
+    /// The tick that the owner returned before the first attempt. Absent: nothing runs, and the owner returns its tick.
+    #[prost(uint64, optional, tag = "3")]
+    pub since_tick: ::core::option::Option<u64>,
+    /// for the audit log
+    #[prost(string, tag = "4")]
+    pub reason: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CallAnswer {
+    #[prost(enumeration = "CallState", tag = "1")]
+    pub state: i32,
+    /// with READY
+    #[prost(uint64, tag = "2")]
+    pub tick: u64,
+    /// with REFUSED: a stable code
+    #[prost(uint32, tag = "3")]
+    pub code: u32,
+    /// the game's result or refusal, or the panic's message
+    #[prost(bytes = "bytes", tag = "4")]
+    pub body: ::prost::bytes::Bytes,
+    /// the body was too long
+    #[prost(bool, tag = "5")]
+    pub truncated: bool,
 }
 /// Newest first.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -808,6 +843,8 @@ pub struct OperateReply {
     /// between nodes: the newest version of orders that this one knows
     #[prost(uint32, tag = "6")]
     pub version: u32,
+    #[prost(message, optional, tag = "7")]
+    pub call: ::core::option::Option<CallAnswer>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -1669,6 +1706,43 @@ impl CompareCode {
             "COMPARE_CODE_NOT_REACHED" => Some(Self::NotReached),
             "COMPARE_CODE_FORGOTTEN" => Some(Self::Forgotten),
             "COMPARE_CODE_NO_REPLICA" => Some(Self::NoReplica),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum CallState {
+    /// the command may have run, and repeating the request will not tell
+    Unknown = 0,
+    /// nothing ran: repeat the request with since_tick
+    Ready = 1,
+    Done = 2,
+    Refused = 3,
+    Panicked = 4,
+}
+impl CallState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unknown => "CALL_STATE_UNKNOWN",
+            Self::Ready => "CALL_STATE_READY",
+            Self::Done => "CALL_STATE_DONE",
+            Self::Refused => "CALL_STATE_REFUSED",
+            Self::Panicked => "CALL_STATE_PANICKED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CALL_STATE_UNKNOWN" => Some(Self::Unknown),
+            "CALL_STATE_READY" => Some(Self::Ready),
+            "CALL_STATE_DONE" => Some(Self::Done),
+            "CALL_STATE_REFUSED" => Some(Self::Refused),
+            "CALL_STATE_PANICKED" => Some(Self::Panicked),
             _ => None,
         }
     }

@@ -813,6 +813,9 @@ pub struct OperationOrder {
     /// by the leader: it has found that all nodes know orders of this version; 0: it did not ask
     #[prost(uint32, tag = "15")]
     pub version: u32,
+    /// of a direct change that is a call: the command and its arguments, in words
+    #[prost(string, tag = "16")]
+    pub command: ::prost::alloc::string::String,
     #[prost(oneof = "operation_order::Change", tags = "5, 6, 7, 8, 9, 10, 12")]
     pub change: ::core::option::Option<operation_order::Change>,
 }
@@ -840,7 +843,7 @@ pub mod operation_order {
 /// What a command has changed by itself. It is only recorded, for the audit.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DirectChange {
-    #[prost(oneof = "direct_change::What", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "direct_change::What", tags = "1, 2, 3, 4, 5, 6")]
     pub what: ::core::option::Option<direct_change::What>,
 }
 /// Nested message and enum types in `DirectChange`.
@@ -859,6 +862,9 @@ pub mod direct_change {
         /// so many were seeded
         #[prost(uint64, tag = "5")]
         Characters(u64),
+        /// the id of a game's admin command; needs orders of version 2
+        #[prost(fixed64, tag = "6")]
+        Call(u64),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

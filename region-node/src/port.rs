@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
+use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::{Census, RulesId};
@@ -143,8 +143,10 @@ pub trait RegionPort: Send + Sync + 'static {
     /// does not own the region, and who does as far as is known.
     fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>>;
 
-    /// An operator's order: goes into the next tick.
-    fn order(self: Arc<Self>, order: AdminOrder);
+    /// Runs an admin command, and resolves when its tick is committed. Without `since`, it only returns the tick to pass
+    /// there. `None` if this replica is not the owner or the commit takes too long: the command may still run, and the
+    /// same request can be repeated safely.
+    fn call(self: Arc<Self>, order: AdminOrder, since: Option<Tick>) -> BoxFuture<'static, Option<CallAnswer>>;
 
     /// What this replica held at a cut, or holds now for cut 0.
     fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply>;

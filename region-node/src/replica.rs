@@ -22,6 +22,7 @@ use tokio::sync::oneshot;
 
 use crate::arrivals::Arrivals;
 use crate::backlog::Backlog;
+use crate::calls::Calls;
 use crate::divergence::{DivergenceCheck, Suspicion};
 use crate::ghosts::GhostPosts;
 use crate::hub::{Hub, Stamp};
@@ -88,6 +89,7 @@ pub(crate) struct Replica<G: Game> {
     role: Role,
     hub: Hub,
     backlog: Backlog,
+    calls: Calls,
     arrivals: Arrivals,
     rate: TickRate,
     orphans: Orphans,
@@ -133,6 +135,7 @@ impl<G: Game> Replica<G> {
             hub: Hub::new(group, id),
             arrivals: outlets.arrivals.clone(),
             backlog: Backlog::with_gauge(outlets.gauge.clone()),
+            calls: Calls::default(),
             rate: TickRate::default(),
             orphans: Orphans::default(),
             diverged: false,
@@ -208,6 +211,7 @@ impl<G: Game> Replica<G> {
         if before.owner && !owner {
             self.backlog.clear();
             self.deliveries.clear();
+            self.calls.abandon();
             // Only an owner counts ticks: the last measurement would decay to nothing.
             self.rate = TickRate::default();
             self.hub.gone(self.leader());

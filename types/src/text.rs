@@ -61,12 +61,32 @@ pub fn read_unmarked(path: &Path) -> io::Result<Vec<u8>> {
     Ok(unmarked(&std::fs::read(path)?)?.to_vec())
 }
 
+/// Makes a user's text safe for a terminal. Control characters are escaped, and further lines are indented so that they
+/// cannot pass for separate messages.
+#[must_use]
+pub fn printable(text: &str) -> String {
+    let mut shown = String::new();
+    for c in text.chars() {
+        match c {
+            '\n' => shown.push_str("\n    "),
+            c if c.is_control() => shown.extend(c.escape_default()),
+            c => shown.push(c),
+        }
+    }
+    shown
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
         text.encode_utf16().flat_map(bytes).collect()
+    }
+
+    #[test]
+    fn printable_text_has_no_terminal_commands_and_starts_no_line() {
+        assert_eq!(printable("é\x1b[2J\r\nERROR\u{9b}"), "é\\u{1b}[2J\\r\n    ERROR\\u{9b}");
     }
 
     #[test]

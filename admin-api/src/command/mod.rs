@@ -4,6 +4,7 @@
 //! is not sound, and a cluster that is not healthy, are failures of the command.
 
 mod backups;
+mod call;
 mod direct;
 mod nodes;
 mod operations;
@@ -20,11 +21,13 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_types::text;
 
 use self::backups::{BackupArgs, BackupCommand};
+use self::call::CallArgs;
 use self::direct::{MapArgs, reason};
 use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
 use self::output::{overview, put, verdict, wellness};
 use crate::backup::{BackupError, ShelfError};
+use crate::call::CallGameError;
 use crate::client::{AdminCluster, AdminEndpoint, CallError, EndpointError, Worlds, ask_all, cluster_status};
 use crate::health::Rejection;
 use crate::map::MapError;
@@ -65,6 +68,9 @@ pub enum CommandError {
     /// An operation was not ordered, or cannot be shown.
     #[error(transparent)]
     Operate(#[from] OperateError),
+    /// A command of the game was not started.
+    #[error("nothing was called: {0}")]
+    Call(#[from] CallGameError),
     /// There is no new backup.
     #[error("no backup was created: {0}")]
     Backup(#[from] BackupError),
@@ -134,6 +140,13 @@ enum AdminCommand {
         #[command(subcommand)]
         command: ClusterCommand,
     },
+    /// Run one of the game's own admin commands, or list them. Without --character and --region, the command runs once
+    /// in every region.
+    #[command(after_help = "Examples:\n  \
+        marchland admin --ready-file r.json call\n  \
+        marchland admin --ready-file r.json call purse.grant '{\"gold\": 5}' --character Ada\n\n\
+        Exit code 0: done in every region that it was meant for. 1: refused, failed, or the outcome is unknown.")]
+    Call(CallArgs),
     /// Manage characters.
     Character {
         #[command(subcommand)]
@@ -354,6 +367,7 @@ impl AdminArgs {
             | AdminCommand::Region { .. }
             | AdminCommand::World { .. }
             | AdminCommand::Map(_)
+            | AdminCommand::Call(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
             | AdminCommand::Dashboard(_)
@@ -363,6 +377,7 @@ impl AdminArgs {
         let mut terminal = Terminal { cluster: &cluster, json: self.json, out };
         match &self.command {
             AdminCommand::Node(command) => terminal.node(command).await,
+            AdminCommand::Call(args) => terminal.call(args).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,

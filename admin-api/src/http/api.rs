@@ -38,10 +38,11 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .route("/operations", get(list).post(order))
         .route("/operations/{id}", get(show))
         .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
+        .route("/calls", super::calls::route())
 }
 
 /// A refusal with its cause.
-pub(crate) struct Problem(StatusCode, String);
+pub(crate) struct Problem(pub(super) StatusCode, pub(super) String);
 
 type Answer<T> = Result<Json<T>, Problem>;
 
@@ -52,7 +53,7 @@ impl IntoResponse for Problem {
     }
 }
 
-fn malformed(why: impl ToString) -> Problem {
+pub(super) fn malformed(why: impl ToString) -> Problem {
     Problem(StatusCode::BAD_REQUEST, why.to_string())
 }
 

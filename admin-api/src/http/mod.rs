@@ -7,6 +7,7 @@
 
 mod api;
 mod caller;
+mod calls;
 mod pages;
 mod serve;
 

@@ -22,7 +22,7 @@ pub const PAGE_MAX: u32 = 100;
 const ASK_FOR: Duration = Duration::from_secs(10);
 /// A record is tried for about one election. Its change is made, and the operator may be in a hurry.
 const RECORD_FOR: Duration = Duration::from_millis(1_500);
-const PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const PAUSE: Duration = Duration::from_millis(100);
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
@@ -46,9 +46,13 @@ async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, Operate
 }
 
 async fn ask_for(cluster: &AdminCluster, what: What, time: Duration) -> Result<OperateReply, OperateError> {
-    let end = Instant::now() + time;
+    ask_until(cluster, what, Instant::now() + time).await
+}
+
+/// Asks the nodes in turn until one has a definite answer.
+pub(crate) async fn ask_until(cluster: &AdminCluster, what: What, end: Instant) -> Result<OperateReply, OperateError> {
     // A node's own words say more than another node's silence.
-    let (mut said, mut silence) = (None, String::new());
+    let (mut said, mut silence) = (None, "timed out".to_owned());
     while Instant::now() < end {
         for node in &cluster.nodes {
             match node.operate(OperateRequest { what: Some(what.clone()) }).await {

@@ -36,6 +36,7 @@ pub fn describe(change: Option<Change>) -> String {
             }
             Some(What::Skipped(EntrySkipped { region, index })) => format!("skip entry {index} of region {region}"),
             Some(What::Characters(count)) => format!("create {count} characters"),
+            Some(What::Call(_)) => "call".to_owned(),
             None => describe(None),
         },
         Change::Nodes(NodeChange { add, remove: 0, .. }) => format!("add node {add}"),
@@ -75,6 +76,7 @@ pub enum Kind {
     Rules,
     Skip,
     Seed,
+    Call,
     /// Of a later version.
     Other,
 }
@@ -138,11 +140,12 @@ impl From<Operation> for OperationView {
                 What::Rules(_) => Kind::Rules,
                 What::Skipped(_) => Kind::Skip,
                 What::Characters(_) => Kind::Seed,
+                What::Call(_) => Kind::Call,
             },
             Some(Change::Direct(DirectChange { what: None })) | None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
-        let what = describe(order.change);
+        let what = format!("{} {}", describe(order.change), order.command).trim_end().to_owned();
         Self {
             id,
             kind,

@@ -18,6 +18,7 @@ mod failover;
 mod first_start;
 mod flood;
 mod full_disk;
+mod game_commands;
 mod health;
 mod kill_all;
 mod lost_folder;
@@ -145,6 +146,9 @@ const TESTS: &[Test] = &[
     }),
     shared("admin_calls: cuts, records, credentials and backups, through one endpoint", |scene| {
         Box::pin(admin_calls::run(scene))
+    }),
+    shared("game_commands: a game's admin commands run once, by CLI and HTTP", |scene| {
+        Box::pin(game_commands::run(scene))
     }),
     shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
     shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),

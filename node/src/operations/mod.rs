@@ -18,7 +18,7 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
-use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
+use marchland_proto::cluster::{CallAnswer, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Role as PeerRole, peer_of};
 use marchland_proto::storage::directory_entry::Body;
@@ -28,9 +28,9 @@ use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
-use marchland_router_core::operation::{ORDERS_VERSION, Objection, check_size, preview};
+use marchland_router_core::operation::{ORDERS_VERSION, Objection, check_size, preview, version_of};
 use marchland_types::seam::Clock;
-use marchland_types::{NodeId, WorldId, point};
+use marchland_types::{NodeId, Tick, WorldId, point};
 use tonic::{Request, Response, Status};
 
 use self::steps::Next;
@@ -74,7 +74,7 @@ pub(super) fn without_replicas() -> OperateReply {
 
 /// [`Operations`] without its type parameter.
 pub(super) trait Operate: Send + Sync {
-    /// Passes on what only the directory's leader can answer.
+    /// Passes on what only the directory's leader, or a region's owner, can answer.
     fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
     /// Answers what another node has passed on.
@@ -102,6 +102,12 @@ impl<S: Seams> Operate for Operations<S> {
                 self.members.own()
             ));
             return Box::pin(std::future::ready(why.into()));
+        }
+        if let Some(What::Call(call)) = &request.what {
+            return match self.owner(call.region).filter(|owner| *owner != self.members.own()) {
+                Some(owner) => Box::pin(async move { self.ask(owner, request).await.unwrap_or_else(Into::into) }),
+                None => self.answer_here(request),
+            };
         }
         if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
             return self.answer_here(request);
@@ -160,7 +166,7 @@ impl<S: Seams> Operations<S> {
             }
             return Ok(reply);
         };
-        if !matches!(what, What::Look(LookRequest { local: true, .. }) | What::Own(_)) {
+        if !matches!(what, What::Look(LookRequest { local: true, .. }) | What::Own(_) | What::Call(_)) {
             let current = self.directory.group().read_barrier().await;
             current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
         }
@@ -174,8 +180,18 @@ impl<S: Seams> Operations<S> {
             What::Nodes(_) => reply.nodes = self.list_nodes().await,
             What::List(page) => reply.operations = self.list(page).await?,
             What::Look(look) => reply.world = Some(self.look(look.positions).await?),
+            What::Call(call) => reply.call = Some(self.call(call).await?),
         }
         Ok(reply)
+    }
+
+    async fn call(&self, call: RegionCall) -> Result<CallAnswer, Unanswered> {
+        let number = call.region;
+        let Some(region) = self.regions.region(self.group_id(number)) else {
+            return Err(Objection::NoRegion(number).into());
+        };
+        let answer = region.call(call.order.unwrap_or_default(), call.since_tick.map(Tick)).await;
+        answer.ok_or_else(|| Unanswered::Unavailable(format!("region {number} is not committing ticks: see `health`")))
     }
 
     async fn order(&self, mut order: OperationOrder) -> Result<Option<Operation>, Unanswered> {
@@ -194,9 +210,10 @@ impl<S: Seams> Operations<S> {
             Some(Change::Cancel(id)) => is_repeated || all.running.iter().any(|running| running.id == id),
             _ => false,
         };
-        if all.version < ORDERS_VERSION && !is_checked {
-            self.check_versions().await?;
-            order.version = ORDERS_VERSION;
+        let version = version_of(&order);
+        if all.version < version && !is_checked {
+            self.check_versions(version).await?;
+            order.version = version;
         }
         let operation = self.commit(Body::Operation(order)).await?;
         point!("operation.ordered");
@@ -204,7 +221,7 @@ impl<S: Seams> Operations<S> {
     }
 
     /// A replica of an earlier version would stop at an order that it does not know, or store it differently.
-    async fn check_versions(&self) -> Result<(), Unanswered> {
+    async fn check_versions(&self, version: u32) -> Result<(), Unanswered> {
         for node in &self.others() {
             let reply = self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
                 Unanswered::Unavailable(why) => {
@@ -212,7 +229,7 @@ impl<S: Seams> Operations<S> {
                 }
                 why => why,
             })?;
-            if reply.version < ORDERS_VERSION {
+            if reply.version < version {
                 return Err(Unanswered::Refused(format!("node {node} runs an older version: update it first")));
             }
         }

@@ -76,4 +76,5 @@ pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{RulesId, StateFacts, Untaken, asks_for_rules, order_rules, state_facts, try_rules};
 pub use crate::view::RegionView;
+pub use crate::world::core::ORDERS_REMEMBERED;
 pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};

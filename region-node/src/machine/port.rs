@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{EdgePlayers, EdgeToRegion, InspectCode, InspectReply, NodeToEdge};
+use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectCode, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region};
 use marchland_storage::disk::Disk;
 use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{RegionMachine, lock};
 use crate::arrivals::Arrival;
@@ -19,7 +19,7 @@ use crate::executor::Executor;
 use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RegionPort, RulesFacts};
 use crate::replica::Replica;
 
-/// How long a delivery waits for its commit before the sender is told to try again.
+/// How long a delivery or a call waits for its commit before the sender is told to try again.
 const DELIVER_WITHIN: Duration = Duration::from_secs(2);
 
 impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
@@ -104,9 +104,12 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         })
     }
 
-    fn order(self: Arc<Self>, order: AdminOrder) {
-        self.post(move |replica| replica.order(order));
+    fn call(self: Arc<Self>, order: AdminOrder, since: Option<Tick>) -> BoxFuture<'static, Option<CallAnswer>> {
+        let (caller, answer) = oneshot::channel();
+        self.post(move |replica| replica.call(order, since, caller));
         self.outlets.demand.notify_one();
+        self.outlets.delivered.notify_one();
+        Box::pin(async move { tokio::time::timeout(DELIVER_WITHIN, answer).await.ok()?.ok() })
     }
 
     fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply> {

@@ -167,6 +167,9 @@ impl<G: Game> Replica<G> {
             self.cuts.pop_front();
         }
         self.tell_deliveries();
+        for (id, outcome) in self.effects.orders.drain(..) {
+            self.calls.finish(id, outcome);
+        }
         if let CoreApplied::Barrier = self.effects.applied {
             point!("rules.barrier");
         }

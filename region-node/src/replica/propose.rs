@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use marchland_proto::cluster::CallAnswer;
 use marchland_proto::storage::{AdminOrder, RegionEntry, Sleep, TickEntry, region_entry};
 use marchland_region_core::{ENTRY_FORMAT, Game};
-use marchland_types::planted;
+use marchland_types::{Tick, planted};
 use prost::Message;
+use tokio::sync::oneshot;
 
 use super::Replica;
 use super::publish::Source;
@@ -75,6 +77,9 @@ impl<G: Game> Replica<G> {
         if let Some(at) = self.slow_since {
             self.time.comes_after(now.saturating_sub(at).clamp(TICK, WATCHED).as_millis() as u64);
         }
+        if let Some(order) = self.calls.next(self.region.tick()) {
+            self.backlog.order(order);
+        }
         let region = &self.region;
         let mut tick = self.backlog.take(|order| region.awaits_admission(order));
         let time = match asleep_until_ms {
@@ -120,6 +125,7 @@ impl<G: Game> Replica<G> {
             || self.hub.is_followed()
             || !self.backlog.is_empty()
             || !self.deliveries.is_empty()
+            || !self.calls.is_empty()
             || self.outlets.ghosts.are_lively()
             || self.region.is_busy()
     }
@@ -130,6 +136,7 @@ impl<G: Game> Replica<G> {
         if self.is_owner() {
             self.backlog.clear();
             self.deliveries.clear();
+            self.calls.abandon();
             self.falls_asleep = false;
             self.time = RegionTime::default();
             self.hub.gone(Some(self.me));
@@ -146,9 +153,9 @@ impl<G: Game> Replica<G> {
         }
     }
 
-    pub(crate) fn order(&mut self, order: AdminOrder) {
+    pub(crate) fn call(&mut self, order: AdminOrder, since: Option<Tick>, caller: oneshot::Sender<CallAnswer>) {
         if self.is_owner() {
-            self.backlog.order(order);
+            self.calls.add(order, since, self.region.tick(), caller);
         }
     }
 }

@@ -2,10 +2,11 @@
 
 use std::mem::take;
 
+use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge,
+    DirectChange, DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge,
 };
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
 use marchland_types::{GroupId, RegionId};
@@ -14,7 +15,7 @@ use crate::map::{MapRegion, RegionMap};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
-pub const ORDERS_VERSION: u32 = 1;
+pub const ORDERS_VERSION: u32 = 2;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Operations that run at a time.
@@ -70,6 +71,13 @@ pub fn change_of(operation: &Operation) -> Option<Change> {
     operation.order.as_ref()?.change
 }
 
+/// The oldest [`ORDERS_VERSION`] that stores an order completely.
+#[must_use]
+pub fn version_of(order: &OperationOrder) -> u32 {
+    let is_call = matches!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(_)) })));
+    if is_call || !order.command.is_empty() { 2 } else { 1 }
+}
+
 /// Whether an operation changes a region. No other one may meanwhile.
 #[must_use]
 pub fn holds(operation: &Operation, region: u32) -> bool {
@@ -83,7 +91,12 @@ pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
         return Err(Objection::Grounds);
     }
     let is_bad = |text: &str| text.len() > ORDER_TEXT_MAX_BYTES || text.contains(char::is_control);
-    let texts = [("key", &order.key), ("operator's name", &order.actor), ("reason", &order.reason)];
+    let texts = [
+        ("key", &order.key),
+        ("operator's name", &order.actor),
+        ("reason", &order.reason),
+        ("command", &order.command),
+    ];
     texts.into_iter().find(|(_, text)| is_bad(text)).map_or(Ok(()), |(name, _)| Err(Objection::Text(name)))
 }
 

@@ -9,7 +9,7 @@ use crate::inventory::Ledger;
 use crate::upgrade::RulesId;
 
 /// Ids of admin orders that are remembered, so that one that comes twice is taken once.
-pub(crate) const ORDERS_REMEMBERED: usize = 256;
+pub const ORDERS_REMEMBERED: usize = 256;
 
 /// What happened that somebody should look at. Part of the state, so every replica counts alike.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

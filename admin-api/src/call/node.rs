@@ -1,0 +1,69 @@
+//! A node's side of a call: checks the operator, passes the command to the region, and writes the audit record.
+
+use std::sync::Arc;
+
+use marchland_proto::cluster::operate_request::What as Ask;
+use marchland_proto::cluster::{CallAnswer, CallState, OperateReply, OperateRequest, RegionCall};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::direct_change::What;
+use marchland_proto::storage::{AdminOrder, OperationOrder};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{BODY_MAX_BYTES, CallGameError, LIST, NAMED};
+use crate::AdminBackend;
+use crate::audit::{Audit, record_of, recordable};
+use crate::operator::Operator;
+
+/// Runs on a task of its own: a caller that hangs up must not separate a command from its record.
+pub(crate) async fn call(
+    backend: Arc<dyn AdminBackend>,
+    audit: Audit,
+    operator: Operator,
+    mut call: RegionCall,
+) -> OperateReply {
+    let refuse = |code: Code, reason| OperateReply { code: code as u32, reason, ..OperateReply::default() };
+    let order = call.order.get_or_insert_default();
+    let command = describe(order);
+    if !operator.gives_orders {
+        tracing::warn!(%operator, command, "audit: refused, viewers cannot make changes");
+        return refuse(Code::Forbidden, format!("{} is a viewer: calls require the admin role", operator.name()));
+    }
+    if order.body.len() > BODY_MAX_BYTES {
+        return refuse(Code::TooLarge, CallGameError::TooLarge(order.body.len()).to_string());
+    }
+    operator.name().clone_into(&mut order.actor);
+    let (id, is_list) = (order.id, order.code == NAMED && order.body == LIST);
+    let (region, why, may_change) = (call.region, recordable(&call.reason), call.since_tick.is_some() && !is_list);
+    let work = tokio::spawn(async move {
+        let reply = backend.operate(OperateRequest { what: Some(Ask::Call(call)) }).await;
+        if may_change {
+            let state = reply.call.as_ref().map_or(CallState::Unknown, CallAnswer::state);
+            tracing::warn!(%operator, region, id, command, why, outcome = ?state, said = reply.reason, "audit: call");
+            if matches!(state, CallState::Done | CallState::Unknown) {
+                let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
+                audit.record(&backend, &operator, 0, format!("call {id:016x}"), record).await;
+            }
+        }
+        reply
+    });
+    work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))
+}
+
+/// The command as an operator would type it.
+fn describe(order: &AdminOrder) -> String {
+    #[derive(Deserialize)]
+    struct Named {
+        command: String,
+        character: Option<String>,
+        arguments: Option<Value>,
+    }
+    let text = match serde_json::from_slice(&order.body).ok().filter(|_| order.code == NAMED) {
+        Some(Named { command, character, arguments }) => {
+            let character = character.map_or_else(String::new, |character| format!(" for {character}"));
+            format!("{command}{character} {}", arguments.map_or_else(String::new, |json| json.to_string()))
+        }
+        None => format!("{} {}", order.code, String::from_utf8_lossy(&order.body)),
+    };
+    recordable(text.trim_end())
+}

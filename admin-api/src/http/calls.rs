@@ -1,0 +1,101 @@
+//! `POST /api/v1/calls`: the game's own admin commands.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::rejection::JsonRejection;
+use axum::extract::{DefaultBodyLimit, State};
+use axum::http::StatusCode;
+use axum::routing::{MethodRouter, post};
+use axum::{Extension, Json};
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{OperateReply, OperateRequest};
+use marchland_proto::codes::Code;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::api::{Problem, malformed};
+use super::{Backend, RESPOND_WITHIN};
+use crate::AdminBackend;
+use crate::audit::Audit;
+use crate::call::{BODY_MAX_BYTES, Call, CallGameError, Outcome, Report, node};
+use crate::operations::{OperateError, PAUSE};
+use crate::operator::Operator;
+
+/// Ends before the page's own deadline, which could not report what is known about each region.
+const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
+
+pub(super) fn route() -> MethodRouter<Arc<dyn AdminBackend>> {
+    // Room for a body in which every character is escaped.
+    post(call).layer((Extension(Audit::default()), DefaultBodyLimit::max(8 * BODY_MAX_BYTES)))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Wanted {
+    command: Option<String>,
+    arguments: Option<Value>,
+    character: Option<String>,
+    region: Option<u32>,
+    #[serde(default)]
+    reason: String,
+}
+
+async fn call(
+    State(backend): Backend,
+    Extension(audit): Extension<Audit>,
+    operator: Operator,
+    body: Result<Json<Wanted>, JsonRejection>,
+) -> Result<(StatusCode, Json<Report>), Problem> {
+    let end = Instant::now() + CALL_WITHIN;
+    let Json(Wanted { command, arguments, character, region, reason }) =
+        body.map_err(|bad| malformed(bad.body_text()))?;
+    if !operator.gives_orders {
+        tracing::warn!(%operator, order = "a call", "audit: refused, viewers cannot make changes");
+        let why = format!("{} is a viewer: calls require the admin role", operator.name());
+        return Err(Problem(StatusCode::FORBIDDEN, why));
+    }
+    let is_code = command.as_ref().is_some_and(|name| name.parse::<u32>().is_ok());
+    let arguments = arguments.map(|arguments| match arguments {
+        Value::String(body) if is_code => body,
+        json => json.to_string(),
+    });
+    let mut call = Call::new(command.as_deref(), arguments.as_deref(), character.as_deref()).map_err(malformed)?;
+    (call.region, call.reason) = (region, reason);
+    let unavailable = |error: CallGameError| Problem(StatusCode::SERVICE_UNAVAILABLE, error.to_string());
+    let report = call.run(|what| ask(&backend, &audit, &operator, what, end)).await.map_err(unavailable)?;
+    let status = match report.outcome {
+        Outcome::Done => StatusCode::OK,
+        Outcome::NotOnline | Outcome::Refused | Outcome::Panicked | Outcome::NotRun => StatusCode::CONFLICT,
+        Outcome::Unknown => StatusCode::GATEWAY_TIMEOUT,
+    };
+    Ok((status, Json(report)))
+}
+
+/// Asks this node until it has a definite answer.
+async fn ask(
+    backend: &Arc<dyn AdminBackend>,
+    audit: &Audit,
+    operator: &Operator,
+    what: What,
+    end: Instant,
+) -> Result<OperateReply, OperateError> {
+    let mut why = "timed out".to_owned();
+    while Instant::now() < end {
+        let attempt = async {
+            match what.clone() {
+                What::Call(call) => node::call(backend.clone(), audit.clone(), operator.clone(), call).await,
+                what => operator.operate(&**backend, OperateRequest { what: Some(what) }).await,
+            }
+        };
+        let Ok(reply) = timeout_at(end, attempt).await else { break };
+        match Code::from_u32(reply.code) {
+            Some(Code::Ok) => return Ok(reply),
+            Some(Code::Unavailable) => why = reply.reason,
+            _ => return Err(OperateError::Refused(reply.reason)),
+        }
+        sleep(PAUSE).await;
+    }
+    Err(OperateError::Unknown(why))
+}
