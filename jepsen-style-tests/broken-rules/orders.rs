@@ -1,5 +1,8 @@
 //! Admin commands, in the convention for named commands.
 
+use std::collections::HashSet;
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use bytes::Bytes;
 use marchland_admin::call::NAMED;
 use marchland_jepsen::broken::ORDER_ECHO;
@@ -47,6 +50,21 @@ fn named(ctx: &mut Context<'_, Broken>, call: &Value) -> Result<Value, Refusal> 
     ctx.set(entity, Tally(tally));
     match command {
         "add" => Ok(json!({ "tally": tally })),
+        "log" => {
+            tracing::debug!("too fine");
+            tracing::info!(tally, "logged \x1b[2J{}", call["arguments"]["mark"]);
+            Ok(Value::Null)
+        }
+        "static" => {
+            static CALLS: AtomicU32 = AtomicU32::new(0);
+            ctx.set(entity, Tally(CALLS.fetch_add(1, Ordering::Relaxed)));
+            Ok(Value::Null)
+        }
+        "hash_order" => {
+            let order: Vec<u8> = (0..64).collect::<HashSet<u8>>().into_iter().collect();
+            ctx.shout(entity, 1, order);
+            Ok(Value::Null)
+        }
         "panic" => panic!("planted in an admin command"),
         _ => Err(Refusal::because("not \x1b[2Jtoday")),
     }

@@ -548,7 +548,7 @@ pub fn kill(pid: u32) -> anyhow::Result<()> {
 }
 
 /// A base port whose whole block is free. Others may take one meanwhile; then `up` says so, and the run fails.
-fn free_base_port() -> anyhow::Result<u16> {
+pub fn free_base_port() -> anyhow::Result<u16> {
     /// Clusters of this process. Each looks at a place of its own first: ports of another that is down for a moment look free.
     static CLUSTERS: AtomicU16 = AtomicU16::new(0);
     let blocks = (PORTS_TO - PORTS_FROM) / PORTS_APART;

@@ -44,6 +44,7 @@ mod regions;
 mod renewal;
 pub mod revival;
 mod rules;
+mod rules_log;
 mod scrubber;
 pub mod seams;
 pub mod served;

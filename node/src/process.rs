@@ -24,6 +24,7 @@ use super::pages::PagesServer;
 use super::settings::NodeSettings;
 use super::{check, metrics, note, renewal, site_keys};
 use crate::config::{NodeConfig, WorldConfig, flaws, other_node};
+use crate::rules_log::RulesLog;
 use crate::seams::{Production, Seams, SystemClock, SystemEntropy};
 use crate::served::{AnyServed, Serve};
 use crate::signals::{NodeSignals, StopKind};
@@ -61,6 +62,13 @@ pub struct NodeArgs {
     /// machine's node then exits.
     #[arg(long, conflicts_with_all = ["check", "rejoin", "found_anew"])]
     pub replace: bool,
+    /// Also append the rules' log messages and panics to this file. Only a region's owner writes them, so each appears
+    /// once.
+    #[arg(long, value_name = "FILE")]
+    pub rules_log: Option<PathBuf>,
+    /// Run each tick twice, and log an error if the results differ. For development: it doubles the cost of a tick.
+    #[arg(long)]
+    pub check_determinism: bool,
 }
 
 /// Makes the game that a node runs, whose type is forgotten.
@@ -107,8 +115,8 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
         return Ok(ExitCode::SUCCESS);
     }
     check::has_sign_in(&args.config, &config)?;
-    crate::logs::start();
     keep_files_private();
+    crate::logs::start(args.rules_log.as_deref().map(RulesLog::open).transpose()?);
     give_memory_back();
     let runtime = runtime().context("cannot start the runtime")?;
     let code = runtime.block_on(run(&args, config.clone(), serve));
@@ -191,6 +199,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
         accounts: site_keys::accounts(file, &config)?,
         awaits_rules: args.await_rules,
         replaces: args.replace,
+        checks_determinism: args.check_determinism,
         build: executable_checksum(),
         ..NodeSettings::from_config(&config)?
     };

@@ -120,6 +120,7 @@ impl<S: Seams> RegionOpener<S> {
             budget: self.settings.budget,
             awaits_rules: self.settings.awaits_rules,
             ghosts: self.ghosts.clone(),
+            checks_determinism: self.settings.checks_determinism,
         });
         let group = open_with_state(&self.raft, group, machine.clone(), &self.members).await?;
         Ok((machine, group))

@@ -84,6 +84,8 @@ pub struct NodeSettings {
     pub awaits_rules: bool,
     /// With an empty data folder, it takes over its node number even from a process that still answers.
     pub replaces: bool,
+    /// A region's owner runs each tick twice, and logs an error if the results differ.
+    pub checks_determinism: bool,
     /// Identifies the executable in the log: see [`marchland_region::Provenance`].
     pub build: u32,
     /// Verifies sign-in tokens of a new world.
@@ -211,6 +213,7 @@ impl NodeSettings {
             world_exists: config.world.exists,
             awaits_rules: false,
             replaces: false,
+            checks_determinism: false,
             build: 0,
             token_key,
             accounts: None,

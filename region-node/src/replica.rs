@@ -33,6 +33,7 @@ use crate::port::{Compared, RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
 use crate::slot::Fence;
+use crate::twin::Twin;
 use crate::usage::Usage;
 
 /// Who waits for messages to be taken is told how many were, and the newest cut.
@@ -76,12 +77,14 @@ pub(crate) struct ReplicaOptions {
     /// What it shows its neighbours goes there.
     pub(crate) ghosts: GhostPosts,
     pub(crate) provenance: Provenance,
+    pub(crate) checks_determinism: bool,
 }
 
 pub(crate) struct Replica<G: Game> {
     group: GroupId,
     me: ReplicaId,
     region: Region<G>,
+    twin: Option<Twin<G>>,
     genesis: Genesis,
     effects: Effects<G>,
     applied: Applied,
@@ -121,12 +124,14 @@ pub(crate) struct Replica<G: Game> {
 impl<G: Game> Replica<G> {
     /// Before its first entry; in another one's place if the outlets are that one's.
     pub(crate) fn new(options: ReplicaOptions, region: Region<G>, outlets: Outlets) -> Self {
-        let ReplicaOptions { group, region: id, me, genesis, now, step, ghosts, provenance } = options;
+        let ReplicaOptions { group, region: id, me, genesis, now, step, ghosts, provenance, checks_determinism } =
+            options;
         let role = *outlets.roles.borrow();
         Self {
             group,
             me,
             region,
+            twin: checks_determinism.then(Twin::new),
             genesis,
             effects: Effects::default(),
             applied: Applied::default(),

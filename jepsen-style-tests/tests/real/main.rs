@@ -36,6 +36,7 @@ mod renewal;
 mod rot;
 mod rubbish;
 mod rules;
+mod rules_log;
 mod scene;
 mod sleepers;
 mod stall;
@@ -168,6 +169,8 @@ const TESTS: &[Test] = &[
         Box::pin(rules::panics(scene))
     }),
     shared("rules_endless: a rule that does not return halts one region", |scene| Box::pin(rules::endless(scene))),
+    shared("rules_log: the rules' messages and panics are printed once", |scene| Box::pin(rules_log::once_each(scene))),
+    shared("rules_in_dev: `dev` reports rules that are not deterministic", |scene| Box::pin(rules_log::in_dev(scene))),
     shared("other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
     shared("upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
     shared("upgrade_stopped: a world that was stopped gets other rules", |scene| Box::pin(upgrade::stopped(scene))),

@@ -89,6 +89,7 @@ impl Stopped {
                 budget: self.settings.budget,
                 awaits_rules: false,
                 ghosts: GhostPosts::default(),
+                checks_determinism: false,
                 provenance: marchland_region::Provenance::default(),
             });
             region.install(Snapshot { applied, body: Box::new(MemoryBody(whole(shelf, state)?)) }).await?;

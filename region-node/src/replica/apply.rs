@@ -1,17 +1,17 @@
 //! Applies committed entries, and acts on their effects.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_raft::{Entry, Halt, MachineFault, Payload};
 use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
-use marchland_types::{Position, point};
+use marchland_types::{Position, RegionId, point};
 
 use super::{NotApplied, Replica};
 use crate::divergence::Suspicion;
 use crate::misfit::Misfit;
 use crate::region_time::RegionTime;
+use crate::scope::RulesScope;
 
 /// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
 const CUTS_KEPT: usize = 4;
@@ -58,10 +58,23 @@ impl<G: Game> Replica<G> {
     }
 
     fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), NotApplied> {
-        let began = (self.now)().0;
+        let is_live = self.is_owner() && position.index > self.provenance.logged;
+        let scope = if is_live { RulesScope::Live(RegionId(self.group.serial())) } else { RulesScope::Other };
         let (region, effects) = (&mut self.region, &mut self.effects);
+        let mut twin = self.twin.as_mut().filter(|_| is_live);
+        if let Some(twin) = &mut twin {
+            twin.synchronise(region);
+        }
+        let began = (self.now)().0;
         // The state is of no use after a panic; it is restored before anything else is done with it.
-        let applied = catch_unwind(AssertUnwindSafe(|| region.apply_into(position.index, bytes, effects)));
+        let applied = scope.catch(|| region.apply_into(position.index, bytes, effects));
+        let took = (self.now)().0.saturating_sub(began);
+        if let (Some(twin), Ok(Ok(()))) = (twin, &applied)
+            && let Some(difference) = twin.check(region, effects, position.index, bytes)
+        {
+            // In the rules' scope, so that it appears with their messages.
+            let _ = scope.catch(|| tracing::error!("{difference}"));
+        }
         let fence = self.fence.clone();
         let Some(_passing) = fence.pass() else {
             return Err(
@@ -106,7 +119,6 @@ impl<G: Game> Replica<G> {
                 "rules panicked; the handler's work had no effect"
             );
         }
-        let took = (self.now)().0.saturating_sub(began);
         self.time_step(position, took);
         if self.effects.tick.is_some() {
             self.usage.tick(took, bytes.len(), self.effects.handed.len());

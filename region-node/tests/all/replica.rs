@@ -116,6 +116,7 @@ fn on_disk(disk: &SimDisk, game: Meadow, region: u32, executor: &ThreadExecutor,
             budget,
             awaits_rules: false,
             ghosts: GhostPosts::default(),
+            checks_determinism: false,
             provenance: marchland_region::Provenance::default(),
         },
     ))

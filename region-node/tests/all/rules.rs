@@ -86,6 +86,7 @@ fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
             budget: StepBudget::default(),
             awaits_rules: true,
             ghosts: GhostPosts::default(),
+            checks_determinism: false,
             provenance: marchland_region::Provenance::default(),
         },
     ))

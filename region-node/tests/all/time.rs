@@ -146,6 +146,7 @@ impl Owner {
                 budget: StepBudget::default(),
                 awaits_rules: false,
                 ghosts: GhostPosts::default(),
+                checks_determinism: false,
                 provenance: marchland_region::Provenance::default(),
             },
         ));

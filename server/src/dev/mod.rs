@@ -43,6 +43,9 @@ pub struct DevArgs {
     /// Binary to run, if the project has more than one.
     #[arg(long, value_name = "NAME")]
     bin: Option<String>,
+    /// Run each tick only once. By default it runs twice, to detect rules that are not deterministic.
+    #[arg(long)]
+    no_determinism_check: bool,
     /// Options to pass to `up`.
     #[arg(last = true, value_name = "OPTIONS OF UP")]
     up: Vec<String>,
@@ -57,7 +60,8 @@ pub async fn run(args: DevArgs) -> anyhow::Result<()> {
     let clock = SystemClock::start();
     let project = Project::here(args.release, args.bin)?;
     std::fs::create_dir_all(&args.data).with_context(|| format!("cannot create folder {}", args.data.display()))?;
-    let mut server = Server::new(&args.data, args.up);
+    let flag = if args.no_determinism_check { "--print-rules-log" } else { "--check-determinism" };
+    let mut server = Server::new(&args.data, args.up, flag);
     let mut files = Files::default();
     let mut saved_ms = None;
     loop {

@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 
 /// A world stops within this, or is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(40);
+const HELP_WITHIN: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// The file with the name of the copy that ran the world last.
 const LAST: &str = "last-server";
@@ -20,16 +21,18 @@ const LAST: &str = "last-server";
 pub(super) struct Server {
     data: PathBuf,
     options: Vec<String>,
+    /// A further flag for `up`, which servers built on older sources do not have.
+    flag: &'static str,
     child: Option<Child>,
     /// The program that ran it last.
     program: Option<PathBuf>,
 }
 
 impl Server {
-    pub(super) fn new(data: &Path, options: Vec<String>) -> Self {
+    pub(super) fn new(data: &Path, options: Vec<String>, flag: &'static str) -> Self {
         // After a crash, only the build that wrote the log may be able to replay it.
         let program = std::fs::read_to_string(data.join(LAST)).ok().map(|name| data.join(name));
-        Self { data: data.to_owned(), options, child: None, program: program.filter(|program| program.is_file()) }
+        Self { data: data.to_owned(), options, flag, child: None, program: program.filter(|program| program.is_file()) }
     }
 
     pub(super) fn runs(&self) -> bool {
@@ -69,6 +72,9 @@ impl Server {
         if !self.options.iter().any(|option| option.starts_with("--nodes")) {
             command.args(["--nodes", "1"]);
         }
+        if !self.options.iter().any(|option| option == self.flag) && has_flag(program, self.flag).await {
+            command.arg(self.flag);
+        }
         // Ctrl-C is for this process, which then stops that one.
         command.args(&self.options).process_group(0).kill_on_drop(true);
         crate::up::pin_child(&mut command, None);
@@ -106,4 +112,10 @@ impl Server {
         }
         Ok(())
     }
+}
+
+/// Whether the program's `up` has this flag.
+async fn has_flag(program: &Path, flag: &str) -> bool {
+    let help = timeout(HELP_WITHIN, Command::new(program).args(["up", "--help"]).kill_on_drop(true).output()).await;
+    help.is_ok_and(|help| help.is_ok_and(|help| String::from_utf8_lossy(&help.stdout).contains(flag)))
 }

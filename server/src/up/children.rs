@@ -1,5 +1,6 @@
 //! The node processes of `up`: started, watched, restarted, and stopped cleanly.
 
+use std::ffi::OsString;
 use std::fs::OpenOptions;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,7 @@ pub struct NodeProcess {
     config: PathBuf,
     log: PathBuf,
     pin: Option<usize>,
-    awaits_rules: bool,
+    options: Vec<OsString>,
     child: Child,
     /// Where what it says begins in the log.
     begins: u64,
@@ -28,12 +29,13 @@ pub struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Starts the node. Its output goes to `log`, after what is there. With `pin` it runs on that processor alone. One that `awaits_rules` does
-    /// not end if its world has others.
-    pub fn start(node: u32, config: &Path, log: &Path, pin: Option<usize>, awaits_rules: bool) -> io::Result<Self> {
+    /// Starts `marchland node` with these further options. Its output is appended to `log`. With `pin` it runs on that
+    /// processor alone.
+    pub fn start(node: u32, config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Self> {
         let begins = length(log);
-        let child = spawn(config, log, pin, awaits_rules)?;
-        Ok(Self { node, config: config.to_owned(), log: log.to_owned(), pin, awaits_rules, child, begins, restarts: 0 })
+        let child = spawn(config, log, pin, options)?;
+        let options = options.to_vec();
+        Ok(Self { node, config: config.to_owned(), log: log.to_owned(), pin, options, child, begins, restarts: 0 })
     }
 
     /// Its process id; `None` when it has ended.
@@ -49,7 +51,7 @@ impl NodeProcess {
     /// Starts it again after it ended.
     pub fn restart(&mut self) -> io::Result<()> {
         self.begins = length(&self.log);
-        self.child = spawn(&self.config, &self.log, self.pin, self.awaits_rules)?;
+        self.child = spawn(&self.config, &self.log, self.pin, &self.options)?;
         self.restarts += 1;
         Ok(())
     }
@@ -116,7 +118,7 @@ fn length(log: &Path) -> u64 {
     std::fs::metadata(log).map_or(0, |log| log.len())
 }
 
-fn spawn(config: &Path, log: &Path, pin: Option<usize>, awaits_rules: bool) -> io::Result<Child> {
+fn spawn(config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Child> {
     let out = OpenOptions::new().create(true).append(true).open(log);
     let out = out.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
     let mut command = Command::new(std::env::current_exe()?);
@@ -124,7 +126,7 @@ fn spawn(config: &Path, log: &Path, pin: Option<usize>, awaits_rules: bool) -> i
         .arg("node")
         .arg("--config")
         .arg(config)
-        .args(awaits_rules.then_some("--await-rules"))
+        .args(options)
         .stdin(Stdio::null())
         .stdout(out.try_clone()?)
         .stderr(out)

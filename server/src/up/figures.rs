@@ -76,6 +76,15 @@ impl Figures {
         }
     }
 
+    /// Prints above the renewed line, while [`Self::next`] is running.
+    pub fn printer(&self) -> impl Fn(&str) + use<> {
+        let line = self.line.clone();
+        move |text| match &line {
+            Some(bar) => bar.suspend(|| println!("{text}")),
+            None => println!("{text}"),
+        }
+    }
+
     /// Ends the renewed line.
     pub fn finish(&self) {
         if let Some(bar) = &self.line {

@@ -12,13 +12,16 @@ mod plan;
 pub mod ready;
 mod reasons;
 mod rules;
+mod rules_log;
 mod standstill;
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::Args;
+use futures::future::OptionFuture;
 use marchland_types::output;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -28,6 +31,7 @@ use self::figures::Figures;
 use self::first_start::{FirstStart, NotReadyYet};
 use self::layout::{Asked, Claimed, Layout, OwnMap};
 use self::ready::{ReadyFile, ReadyNode};
+use self::rules_log::RulesLog;
 use crate::bots::{BotOptions, Bots};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig, WorldConfig};
@@ -94,9 +98,22 @@ pub struct UpArgs {
     /// Ctrl-C. Nothing is changed if the new rules cannot load the existing state.
     #[arg(long, conflicts_with = "found_anew")]
     pub upgrade: bool,
+    /// Print the rules' log messages and panics, once each.
+    #[arg(long)]
+    pub print_rules_log: bool,
+    /// Run each tick twice, and print an error if the results differ. Implies --print-rules-log.
+    #[arg(long)]
+    pub check_determinism: bool,
 }
 
 impl UpArgs {
+    /// Further options for each node.
+    fn node_options(&self, rules_log: Option<&Path>) -> Vec<OsString> {
+        let flags = [self.upgrade.then_some("--await-rules"), self.check_determinism.then_some("--check-determinism")];
+        let rules_log = rules_log.into_iter().flat_map(|path| ["--rules-log".into(), path.into()]);
+        flags.into_iter().flatten().map(OsString::from).chain(rules_log).collect()
+    }
+
     fn absolute_map(&self) -> Option<PathBuf> {
         self.map.as_ref().map(|map| std::path::absolute(map).unwrap_or_else(|_| map.clone()))
     }
@@ -148,13 +165,13 @@ pub struct LocalCluster {
 impl LocalCluster {
     /// Starts every node. With `pin`, each node's process is kept on that processor.
     pub fn start(layout: Layout, ready_file: Option<PathBuf>, pin: Option<usize>) -> anyhow::Result<Self> {
-        Self::start_with(layout, ready_file, pin, false)
+        Self::start_with(layout, ready_file, pin, &[])
     }
 
     /// Starts every node. They go on if their worlds have other rules or content, and wait for an upgrade.
     #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(crate) fn start_awaiting_rules(layout: Layout) -> anyhow::Result<Self> {
-        Self::start_with(layout, None, None, true)
+        Self::start_with(layout, None, None, &["--await-rules".into()])
     }
 
     /// Gives every node another map from its next start on.
@@ -172,12 +189,12 @@ impl LocalCluster {
         layout: Layout,
         ready_file: Option<PathBuf>,
         pin: Option<usize>,
-        awaits_rules: bool,
+        options: &[OsString],
     ) -> anyhow::Result<Self> {
         let mut nodes = Vec::new();
         for (path, config) in &layout.nodes {
             let log = layout.data.join(format!("node-{}", config.node)).join("node.log");
-            let process = NodeProcess::start(config.node, path, &log, pin, awaits_rules);
+            let process = NodeProcess::start(config.node, path, &log, pin, options);
             nodes.push(process.with_context(|| format!("cannot start node {}", config.node))?);
         }
         Ok(Self { layout, nodes, ready_file })
@@ -187,7 +204,7 @@ impl LocalCluster {
     #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(crate) fn start_newcomer(&mut self) -> anyhow::Result<u32> {
         let (path, config) = self.layout.add_node()?;
-        self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, false)?);
+        self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, &[])?);
         Ok(config.node)
     }
 
@@ -308,7 +325,10 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
         layout.nodes.iter().try_for_each(|(file, config)| note::take_away(file, config))?;
     }
     println!("cluster {} in {}", layout.cluster.cluster, layout.data.display());
-    let mut cluster = LocalCluster::start_with(layout, args.ready_file.clone(), None, args.upgrade)?;
+    let log_path = (args.print_rules_log || args.check_determinism).then(|| layout.data.join("rules.log"));
+    let mut rules_log = log_path.as_deref().map(RulesLog::create).transpose()?;
+    let options = args.node_options(log_path.as_deref());
+    let mut cluster = LocalCluster::start_with(layout, args.ready_file.clone(), None, &options)?;
     let view = cluster.ready();
     let begun = async {
         if args.upgrade {
@@ -322,6 +342,7 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     };
     if let Err(error) = ready {
         cluster.stop().await;
+        print_rest(rules_log);
         for (path, text) in before {
             std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
         }
@@ -345,9 +366,11 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     let bots = start_bots(&view, args.bots)?;
     let data = cluster.layout.data.clone();
     let mut figures = Figures::new(Cluster::of(&view)?, bots.iter().map(Bots::counters).collect(), data);
+    let mut follow = rules_log.as_mut().map(|log| Box::pin(log.follow(figures.printer())));
     loop {
         tokio::select! {
             () = &mut stop => break,
+            Some(()) = OptionFuture::from(follow.as_mut()) => {}
             () = figures.next() => if output::is_closed() { break },
             (index, status) = cluster.any_ended() => {
                 let number = cluster.nodes[index].node;
@@ -368,10 +391,12 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
             }
         }
     }
+    drop(follow);
     figures.finish();
     println!("stopping");
     let summaries = futures::future::join_all(bots.into_iter().map(Bots::stop)).await;
     let clean = cluster.stop().await;
+    print_rest(rules_log);
     for summary in summaries {
         println!("{summary}");
     }
@@ -380,6 +405,12 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     }
     println!("stopped; the next `up` resumes this world");
     Ok(())
+}
+
+fn print_rest(rules_log: Option<RulesLog>) {
+    if let Some(mut log) = rules_log {
+        log.print_new(|text| println!("{text}"));
+    }
 }
 
 /// Players, as evenly over the worlds as they come out. Those of one world know nothing of the others.

@@ -202,6 +202,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         grid,
         world_exists: false,
         awaits_rules: plot.awaits_rules,
+        checks_determinism: false,
         replaces: false,
         build: 1,
         token_key: signer().public_key(),
