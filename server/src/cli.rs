@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use crate::command::{self, block_on, report};
 use crate::{arguments, bench, bots, completions, demo, dev, name_service, new};
 use clap::{CommandFactory, Parser, Subcommand};
+pub use marchland_embed::sources;
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -36,10 +37,16 @@ enum Command {
 /// Does what the command line says.
 #[must_use]
 pub fn main() -> ExitCode {
+    main_with(&[])
+}
+
+/// [`main`] for a binary that has embedded Marchland's [`sources!`].
+#[must_use]
+pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
     name_service::restrict_if_static();
     report(match arguments::parse::<Cli>(std::env::args_os()).command {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
-        Command::New(args) => new::run(&args).map(|()| ExitCode::SUCCESS),
+        Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),
         Command::Bench(args) => block_on(bench::run(args)),

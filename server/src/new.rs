@@ -3,10 +3,14 @@
 //!
 //! What is written is the game in `games/meadow`, which is built and tested with everything else.
 
+mod embedded;
+
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+
+pub use self::embedded::Embedded;
 
 /// Stands in the template for the folder with Marchland's sources.
 const SOURCES: &str = "MARCHLAND";
@@ -44,7 +48,8 @@ pub struct NewArgs {
     /// Folder to create. The last path component is the game's name, which may contain lower-case letters, digits, -
     /// and _.
     folder: PathBuf,
-    /// Path to the Marchland sources. [default: the sources this binary was built from or installed with]
+    /// Path to the Marchland sources. [default: the checkout or package that this binary is in, or else its built-in
+    /// copy, which is unpacked to ~/.local/share/marchland]
     #[arg(long, value_name = "FOLDER")]
     sources: Option<PathBuf>,
 }
@@ -54,12 +59,19 @@ pub struct NewArgs {
 /// # Errors
 /// Why there is none, for a person to read. Nothing that exists is touched.
 pub fn run(args: &NewArgs) -> anyhow::Result<()> {
+    run_with(args, &[])
+}
+
+/// [`run`], with sources to unpack if there are none near the binary.
+///
+/// # Errors
+/// As for [`run`].
+pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     let name = args.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     check_name(name)?;
     let sources = match &args.sources {
         Some(folder) => folder.canonicalize().with_context(|| format!("cannot find folder {}", folder.display()))?,
-        None => sources_beside(&std::env::current_exe()?)
-            .context("cannot find the Marchland sources; specify their folder with --sources")?,
+        None => sources_beside(&std::env::current_exe()?).map_or_else(|| embedded::unpack(embedded), Ok)?,
     };
     ensure!(are_sources(&sources), "{} does not contain the Marchland sources", sources.display());
     let written = sources.to_str().context("the path to the Marchland sources is not valid UTF-8")?;

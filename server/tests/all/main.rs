@@ -5,6 +5,7 @@ mod catch_up;
 mod configuration_page;
 mod earlier_client;
 mod links;
+mod lone_binary;
 mod maps;
 mod replay;
 mod start;
