@@ -143,9 +143,9 @@ pub trait RegionPort: Send + Sync + 'static {
     /// does not own the region, and who does as far as is known.
     fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>>;
 
-    /// Runs an admin command, and resolves when its tick is committed. Without `since`, it only returns the tick to pass
-    /// there. `None` if this replica is not the owner or the commit takes too long: the command may still run, and the
-    /// same request can be repeated safely.
+    /// Runs an admin command, and resolves when its tick is committed. Without `since`, it only returns the tick to
+    /// pass there. `None` if this replica is not the owner or the commit takes too long: the command may still run, and
+    /// the same request can be repeated safely.
     fn call(self: Arc<Self>, order: AdminOrder, since: Option<Tick>) -> BoxFuture<'static, Option<CallAnswer>>;
 
     /// What this replica held at a cut, or holds now for cut 0.
