@@ -38,6 +38,11 @@ pub use crate::simulate::simulate;
 #[cfg(feature = "simulation")]
 pub use simulation::studio;
 
+/// The examples in the manual.
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/rules.md")]
+struct Manual;
+
 /// What most games need.
 pub mod prelude {
     pub use std::process::ExitCode;

@@ -29,11 +29,10 @@ const FILES: &[(&str, &str)] = &[
     ("godot/main.tscn", include_str!("../../games/meadow/godot/main.tscn")),
     ("src/lib.rs", include_str!("../../games/meadow/src/lib.rs")),
     ("src/main.rs", include_str!("../../games/meadow/src/main.rs")),
-    ("src/map.rs", include_str!("../../games/meadow/src/map.rs")),
     ("src/purse.rs", include_str!("../../games/meadow/src/purse.rs")),
-    ("src/speech.rs", include_str!("../../games/meadow/src/speech.rs")),
+    ("src/chat.rs", include_str!("../../games/meadow/src/chat.rs")),
     ("src/well.rs", include_str!("../../games/meadow/src/well.rs")),
-    ("tests/restore.rs", include_str!("../../games/meadow/tests/restore.rs")),
+    ("tests/rules.rs", include_str!("../../games/meadow/tests/rules.rs")),
     ("tests/simulated.rs", include_str!("../../games/meadow/tests/simulated.rs")),
     // Rules that look at a clock or draw lots of their own differ from replica to replica.
     ("clippy.toml", include_str!("../../clippy.toml")),
@@ -116,6 +115,7 @@ fn text_for(text: &str, name: &str, sources: &str) -> String {
     let package = format!("name = \"{TEMPLATE}\"");
     text.replace(SOURCES, sources)
         .replace(&package, &format!("name = \"{name}\""))
+        .replace(&format!("App::new(\"{TEMPLATE}\")"), &format!("App::new(\"{name}\")"))
         .replace(&format!("{TEMPLATE}::"), &format!("{}::", name.replace('-', "_")))
         .replace(&format!("# {TEMPLATE}\n"), &format!("# {name}\n"))
 }
@@ -176,7 +176,8 @@ mod tests {
         run(&args).unwrap();
         let read = |path: &str| std::fs::read_to_string(args.folder.join(path)).unwrap();
         assert!(
-            read("Cargo.toml").contains("name = \"my-game\"") && read("src/main.rs").contains("use my_game::Rules;")
+            read("Cargo.toml").contains("name = \"my-game\"")
+                && read("src/main.rs").contains("App::new(\"my-game\").plugin(my_game::game)")
         );
         for (path, _) in FILES {
             assert!(!read(path).contains(SOURCES) && !read(path).contains("meadow::"), "{path}");

@@ -1,15 +1,7 @@
-//! The server of the game: `cargo run` starts a world, `cargo run -- help` says what else it can do.
+//! The game's server. `cargo run` starts a world, and `cargo run -- help` lists the other commands.
 
-use std::process::ExitCode;
-
-use marchland_server::command;
-use marchland_server::served::Served;
-use meadow::Rules;
+use marchland::prelude::*;
 
 fn main() -> ExitCode {
-    command::main(|_world| {
-        let rules = Rules::new()?;
-        let map = rules.map().drawn.clone();
-        Served::new(rules, Vec::new()).on_map(&map)
-    })
+    App::new("meadow").plugin(meadow::game).run()
 }

@@ -65,22 +65,18 @@ impl Client {
     }
 
     pub(super) fn receive(&mut self, country: &Country<Rules>) {
-        let replies = country.effects.values().flat_map(|effects| &effects.replies);
-        for sent in replies.filter(|sent| (sent.character.0, sent.epoch.0) == (self.character, self.epoch)) {
-            if sent.reply.reply_seq <= self.last_reply_seq {
-                continue;
-            }
-            self.last_reply_seq = sent.reply.reply_seq;
-            match (sent.reply.command_seq, sent.reply.code) {
-                (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &sent.reply.body),
-                (0, code) => self.events.push_back((code, sent.reply.body.clone())),
-                _ => self.reply = Some(sent.reply.clone()),
+        // A region keeps replies until they are acknowledged, so this also finds those from before a handoff.
+        let Some(region) = country.place_of(self.character).map(|number| country.region(number)) else { return };
+        let Some(session) = region.session(CharacterId(self.character)) else { return };
+        let seen = std::mem::replace(&mut self.last_reply_seq, session.session.last_reply_seq.0);
+        for reply in session.session.replies.iter().filter(|reply| reply.reply_seq > seen) {
+            match (reply.command_seq, reply.code) {
+                (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &reply.body),
+                (0, code) => self.events.push_back((code, reply.body.clone())),
+                _ => self.reply = Some(reply.clone()),
             }
         }
-        let Some(world) = country.place_of(self.character).map(|region| country.region(region).world()) else { return };
-        let Some([x, _, z]) = world.entity_of(CharacterId(self.character)).and_then(|own| world.position(own)) else {
-            return;
-        };
+        let Some([x, _, z]) = region.world().position(session.entity) else { return };
         for area in country.effects.values().flat_map(|effects| &effects.area_events) {
             let offset = glam::Vec2::new((area.event.x - quantize(x)) as f32, (area.event.z - quantize(z)) as f32);
             if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M {

@@ -18,6 +18,7 @@ use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::{ApplyFault, Region};
 use crate::view::RegionView;
+use crate::world::state::FIXED_PARTS;
 
 pub use self::country::Country;
 pub use self::script::{BEGIN_MS, Script, WORLD, secret_of};
@@ -152,7 +153,9 @@ fn compare<G: Game>(index: LogIndex, lived: &Region<G>, restored: &Region<G>) ->
         return Ok(());
     }
     let pairs = lived.component_hashes().into_iter().zip(restored.component_hashes());
-    let first = pairs.into_iter().find(|((_, ours), (_, theirs))| ours != theirs);
+    let differing: Vec<_> = pairs.enumerate().filter(|(_, ((_, ours), (_, theirs)))| ours != theirs).collect();
+    // A component is the likeliest cause, and its difference spreads to looks and replies in the same tick.
+    let first = differing.iter().find(|(at, _)| *at > FIXED_PARTS).or(differing.first()).map(|(_, pair)| *pair);
     let ((part, ours), (_, theirs)) = first.unwrap_or((("the whole", lived.state_hash()), ("", restored.state_hash())));
     Err(Difference::State { index, part, lived: ours, restored: theirs })
 }

@@ -264,4 +264,4 @@ impl State {
 }
 
 /// Parts of [`State::hashes`] that always count.
-const FIXED_PARTS: usize = 13;
+pub(crate) const FIXED_PARTS: usize = 13;

@@ -1,0 +1,120 @@
+//! Tables are read as people save them, and mistakes are reported with their place.
+
+use marchland::engine::Game;
+use marchland::prelude::*;
+use marchland::{Content, Table};
+use proptest::prelude::*;
+
+use crate::assert_contains;
+
+#[derive(Message, Debug, PartialEq)]
+enum Rarity {
+    Common,
+    Rare,
+}
+
+#[derive(Message, Debug, PartialEq)]
+struct Ware {
+    id: String,
+    base_price: u32,
+    weight: f32,
+    stacks: bool,
+    rarity: Rarity,
+    cooldown: Option<Duration>,
+    tags: Vec<String>,
+}
+
+const PLAIN: &str = "id,base_price,weight,stacks,rarity,cooldown,tags\n\
+    épée,1200,1.5,false,Rare,1.5s,sharp|metal\n\"a, \"\"b\"\"\nc\",5,0.25,true,Common,,\n";
+
+fn load(path: &'static str, bytes: impl AsRef<[u8]>) -> Result<Table<Ware>, String> {
+    Table::load(path, bytes.as_ref()).map_err(|errors| errors.iter().map(|error| format!("{error}\n")).collect())
+}
+
+#[test]
+fn every_way_of_saving_gives_the_same_rows_and_content_hash() {
+    let plain = load("wares.csv", PLAIN).unwrap();
+    let (cooldown, tags) = (Some(Duration::from_millis(1500)), vec!["sharp".into(), "metal".into()]);
+    let sword =
+        Ware {
+            id: "épée".into(), base_price: 1200, weight: 1.5, stacks: false, rarity: Rarity::Rare, cooldown, tags
+        };
+    assert_eq!((plain.by_id("épée"), plain[1].id.as_str(), plain.len()), (Some(&sword), "a, \"b\"\nc", 2));
+
+    let semicolons = "ID;Base Price;Weight;Stacks;Rarity;Cooldown;Tags;# notes;;\r\n\
+        épée;1\u{a0}200,00;1,5;FALSE;rare;1,5 s;sharp | metal;ask Kim;;\r\n\r\n\"a, \"\"b\"\"\r\nc\";5;0,25;TRUE;COMMON\r\n;;;;\r\n";
+    let tabs = PLAIN.replace(',', "\t").replace("a\t ", "a, ");
+    let utf16 = format!("\u{feff}{tabs}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let keyed = "[\"épée\"]\nbase_price = 1_200\nweight = 1.5\nstacks = false\nrarity = 'Rare'\ncooldown = '1500ms'\n\
+        tags = ['sharp', 'metal']\n[\"a, \\\"b\\\"\\nc\"]\nbase_price = 5\nweight = 0.25\nstacks = true\nrarity = 'Common'\n";
+    let listed = keyed.replace("[\"", "[[ware]]\nid = \"").replace("\"]", "\"");
+    let files: [(&str, Vec<u8>); 10] = [
+        ("bom.csv", format!("\u{feff}{PLAIN}").into()),
+        ("mac.csv", PLAIN.replace('\n', "\r").into()),
+        ("grouped.CSV", PLAIN.replace("1200", "\"1,200\"").trim_end().into()),
+        ("latin.csv", PLAIN.chars().map(|letter| letter as u8).collect()),
+        ("german.csv", semicolons.into()),
+        ("named.csv", format!("sep=;\r\n{semicolons}").into()),
+        ("tabs.tsv", tabs.into()),
+        ("unicode.txt", utf16),
+        ("keyed.toml", keyed.into()),
+        ("listed.toml", format!("\u{feff}{}", listed.replace('\n', "\r\n")).into()),
+    ];
+    let hash = |path, bytes: Vec<u8>| {
+        App::new("game").table::<Ware>(Content { path, bytes: bytes.leak() }).build().unwrap().content_hash()
+    };
+    for (path, bytes) in files {
+        assert_eq!(load(path, &bytes).unwrap()[..], plain[..], "{path}");
+        assert_eq!(hash(path, bytes), hash("wares.csv", PLAIN.into()), "{path}");
+    }
+    assert_ne!(hash("wares.csv", PLAIN.replace("1200", "1201").into()), hash("wares.csv", PLAIN.into()));
+}
+
+#[test]
+fn a_mistake_names_file_row_and_column() {
+    let header = "id,base_price,weight,stacks,rarity";
+    for (text, expected) in [
+        (PLAIN.replace(",5,", ",five,"), "wares.csv: row 3, column B (base_price): expected an integer from 0 to"),
+        (format!("\n{header}\n\n\nx,1,1,yes,Epic\n"), "row 5, column E (rarity): expected one of Common, Rare"),
+        (format!("{header}\nx,,1,yes,Rare\n"), "row 2, column B (base_price): missing"),
+        (format!("{header}\nx,1.5,1,yes,Rare\n"), "row 2, column B (base_price): expected an integer"),
+        (format!("{header}\nx,1,NaN,yes,Rare\n"), "row 2, column C (weight): expected a number"),
+        (format!("{header}\nx,1,1,yes,Rare,oops\n"), "row 2: column F has the value \"oops\" but no header"),
+        (format!("{header}\nx,1,1,yes,Rare\nx,2,1,no,Rare\n"), "row 3, column A (id): an earlier row also has the id"),
+        (format!("{header}\n\"x,1,1,yes,Rare\ny,2,1,no,Rare\n"), "row 2: a quoted cell has no closing quote"),
+        (format!("{header}\nx,1.200,1,yes,Rare\n").replace(',', ";"), "(base_price): \"1.200\" is ambiguous"),
+        (PLAIN.replace("1.5s", "90"), "(cooldown): expected a duration such as"),
+        (PLAIN.replace("weight", "wieght"), "row 1, column C: unknown column \"wieght\""),
+        (PLAIN.replace("weight", "# weight"), "row 1: the column `weight` is missing"),
+        (PLAIN.replace("tags", "Weight"), "column G: the column \"Weight\" appears twice"),
+        (String::new(), "the file is empty"),
+        ("PK\u{3}\u{4}".into(), "save it as CSV"),
+    ] {
+        assert_contains(load("wares.csv", text).unwrap_err(), expected);
+    }
+    let row = "[x]\nbase_price = 1\nweight = 1\nstacks = true\nrarity = 'Rare'\n";
+    for (text, expected) in [
+        (row.replace("= true", "= 'maybe'"), "wares.toml: line 4, column 10 (row 1, stacks): expected true or false"),
+        (format!("{row}cooldown = 5"), "line 6, column 12 (row 1, cooldown): expected a duration with a unit"),
+        (format!("{row}colour = 5"), "(row 1, colour): unknown field"),
+        (row.replace("weight = 1", "weight ="), "line 3"),
+        ("x = 1".into(), "line 1, column 1: expected one list of [[rows]]"),
+    ] {
+        assert_contains(load("wares.toml", text).unwrap_err(), expected);
+    }
+    assert_eq!(load("wares.csv", format!("{header}{}", "\nx".repeat(50))).unwrap_err().lines().count(), 10);
+}
+
+proptest! {
+    #![proptest_config(crate::seeded(512))]
+
+    #[test]
+    fn no_damage_causes_a_panic(at: prop::sample::Index, inserted in "[\",;\t\n\r.é0-9\\[|-]{0,6}") {
+        let mut bytes = PLAIN.as_bytes().to_vec();
+        let at = at.index(bytes.len());
+        bytes.splice(at..at, inserted.bytes());
+        for path in ["wares.csv", "wares.toml"] {
+            prop_assert!(load(path, &bytes).err().is_none_or(|error| error.starts_with(path)));
+        }
+    }
+}

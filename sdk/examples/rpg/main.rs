@@ -1,0 +1,65 @@
+//! A small RPG with one feature per file, each with its test. Play it with `cargo run -p marchland --example rpg`.
+
+mod admin;
+mod boss;
+mod guard;
+mod projectile;
+mod quest;
+mod rest;
+mod vendor;
+
+use marchland::prelude::*;
+
+#[derive(Component, Default)]
+#[component(seen_by = owner)]
+struct Purse {
+    gold: u32,
+}
+
+#[derive(Component)]
+#[component(seen_by = everyone)]
+struct Health {
+    #[field(bar = 100)]
+    left: u32,
+}
+
+impl Default for Health {
+    fn default() -> Self {
+        Self { left: 100 }
+    }
+}
+
+/// Systems send this instead of changing `Health`, because the target may be across a border.
+#[derive(Message)]
+struct Hit {
+    damage: u32,
+}
+
+fn hit(ctx: &mut Ctx, target: Entity, Hit { damage }: Hit) -> Result {
+    let health = ctx.get_mut::<Health>(target)?;
+    health.left = health.left.saturating_sub(damage);
+    match (health.left, ctx.character_id(target)) {
+        (0, Some(_)) => {
+            let home = ctx.spawn_point();
+            ctx.insert(target, Health::default())?;
+            ctx.teleport(target, home)
+        }
+        (0, None) => ctx.despawn(target),
+        _ => Ok(()),
+    }
+}
+
+fn game(app: &mut App) {
+    app.map(content!("examples/rpg/content/map.tmx")).every_character::<Purse>().every_character::<Health>().on(hit);
+    app.plugin(vendor::plugin).plugin(quest::plugin).plugin(projectile::plugin).plugin(guard::plugin);
+    app.plugin(boss::plugin).plugin(rest::plugin).plugin(admin::plugin);
+}
+
+fn main() -> ExitCode {
+    App::new("rpg").plugin(game).run()
+}
+
+#[test]
+fn random_players_break_nothing() {
+    TestWorld::with_grid(game, 3, 1).play_randomly(1, Duration::from_secs(60), |_| {});
+}
