@@ -34,8 +34,7 @@ const FILES: &[(&str, &str)] = &[
     ("src/well.rs", include_str!("../../games/meadow/src/well.rs")),
     ("tests/rules.rs", include_str!("../../games/meadow/tests/rules.rs")),
     ("tests/simulated.rs", include_str!("../../games/meadow/tests/simulated.rs")),
-    // Rules that look at a clock or draw lots of their own differ from replica to replica.
-    ("clippy.toml", include_str!("../../clippy.toml")),
+    ("clippy.toml", include_str!("../../games/meadow/clippy.toml")),
     ("rustfmt.toml", include_str!("../../rustfmt.toml")),
     (".cargo/config.toml", include_str!("../../.cargo/config.toml")),
     (".gitignore", "/target\n/marchland-data\n/godot/.godot\n"),

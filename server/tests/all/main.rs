@@ -9,5 +9,6 @@ mod lone_binary;
 mod maps;
 mod replay;
 mod start;
+mod template_lints;
 mod waits;
 mod wording;
