@@ -15,13 +15,13 @@ need() {
     sh -c 'apt-get update -qq && apt-get install -qq -y --no-install-recommends "$@" >/dev/null' - "${missing[@]}"
 }
 
-# Installs Chromium and its driver library outside the project, and sets NODE_PATH.
+# Installs Chromium, its driver library and TypeScript outside the project, and sets NODE_PATH and MARCHLAND_TSC.
 need_browser() {
   local tools=${TMPDIR:-/tmp}/marchland-browser-tools
   need chromium nodejs:node npm
-  export NODE_PATH=$tools/node_modules
-  [ -d "$NODE_PATH/playwright-core" ] \
-    || flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core
+  export NODE_PATH=$tools/node_modules MARCHLAND_TSC=$tools/node_modules/.bin/tsc
+  [ -d "$NODE_PATH/playwright-core" ] && [ -x "$MARCHLAND_TSC" ] \
+    || flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9
 }
 
 # with_cluster BINARY PORT BOTS COMMAND...: runs COMMAND against a new cluster, which must then verify and stop cleanly.

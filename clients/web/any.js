@@ -2,6 +2,7 @@
 // kind of entity, and fields that are read one after the other, little-endian, as the server's `Writer` writes them.
 
 import { Code } from './codec.js';
+import { unknownEvent } from './text.js';
 
 const REASON_MAX_BYTES = 120;
 const UNKNOWN = Object.freeze({ name: '', colour: '#8a8f94', look: [] });
@@ -86,7 +87,10 @@ export class AnyGame {
     page.hud.talking(this.speech?.name);
   }
 
-  /** What the player has, as the page's tests ask for it. */
+  /**
+   * What the player has, as the page's tests ask for it.
+   * @returns {{ name: string, value: unknown }[]}
+   */
   get inventory() {
     return this.own.map(({ name, value }) => ({ name, value }));
   }
@@ -104,6 +108,10 @@ export class AnyGame {
       this.page.hud.own(this.own);
       return undefined;
     }
+    if (message.command_seq === 0) {
+      this.page.said('', unknownEvent(message.code, message.body));
+      return undefined;
+    }
     if (message.code === Code.Refused) {
       const text = new TextDecoder().decode(message.body.subarray(0, REASON_MAX_BYTES));
       return text && `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
@@ -118,7 +126,10 @@ export class AnyGame {
 
   event(event) {
     const known = this.guide.events.find((one) => one.kind === event.kind);
-    if (!known) return;
+    if (!known) {
+      this.page.said('', unknownEvent(event.kind, event.body));
+      return;
+    }
     const values = readFields(known.tells, event.body);
     // Two texts are somebody and what they say.
     if (values.length === 2 && values.every(({ form }) => form === 'text')) this.page.said(String(values[0].value), String(values[1].value));

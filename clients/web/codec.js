@@ -124,7 +124,7 @@ function atMostOne(name, ...members) {
   if (set > 1) fail(`more than one member of ${name} is set`);
 }
 
-class Writer {
+export class Writer {
   constructor() {
     this.bytes = new Uint8Array(256);
     this.view = new DataView(this.bytes.buffer);
@@ -268,7 +268,7 @@ class Writer {
   }
 }
 
-class Reader {
+export class Reader {
   constructor(bytes) {
     if (!(bytes instanceof Uint8Array)) fail('a message must be a Uint8Array');
     this.bytes = bytes;

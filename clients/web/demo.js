@@ -2,6 +2,7 @@
 
 import { Code, frontier } from './codec.js';
 import { KIND, oreColour } from './draw.js';
+import { unknownEvent } from './text.js';
 
 const ACTION = Object.freeze({ gather: 1, drop: 2, pickUp: 3, say: 4, inventory: 5 });
 const EVENT_SAID = 4;
@@ -13,9 +14,10 @@ const ORE_NAMES = ['Copper', 'Silver', 'Gold', 'Crystal', 'Amethyst', 'Jade'];
 /**
  * What a game's part of the page may do.
  * @typedef {object} Page
- * @property {(code: number, body: Uint8Array) => number|undefined} send - an action; gives its number
+ * @property {(code: number, body: Uint8Array) => void} send - an action
  * @property {(text: string) => void} notice - a line that passes
  * @property {(name: string, text: string) => void} said - somebody near speaks
+ * @property {() => string} name - of the player's character
  * @property {import('./hud.js').Hud} hud
  */
 
@@ -57,6 +59,10 @@ export class DemoWorld {
    * @returns {string|undefined} why it was refused, if the game says so
    */
   reply(code, message) {
+    if (message.command_seq === 0) {
+      this.page.said('', unknownEvent(message.code, message.body));
+      return undefined;
+    }
     if (message.code !== Code.Ok) {
       if (message.code !== Code.Refused || message.body.length === 0) return undefined;
       const text = new TextDecoder().decode(message.body.subarray(0, REASON_MAX_BYTES));
@@ -83,6 +89,7 @@ export class DemoWorld {
   event(event) {
     const said = event.kind === EVENT_SAID ? read(frontier.Said, event.body) : undefined;
     if (said) this.page.said(said.name, said.text);
+    else this.page.said('', unknownEvent(event.kind, event.body));
   }
 
   /**

@@ -6,6 +6,7 @@ const BLOCK_TILES = 16;
 const TILE_PX = 32;
 const BLOCKS_MAX = 256;
 const OPEN_TILE_M = 2;
+const LINE_PX = 15;
 export const KIND = Object.freeze({ character: 1, ore: 2, item: 3, animal: 4 });
 
 const GROUND = {
@@ -92,6 +93,7 @@ export class Drawing {
     shown.sort((a, b) => layer(a) - layer(b) || a.z - b.z);
     for (const one of shown) {
       context.globalAlpha = Math.min(1, (scene.now - one.enteredAt) / 200);
+      if (one.bars) this.drawBars(one);
       if (one.dot) this.drawDot(one);
       else if (one.kind === KIND.ore) this.drawOre(one);
       else if (one.kind === KIND.item) this.drawItem(one, scene.now);
@@ -195,8 +197,8 @@ export class Drawing {
     context.restore();
   }
 
-  // An entity of a game that the page does not know: a dot that looks where it goes, and its bars.
-  drawDot({ x, z, yaw, dot, bars }) {
+  // An entity of a game that the page does not know: a dot that looks where it goes.
+  drawDot({ x, z, yaw, dot }) {
     const { context } = this;
     context.fillStyle = 'rgb(0 0 0 / 22%)';
     context.beginPath();
@@ -217,11 +219,15 @@ export class Drawing {
     context.arc(0.2, 0, 0.09, 0, 2 * Math.PI);
     context.fill();
     context.restore();
+  }
+
+  drawBars({ x, z, bars }) {
+    const { context } = this;
     bars.forEach((share, at) => {
       const top = z + 0.5 + at * 0.16;
       context.fillStyle = 'rgb(0 0 0 / 45%)';
       context.fillRect(x - 0.45, top, 0.9, 0.11);
-      context.fillStyle = '#6fc36a';
+      context.fillStyle = '#e0483c';
       context.fillRect(x - 0.45, top, 0.9 * share, 0.11);
     });
   }
@@ -305,14 +311,17 @@ export class Drawing {
     context.lineJoin = 'round';
     context.lineWidth = 3 * ratio;
     context.strokeStyle = 'rgb(20 26 24 / 75%)';
-    context.strokeText(name, px, pz);
     context.fillStyle = own ? '#ffffff' : '#eef2ea';
-    context.fillText(name, px, pz);
+    name.split('\n').reverse().forEach((line, fromBottom) => {
+      context.strokeText(line, px, pz - fromBottom * LINE_PX * ratio);
+      context.fillText(line, px, pz - fromBottom * LINE_PX * ratio);
+    });
   }
 
   drawSaying({ x, z, name }, { says, now }) {
-    const said = says.get(name);
-    if (!said || !name) return;
+    const lines = name?.split('\n') ?? [];
+    const said = says.get(lines[0]);
+    if (!said) return;
     const { context } = this;
     const ratio = this.canvas.width / this.canvas.clientWidth;
     const [px, pz] = this.toScreen(x, z - 0.62);
@@ -321,7 +330,7 @@ export class Drawing {
     context.font = `${13 * ratio}px system-ui, sans-serif`;
     const width = context.measureText(text).width + 16 * ratio;
     const height = 22 * ratio;
-    const top = pz - 18 * ratio - height;
+    const top = pz - (3 + lines.length * LINE_PX) * ratio - height;
     context.fillStyle = 'rgb(255 255 255 / 94%)';
     context.beginPath();
     context.roundRect(px - width / 2, top, width, height, 8 * ratio);

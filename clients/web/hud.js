@@ -85,8 +85,9 @@ export class Hud {
    * @param {import('./any.js').Value[]} values
    */
   own(values) {
-    element('inventory').hidden = values.length === 0;
     element('inventory-title').textContent = 'You';
+    element('items').hidden = values.length === 0;
+    element('inventory').hidden = values.length === 0 && element('components').hidden;
     element('items').replaceChildren(
       ...values.map(({ name, form, full, value }) => {
         const line = document.createElement('li');
@@ -97,6 +98,54 @@ export class Hud {
         return line;
       }),
     );
+  }
+
+  /**
+   * The player's own components.
+   * @param {({ name: string } & ReturnType<typeof import('./text.js').layOut>)[]} components
+   */
+  components(components) {
+    element('components').hidden = components.length === 0;
+    element('inventory').hidden = components.length === 0 && element('items').hidden;
+    element('components').replaceChildren(
+      ...components.flatMap(({ name, text, bars, rows }) => [
+        create('dt', name),
+        ...bars.map((one) => create('dd', `${one.name} ${one.value} `, bar(one.value, one.full))),
+        ...[text, ...rows].filter(Boolean).map((line) => create('dd', line)),
+      ]),
+    );
+  }
+
+  /**
+   * Adds a form for each route, before the buttons that `actions` made.
+   * @template {{ name: string, inputs: import('./text.js').Input[] }} Route
+   * @param {Route[]} routes
+   * @param {(route: Route, typed: string[]) => void} call
+   * @param {() => import('./index.js').Entity[]} entities - suggested in fields that take an entity
+   */
+  routes(routes, call, entities) {
+    const suggest = () =>
+      element('entities').replaceChildren(...entities().map(({ id, name }) => new Option(name, String(id))));
+    const forms = routes.map((route) => {
+      const fields = route.inputs.map(({ path, type, hint, choices }) => {
+        const field = choices ? create('select', ...choices.map((choice) => new Option(choice))) : create('input');
+        field.title = `${path.join('.')} ${hint}`.trim();
+        field.setAttribute('placeholder', path.join('.') || hint);
+        field.setAttribute('aria-label', `${route.name}: ${path.join('.')}`);
+        if (type === 'entity') {
+          field.setAttribute('list', 'entities');
+          field.addEventListener('focus', suggest);
+        }
+        return field;
+      });
+      const form = create('form', ...fields, create('button', route.name));
+      form.addEventListener('submit', (event) => {
+        event.preventDefault();
+        call(route, fields.map((field) => field.value));
+      });
+      return form;
+    });
+    element('actions').prepend(...forms);
   }
 
   /**
@@ -127,10 +176,25 @@ export class Hud {
     element('actions').replaceChildren(...buttons, element('leave'));
   }
 
-  /** @param {string|undefined} name - of what the field for talking does; without one there is no such field */
-  talking(name) {
+  /**
+   * @param {string|undefined} name - of what the field for talking does; without one there is no such field
+   * @param {boolean} labelled - whether a button shows that name
+   */
+  talking(name, labelled = false) {
     element('say').hidden = name === undefined;
+    element('say-send').hidden = !labelled;
+    element('say-send').textContent = name;
   }
+}
+
+/**
+ * @param {string} tag
+ * @param {(Node|string)[]} children - strings become text nodes
+ */
+function create(tag, ...children) {
+  const created = document.createElement(tag);
+  created.append(...children);
+  return created;
 }
 
 /**

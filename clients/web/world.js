@@ -92,6 +92,11 @@ export class World {
     for (const event of frame.area_events) this.onEvent(event);
   }
 
+  // Where one value of `byAlias` is drawn at `now`, in metres.
+  place(entity, now) {
+    return between(entity.history, this.clock.drawn(now));
+  }
+
   // Everyone in view at the moment that is drawn at `now`, with positions in metres.
   at(now) {
     const t = this.clock.drawn(now);

@@ -1,4 +1,4 @@
-//! What the page `/play` is told of a game, as JSON: its ground, and its [`Guide`].
+//! What the page `/play` is told of a game, as JSON: its ground, its [`Guide`] and its schema.
 
 use marchland_region_core::{Field, Form, Guide, TileGround};
 use serde::Serialize;
@@ -44,7 +44,20 @@ struct MapJson<'a> {
 
 /// `null` when the page knows the game by itself.
 pub fn guide_json(guide: Option<&Guide>) -> String {
-    let Some(guide) = guide else { return "null".to_owned() };
+    game_json(guide, None)
+}
+
+/// [`guide_json`], with the game's schema in the field `schema` if it has one.
+pub fn game_json(guide: Option<&Guide>, schema: Option<&str>) -> String {
+    let Some(schema) = schema.and_then(|schema| serde_json::from_str::<Value>(schema).ok()) else {
+        return guide.map_or(Value::Null, guide_value).to_string();
+    };
+    let mut game = guide_value(guide.unwrap_or(&Guide::default()));
+    game["schema"] = schema;
+    game.to_string()
+}
+
+fn guide_value(guide: &Guide) -> Value {
     let kinds = guide.kinds.iter();
     let kinds = kinds
         .map(|kind| json!({ "code": kind.code, "name": kind.name, "colour": kind.colour, "look": fields(kind.look) }));
@@ -62,7 +75,6 @@ pub fn guide_json(guide: Option<&Guide>) -> String {
         "events": events.collect::<Vec<_>>(),
         "own": own,
     })
-    .to_string()
 }
 
 fn fields(fields: &[Field]) -> Vec<Value> {
@@ -72,4 +84,24 @@ fn fields(fields: &[Field]) -> Vec<Value> {
         Form::Text => json!({ "name": field.name, "form": "text" }),
     };
     fields.iter().map(one).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_region_core::ActionGuide;
+
+    use super::*;
+
+    #[test]
+    fn a_schema_is_added_to_the_guide() {
+        let parsed = |guide, schema| serde_json::from_str::<Value>(&game_json(guide, schema)).unwrap();
+        let draw = ActionGuide { code: 1, name: "draw", takes: &[], answers: &[] };
+        let guide = Guide { actions: vec![draw], ..Guide::default() };
+        let schema = Some(r#"{"format": 1}"#);
+        assert_eq!(parsed(None, None), Value::Null);
+        assert_eq!(parsed(None, schema)["actions"], json!([]));
+        let mut both = parsed(Some(&guide), schema);
+        assert_eq!(both.as_object_mut().unwrap().remove("schema"), Some(json!({ "format": 1 })));
+        assert_eq!(both, parsed(Some(&guide), None));
+    }
 }

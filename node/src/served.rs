@@ -55,6 +55,10 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     fn rules_version(&self) -> u64;
     /// See [`Game::content_hash`].
     fn content_hash(&self) -> u64;
+    /// See [`Game::schema`].
+    fn schema(&self) -> Option<String> {
+        None
+    }
     /// The ground's least and greatest coordinates (east, south), in metres. The error is the game's own.
     ///
     /// # Errors
@@ -83,6 +87,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn content_hash(&self) -> u64 {
         self.0.content_hash()
+    }
+
+    fn schema(&self) -> Option<String> {
+        self.0.schema()
     }
 
     fn bounds(&self, parameters: &[u8]) -> Result<[[f32; 2]; 2], String> {
@@ -132,7 +140,7 @@ impl<S: Seams> AnyServed<S> {
 
 impl<G: Game, S: Seams> From<Served<G>> for AnyServed<S> {
     fn from(served: Served<G>) -> Self {
-        let guide_json = play::guide_json(served.game.guide().as_ref());
+        let guide_json = play::game_json(served.game.guide().as_ref(), served.game.schema().as_deref());
         let map_json = match served.game.ground(&served.parameters) {
             // What the game does not draw is shown as grass. Parameters that are not the game's are refused when the node starts.
             Ok(ground) if served.map_json == "{}" => {

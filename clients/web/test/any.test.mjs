@@ -77,5 +77,8 @@ test('those near are heard: a speaker has a name, anything else is told by its o
   game.event({ kind: 1, body: writeFields([...WORDS, ...WORDS], ['Ada', 'hello']) });
   game.event({ kind: 2, body: writeFields(GOLD, ['3']) });
   game.event({ kind: 3, body: new Uint8Array() });
-  assert.deepEqual(seen.log.filter(([what]) => what === 'said'), [['said', 'Ada', 'hello'], ['said', '', 'howls: gold 3']]);
+  game.reply(undefined, { code: 16, command_seq: 0, body: Uint8Array.of(1, 255) });
+  assert.deepEqual(seen.log.filter(([what]) => what === 'said').map(([, ...line]) => line), [
+    ['Ada', 'hello'], ['', 'howls: gold 3'], ['', 'event 3'], ['', 'event 16: 01 ff'],
+  ]);
 });

@@ -5,7 +5,7 @@
 // every socket, and `MOCK_DELAY_MS` delays each message both ways.
 
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { pathToFileURL } from 'node:url';
 import { Code, client, frontier } from '../codec.js';
@@ -22,7 +22,7 @@ const QUEUE_MAX = 32;
 const BACKLOG_KEPT_MS = 100;
 const REACH_M = 2;
 const KIND = { character: 1, ore: 2, item: 3 };
-const FILES = ['play.js', 'any.js', 'demo.js', 'codec.js', 'controls.js', 'draw.js', 'ground.js', 'hud.js', 'prediction.js', 'session.js', 'world.js', 'style.css'];
+const FILES = readdirSync(new URL('..', import.meta.url)).filter((name) => /\.(js|css)$/.test(name));
 const because = (why) => [Code.Refused, new TextEncoder().encode(why)];
 const quanta = (metres) => Math.round(metres * 64);
 
@@ -225,6 +225,10 @@ export class MockWorld {
 
   // ---- frames ----
 
+  lookOf(entity) {
+    return frontier.Look.encode(entity.look);
+  }
+
   sendFrame(connection) {
     const { session, aliases } = connection;
     const { entity } = session;
@@ -262,10 +266,11 @@ export class MockWorld {
         while (used.has(free)) free++;
         used.add(free);
         aliases.set(other.id, free);
-        frame.enters.push({ alias: free, entity: other.id, kind: other.kind, name: other.name, look: frontier.Look.encode(other.look), x, z, yaw: other.yaw });
+        const { id, kind, name, yaw } = other;
+        frame.enters.push({ alias: free, entity: id, kind, name, look: this.lookOf(other), x, z, yaw });
         continue;
       }
-      if (other.looked === this.tick) frame.looks.push({ alias, look: frontier.Look.encode(other.look) });
+      if (other.looked === this.tick) frame.looks.push({ alias, look: this.lookOf(other) });
       const [bx, bz, byaw] = other.before;
       if (bx === x && bz === z && byaw === other.yaw) continue;
       const fits = Math.abs(x - bx) < 128 && Math.abs(z - bz) < 128;
@@ -392,8 +397,7 @@ export class MockWorld {
 }
 
 // Starts the mock; gives its address and a function that stops it.
-export async function startMock({ port = 0, bots, delayMs } = {}) {
-  const world = new MockWorld({ bots, delayMs });
+export async function startMock({ port = 0, bots, delayMs, world = new MockWorld({ bots, delayMs }) } = {}) {
   const file = (name) => readFileSync(new URL(`../${name}`, import.meta.url));
   const types = { html: 'text/html', js: 'text/javascript', css: 'text/css' };
   const server = createServer((request, response) => {
@@ -406,7 +410,7 @@ export async function startMock({ port = 0, bots, delayMs } = {}) {
     if (pathname === '/play' || pathname === '/play/') answer(types.html, file('play.html'));
     else if (FILES.includes(name)) answer(types[name.split('.').pop()], file(name));
     else if (pathname === '/play/map.json') answer('application/json', JSON.stringify(world.map));
-    else if (pathname === '/play/game.json') answer('application/json', 'null');
+    else if (pathname === '/play/game.json') answer('application/json', JSON.stringify(world.description ?? null));
     else if (pathname === '/play/token') {
       answer('application/json', JSON.stringify({ token: 'mock', world: 'mock', ws: `ws://${request.headers.host}/` }));
     } else if (pathname === '/mock/drop' && request.method === 'POST') {

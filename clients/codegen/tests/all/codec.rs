@@ -125,14 +125,14 @@ fn message_json(message: &DynamicMessage, out: &mut String) {
     out.push('}');
 }
 
-fn hex(bytes: &[u8]) -> String {
+pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut out, byte| {
         let _ = write!(out, "{byte:02x}");
         out
     })
 }
 
-fn unhex(text: &str) -> Vec<u8> {
+pub fn unhex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|i| u8::from_str_radix(&text[i..i + 2], 16).unwrap()).collect()
 }
 
@@ -202,7 +202,7 @@ fn golden_vectors_are_what_prost_writes() {
 }
 
 /// Runs node in `clients/web`, or says that it is not there: a missing tool is reported, never counted as passed in silence.
-fn node(arguments: &[&str], input: &str) -> Option<String> {
+pub fn node(arguments: &[&str], input: &str) -> Option<String> {
     let mut command = Command::new("node");
     command.args(arguments).current_dir(workspace_root().join("clients/web"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -222,8 +222,10 @@ fn node(arguments: &[&str], input: &str) -> Option<String> {
 fn the_tests_of_the_page_pass() {
     node(
         &[
+            "--experimental-websocket",
             "--test",
             "test/any.test.mjs",
+            "test/client.test.mjs",
             "test/codec.test.mjs",
             "test/draw.test.mjs",
             "test/prediction.test.mjs",

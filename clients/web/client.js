@@ -1,0 +1,443 @@
+// @ts-check
+// The high-level client: ties the session, the entities in view, movement and the game's schema together.
+// `index.d.ts` documents its members. Generated classes extend it, so the generator must know every public name.
+
+import { Calls, deadline } from './calls.js';
+import { Code, CodecError } from './codec.js';
+import { Entity, radians, sameBytes } from './entities.js';
+import { RefusedError, SessionError } from './errors.js';
+import { groundFrom } from './ground.js';
+import { Codec, splitComponents } from './schema.js';
+import { Session } from './session.js';
+import { developmentToken, fetchPage, reachable } from './sign-in.js';
+import { ARRIVED_M, INPUT_MS, Walker } from './walker.js';
+import { World, metres } from './world.js';
+
+/** @import { ClientOptions, GameEvent, Ground, Listeners, Schema, State, Vec2 } from './index.js' */
+
+/** The event that carries changes of the player's own components. */
+const OWN_COMPONENTS = 1_000_000;
+/** @type {Ground} */
+const NO_OBSTACLES = { walk: ([x, y], [east, south]) => [x + east, y + south] };
+
+export class Client {
+  #options;
+  /** @type {Codec|undefined} */
+  #codec;
+  /** @type {Map<string, Set<Function>>} */
+  #listeners = new Map();
+  /** @type {Session|undefined} */
+  #session;
+  /** @type {Calls|undefined} */
+  #calls;
+  #world = new World();
+  #walker;
+  /** @type {Map<bigint, Entity>} */
+  #entities = new Map();
+  /** @type {Map<number, Uint8Array>|undefined} */
+  #ownBytes;
+  /** @type {Record<string, any>} */
+  #own = {};
+  /** @type {bigint|undefined} */
+  #id;
+  /** @type {{ resolve: () => void, reject: (error: Error) => void }|undefined} */
+  #entering;
+  /** @type {ReturnType<typeof deadline>} */
+  #giveUp;
+  /** @type {ReturnType<typeof setInterval>|undefined} */
+  #steps;
+  /** Why the last connection attempt failed. */
+  #trouble = '';
+  #bytesReceived = 0;
+
+  /** @param {ClientOptions & { schema?: Schema|undefined }} options */
+  constructor(options) {
+    if (!options?.name || !(options.url || options.signIn)) {
+      throw new TypeError('a client needs the option name, and either url or signIn');
+    }
+    this.#options = options;
+    this.#walker = new Walker(options.ground ?? NO_OBSTACLES);
+    this.schema = options.schema;
+  }
+
+  get schema() {
+    return this.#codec?.schema;
+  }
+
+  set schema(schema) {
+    this.#codec = schema && new Codec(schema);
+    for (const entity of this.#entities.values()) this.#decodeLook(entity);
+    this.#own = this.#decodeComponents(this.#ownBytes ?? new Map());
+  }
+
+  get state() {
+    return /** @type {State} */ (this.#session?.state ?? 'idle');
+  }
+
+  get id() {
+    return this.#id;
+  }
+
+  get position() {
+    return this.#walker.position;
+  }
+
+  /** @returns {Vec2} */
+  get serverPosition() {
+    const { server } = this.#walker.prediction;
+    return server ? { x: server.x, y: server.z } : this.position;
+  }
+
+  get facing() {
+    return radians(this.#walker.yaw);
+  }
+
+  get destination() {
+    return this.#walker.trip?.target;
+  }
+
+  get own() {
+    return this.#own;
+  }
+
+  get entities() {
+    return this.#entities;
+  }
+
+  get statistics() {
+    const [session, world, { prediction }] = [this.#session, this.#world, this.#walker];
+    return {
+      rttMs: session?.rttMs,
+      ackMs: session?.ackMs,
+      stalledMs: session?.standsStillMs ?? 0,
+      timeRate: world.clock.rate,
+      tick: world.tick,
+      frames: world.frames,
+      skippedFrames: world.skipped,
+      bytesReceived: this.#bytesReceived,
+      resumes: session?.resumes ?? 0,
+      corrections: prediction.corrections,
+      nextSeq: session?.nextSeq ?? 1,
+      appliedSeq: session?.appliedSeq ?? 0,
+      moveSeq: prediction.server?.move_seq ?? 0,
+      unacknowledged: session?.unacked.length ?? 0,
+    };
+  }
+
+  /** @returns {Promise<void>} */
+  async enter() {
+    if (this.#calls) throw new SessionError(Code.WrongState, 'this client is already in a session');
+    if (typeof WebSocket === 'undefined') throw new TypeError('WebSocket is not available: use Node.js 22 or newer');
+    /** @type {Session} */
+    const session = new Session({
+      signIn: () => this.#signIn(session),
+      clientName: 'marchland-web/1',
+      reachable: (edge) => reachable(edge, this.#options.url ?? session.urls[0]),
+      on: {
+        state: this.#onState.bind(this),
+        welcome: this.#onWelcome.bind(this),
+        frame: this.#onFrame.bind(this),
+        reply: this.#onReply.bind(this),
+      },
+      environment: { open: this.#open.bind(this) },
+    });
+    this.#session = session;
+    this.#calls = new Calls(session, this.#options.callTimeoutMs ?? 30_000);
+    this.#steps = setInterval(() => this.#walker.step(session, this.#world.clock.rate), INPUT_MS);
+    this.#trouble = 'the server did not answer';
+    await /** @type {Promise<void>} */ (new Promise((resolve, reject) => {
+      this.#entering = { resolve, reject };
+      this.#giveUpLater();
+      session.start();
+    }));
+  }
+
+  leave() {
+    if (this.#calls) this.#session?.goodbye();
+  }
+
+  reconnect() {
+    if (this.#session?.socket) this.#session.lose(this.#session.socket, 'the connection was dropped');
+  }
+
+  /** @param {Vec2} direction */
+  walk(direction) {
+    this.#walker.walk(direction);
+  }
+
+  /** @param {Vec2} target */
+  async walkTo(target, withinM = ARRIVED_M) {
+    return this.#calls ? this.#walker.walkTo(target, withinM) : false;
+  }
+
+  /**
+   * @param {string} name
+   * @param {unknown} [request]
+   */
+  async call(name, request) {
+    const codec = this.#codec;
+    const route = codec?.schema.routes.find((one) => one.name === name);
+    if (!codec || !route) throw new RefusedError(Code.UnknownAction, `the client's schema has no route ${name}`);
+    return codec.decode(route.reply, await this.act(route.code, codec.encode(route.request, request)));
+  }
+
+  /**
+   * @param {string} name
+   * @param {unknown} [request]
+   */
+  notify(name, request) {
+    this.call(name, request).catch((error) => this.#emit('error', error));
+  }
+
+  /**
+   * @param {number} code
+   * @param {Uint8Array} body
+   */
+  async act(code, body = new Uint8Array()) {
+    if (!this.#calls) throw new RefusedError(Code.Unavailable, 'the client is not in a session: call enter() first');
+    return this.#calls.add(code, body);
+  }
+
+  /**
+   * @template {keyof Listeners} K
+   * @param {K} what
+   * @param {Listeners[K]} listener
+   */
+  on(what, listener) {
+    return this.#listen(what, listener);
+  }
+
+  /**
+   * @param {string} name
+   * @param {(event: any, at: Vec2|undefined) => void} listener
+   */
+  onEvent(name, listener) {
+    return this.#listen(`event ${name}`, listener);
+  }
+
+  /**
+   * @param {string} name
+   * @param {(value: any) => void} listener
+   */
+  onOwn(name, listener) {
+    return this.#listen(`own ${name}`, listener);
+  }
+
+  /**
+   * @param {string} key
+   * @param {Function} listener
+   */
+  #listen(key, listener) {
+    const listeners = this.#listeners.get(key) ?? new Set();
+    this.#listeners.set(key, listeners.add(listener));
+    return () => void listeners.delete(listener);
+  }
+
+  /**
+   * @param {string} key
+   * @param {unknown[]} values
+   */
+  #emit(key, ...values) {
+    for (const listener of [...(this.#listeners.get(key) ?? [])]) {
+      try {
+        listener(...values);
+      } catch (error) {
+        // Thrown here, it would look like a malformed frame to the session.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    }
+  }
+
+  /** @param {Session} session */
+  async #signIn(session) {
+    const { name, url, signIn, ground } = this.#options;
+    try {
+      const { token, edges } = await (signIn ? signIn() : developmentToken(String(url), name));
+      if (!token || !edges?.length) throw new Error('signIn must return a token and at least one edge');
+      if (url && !ground && this.#entering) {
+        const map = await fetchPage(url, 'map.json');
+        // A game may serve a map in a format of its own.
+        if (map.open || map.solid) this.#walker.prediction.ground = groundFrom(map);
+      }
+      return { urls: url ? edges.map((edge) => reachable(edge, url)) : edges, token, characterName: name };
+    } catch (error) {
+      if (session.state === 'stopped') return {};
+      // The session retries later sign-ins. A failure of the first one is most likely a wrong address.
+      if (!this.#entering) throw error;
+      session.stop(`cannot sign in: ${/** @type {Error} */ (error).message}`, Code.Unavailable);
+      return {};
+    }
+  }
+
+  /** @param {string} url */
+  #open(url) {
+    const socket = new WebSocket(url, 'marchland.v1');
+    socket.addEventListener('message', ({ data }) => (this.#bytesReceived += data.byteLength));
+    return socket;
+  }
+
+  #giveUpLater() {
+    const { enterTimeoutMs = 15_000, reconnectTimeoutMs = 120_000 } = this.#options;
+    const ms = this.#entering ? enterTimeoutMs : reconnectTimeoutMs;
+    clearTimeout(this.#giveUp);
+    this.#giveUp = deadline(ms, () => {
+      this.#session?.stop(`no connection to the world within ${ms} ms: ${this.#trouble}`, Code.Unavailable);
+    });
+  }
+
+  #stopGivingUp() {
+    clearTimeout(this.#giveUp);
+    this.#giveUp = undefined;
+  }
+
+  /**
+   * @param {State} state
+   * @param {number} code
+   */
+  #onState(state, detail = '', code = Code.Goodbye, cause = 0) {
+    if (state === 'waiting') this.#trouble = detail;
+    const isQueued = state === 'joining' && detail !== '';
+    if (isQueued || (state === 'waiting' && this.#giveUp === undefined)) this.#giveUpLater();
+    // `#onWelcome` reports this state.
+    if (state === 'playing') return;
+    if (state !== 'stopped') return this.#emit('state', state, detail);
+
+    const error = new SessionError(code, detail, cause);
+    this.#stopGivingUp();
+    clearInterval(this.#steps);
+    this.#calls?.end(`the session ended: ${detail}`);
+    this.#entering?.reject(error);
+    this.#calls = this.#entering = this.#ownBytes = undefined;
+    this.#own = {};
+    this.#walker.walk({ x: 0, y: 0 });
+    this.#world = new World();
+    this.#updateEntities();
+    this.#emit('state', state, detail);
+    this.#emit('end', error);
+  }
+
+  /**
+   * @param {import('./codec.js').client_Welcome} welcome
+   * @param {boolean} resumed
+   */
+  #onWelcome(welcome, resumed) {
+    const { prediction } = this.#walker;
+    this.#id = BigInt(welcome.self_entity);
+    prediction.speed = welcome.max_speed;
+    prediction.restart(resumed ? welcome.next_seq : Infinity);
+    if (!resumed) this.#calls?.restart();
+    if (!this.#entering) this.#stopGivingUp();
+    // The session resends its unacknowledged inputs after this callback. A listener's calls must follow those.
+    queueMicrotask(() => {
+      if (this.state !== 'playing') return;
+      this.#emit('state', 'playing', '');
+      this.#emit('welcome', welcome.world, resumed);
+    });
+  }
+
+  /** @param {import('./codec.js').client_Frame} frame */
+  #onFrame(frame) {
+    this.#world.apply(frame, performance.now());
+    if (frame.self) this.#walker.prediction.reconcile(frame.self);
+    if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
+    for (const { kind, body, x, z } of frame.area_events) this.#onEvent(kind, body, { x: metres(x), y: metres(z) });
+    this.#calls?.flush();
+    this.#checkEntered();
+    this.#emit('frame');
+  }
+
+  /** @param {{ command_seq: number, code: number, body: Uint8Array }} reply */
+  #onReply(reply) {
+    if (!this.#calls) return;
+    if (reply.command_seq !== 0) {
+      if (!this.#calls.answer(reply)) this.#walker.dropped(reply.command_seq);
+    } else if (reply.code === OWN_COMPONENTS && this.#codec) {
+      this.#updateOwn(reply.body);
+    } else {
+      this.#onEvent(reply.code, reply.body, undefined);
+    }
+  }
+
+  #checkEntered() {
+    if (!this.#entering || !this.#walker.prediction.server) return;
+    // The server sends the player's components after a sign-in, unless the game has none that a client can see.
+    if (!this.#ownBytes && this.schema?.components.some(({ type }) => type)) return;
+    this.#stopGivingUp();
+    this.#entering.resolve();
+    this.#entering = undefined;
+  }
+
+  /**
+   * @param {number} code
+   * @param {Uint8Array} body
+   * @param {Vec2|undefined} at
+   */
+  #onEvent(code, body, at) {
+    const known = this.schema?.events.find((event) => event.code === code);
+    const value = known && this.#decode(known.type, body);
+    /** @type {GameEvent} */
+    const event = { code, body, at, name: value === undefined ? undefined : known?.name, value };
+    this.#emit('event', event);
+    if (event.name) this.#emit(`event ${event.name}`, value, at);
+  }
+
+  #updateEntities() {
+    const { left, entered, changed } = Entity.update(this.#entities, this.#world);
+    for (const entity of [...entered, ...changed]) this.#decodeLook(entity);
+    for (const entity of left) this.#emit('leave', entity);
+    for (const entity of entered) this.#emit('enter', entity);
+    for (const entity of changed) this.#emit('change', entity);
+  }
+
+  /** @param {Entity} entity */
+  #decodeLook(entity) {
+    try {
+      entity.components = this.#codec ? this.#decodeComponents(splitComponents(entity.look).set) : {};
+    } catch (error) {
+      // Rules that implement the `Game` trait by hand choose their own format.
+      if (!(error instanceof CodecError)) throw error;
+      entity.components = {};
+    }
+  }
+
+  /** @param {Uint8Array} body */
+  #updateOwn(body) {
+    const { reset, removed, set } = splitComponents(body);
+    const before = this.#ownBytes;
+    const after = new Map(reset ? [] : before);
+    for (const code of removed) after.delete(code);
+    for (const [code, bytes] of set) after.set(code, bytes);
+    const own = this.#decodeComponents(after);
+    [this.#ownBytes, this.#own] = [after, own];
+    for (const { name, code } of this.schema?.components ?? []) {
+      if (!sameBytes(before?.get(code), after.get(code))) this.#emit(`own ${name}`, own[name]);
+    }
+    this.#emit('own', own);
+    this.#checkEntered();
+  }
+
+  /** @param {Map<number, Uint8Array>} encoded */
+  #decodeComponents(encoded) {
+    return Object.fromEntries((this.schema?.components ?? []).flatMap(({ name, code, type }) => {
+      const bytes = encoded.get(code);
+      const value = bytes && type && this.#decode(type, bytes);
+      return value === undefined ? [] : [[name, value]];
+    }));
+  }
+
+  /**
+   * @param {string} type
+   * @param {Uint8Array} bytes
+   */
+  #decode(type, bytes) {
+    try {
+      return this.#codec?.decode(type, bytes);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      this.#emit('error', new CodecError(`the server's ${type} does not match the schema: ${error.message}`));
+      return undefined;
+    }
+  }
+}

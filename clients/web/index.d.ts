@@ -1,0 +1,273 @@
+// The public API of the npm package. `test/declarations.ts` checks it against the implementation.
+
+/** A position or direction on the ground, in metres: `x` points east and `y` south. */
+export interface Vec2 {
+  x: number;
+  y: number;
+}
+
+/** The types of one game. `marchland generate` writes them. */
+export interface GameTypes {
+  routes: { [name: string]: { request: unknown; reply: unknown } };
+  events: { [name: string]: unknown };
+  components: object;
+}
+
+/** The types of a client without generated code. */
+export interface Untyped {
+  routes: { [name: string]: { request: any; reply: any } };
+  events: { [name: string]: any };
+  components: { [name: string]: any };
+}
+
+export interface ClientOptions {
+  /** The character's name. With a development token it is also the account's name. */
+  name: string;
+  /** A node's HTTP address, such as `http://127.0.0.1:7201`. It supplies a development token and the map. */
+  url?: string;
+  /** Gets a token from your own site. It is called again whenever the session cannot be resumed. */
+  signIn?: () => Promise<{ token: string; edges: string[] }>;
+  /** Predicts collisions. The default is the map at `url`, or else a ground without obstacles. */
+  ground?: Ground;
+  /** Time for `enter`, not counting time in the server's sign-in queue. The default is 15,000. */
+  enterTimeoutMs?: number;
+  /** Time to restore a lost connection before the session ends. The default is 120,000. */
+  reconnectTimeoutMs?: number;
+  /** Time for a reply. The default is 30,000. */
+  callTimeoutMs?: number;
+}
+
+/** `waiting` is the pause between two connection attempts. */
+export type State = 'idle' | 'connecting' | 'joining' | 'playing' | 'waiting' | 'stopped';
+
+/** A character or object in view. The same object is updated for as long as the entity stays in view. */
+export interface Entity<Components = Untyped['components']> {
+  readonly id: bigint;
+  /** 1 for a character, otherwise the code of the first component that the entity was spawned with. */
+  readonly kind: number;
+  /** Empty for most objects. */
+  readonly name: string;
+  /** Where to draw it now: interpolated, about 100 ms in the past. */
+  readonly position: Vec2;
+  /** Its position in the latest frame. */
+  readonly serverPosition: Vec2;
+  /** In radians: 0 is east, and a quarter turn is south. */
+  readonly facing: number;
+  /** The components that everyone sees. */
+  readonly components: Readonly<Components>;
+  /** The undecoded components, or the look of a game without a schema. */
+  readonly look: Uint8Array;
+}
+
+/** Any event. `name` and `value` are undefined if the schema does not describe it. */
+export interface GameEvent {
+  code: number;
+  body: Uint8Array;
+  /** Where it happened. Undefined for an event that was sent to this player only. */
+  at: Vec2 | undefined;
+  name: string | undefined;
+  value: unknown;
+}
+
+/** What `Client.on` can listen to. */
+export interface Listeners<Components = Untyped['components']> {
+  /** `detail` explains a wait or the end of the session. */
+  state(state: State, detail: string): void;
+  /** The server accepted a sign-in or resumed the session. */
+  welcome(world: string, resumed: boolean): void;
+  /** The session has ended, and the client will not reconnect. After `leave`, the code is `Code.Goodbye`. */
+  end(error: SessionError): void;
+  /** A frame was applied. This happens 20 times a second. */
+  frame(): void;
+  enter(entity: Entity<Components>): void;
+  leave(entity: Entity<Components>): void;
+  /** An entity's components changed. */
+  change(entity: Entity<Components>): void;
+  /** The player's own components changed. */
+  own(own: Readonly<Components>): void;
+  event(event: GameEvent): void;
+  /** A notify route failed, or a message did not match the schema. */
+  error(error: Error): void;
+}
+
+export interface Statistics {
+  /** Round trip to the edge. */
+  rttMs: number | undefined;
+  /** Time from an input to its acknowledgement. */
+  ackMs: number | undefined;
+  /** How long the region has had no owner. */
+  stalledMs: number;
+  /** Speed of the world's clock, in percent. */
+  timeRate: number;
+  tick: number;
+  frames: number;
+  skippedFrames: number;
+  bytesReceived: number;
+  resumes: number;
+  /** How often the server corrected the predicted position. */
+  corrections: number;
+  nextSeq: number;
+  appliedSeq: number;
+  moveSeq: number;
+  unacknowledged: number;
+}
+
+/** One player. It predicts movement and reconnects by itself, and each call is applied at most once. */
+export class Client<G extends GameTypes = Untyped> {
+  constructor(options: ClientOptions & { schema?: Schema | undefined });
+  /** Can be replaced after the server's rules changed. */
+  schema: Schema | undefined;
+  readonly state: State;
+  /** The character's entity id. Undefined before the first sign-in. */
+  readonly id: bigint | undefined;
+  /** Where to draw the character now. It moves as soon as the player walks. */
+  readonly position: Vec2;
+  /** The last position that the server confirmed. */
+  readonly serverPosition: Vec2;
+  /** In radians: 0 is east, and a quarter turn is south. */
+  readonly facing: number;
+  /** The target of `walkTo`, until it is reached or abandoned. */
+  readonly destination: Vec2 | undefined;
+  /** The character's components. Changes made by a route are here before its reply arrives. */
+  readonly own: Readonly<G['components']>;
+  /** Other entities in view, by id. */
+  readonly entities: ReadonlyMap<bigint, Entity<G['components']>>;
+  readonly statistics: Statistics;
+
+  /** Signs in. Resolves when `position` and `own` are known, or rejects with a `SessionError`. */
+  enter(): Promise<void>;
+  /** Removes the character from the world and ends the session. */
+  leave(): void;
+  /** Drops the connection, as a network failure would. The session resumes. */
+  reconnect(): void;
+  /** Walks until told otherwise. A length of 1 is full speed, and 0 stops. */
+  walk(direction: Vec2): void;
+  /**
+   * Walks in a straight line. Resolves to true once the server has the character within `withinM` metres, and to false
+   * if the way is blocked, another walk begins or the session ends.
+   */
+  walkTo(target: Vec2, withinM?: number): Promise<boolean>;
+  /** Calls a route. Rejects with `RefusedError`, `UnknownOutcomeError` or `CodecError`. */
+  call<R extends keyof G['routes'] & string>(
+    route: R,
+    request?: G['routes'][R]['request'],
+  ): Promise<G['routes'][R]['reply']>;
+  /** Calls a route without waiting. A failure goes to the `error` listeners. */
+  notify<R extends keyof G['routes'] & string>(route: R, request?: G['routes'][R]['request']): void;
+  /** Sends an action by its code, for games without a schema. Resolves to the reply's body. */
+  act(code: number, body?: Uint8Array): Promise<Uint8Array>;
+  /** Adds a listener, and returns a function that removes it. */
+  on<K extends keyof Listeners>(what: K, listener: Listeners<G['components']>[K]): () => void;
+  /** Listens to one of the game's events. `at` is undefined for an event that was sent to this player only. */
+  onEvent<E extends keyof G['events'] & string>(
+    name: E,
+    listener: (event: G['events'][E], at: Vec2 | undefined) => void,
+  ): () => void;
+  /** Listens to one of the character's components. The value is undefined after it was removed. */
+  onOwn<C extends keyof G['components'] & string>(name: C, listener: (value: G['components'][C]) => void): () => void;
+}
+
+/** A call had no effect. */
+export class RefusedError extends Error {
+  constructor(code: number, reason: string);
+  /** One of `Code`. The rules refuse with `Code.Refused`. */
+  readonly code: number;
+  /** The text that the rules gave. It is also the message, unless it is empty. */
+  readonly reason: string;
+}
+
+/** A call was sent, but it timed out or the session ended. It may or may not have been applied. */
+export class UnknownOutcomeError extends Error {
+  constructor(message: string);
+}
+
+/** A session ended or could not begin. */
+export class SessionError extends Error {
+  constructor(code: number, message: string, tokenCode?: number);
+  /** One of `Code`. */
+  readonly code: number;
+  /** With `Code.BadToken`: the specific problem, such as `Code.TokenExpired`. Otherwise 0. */
+  readonly tokenCode: number;
+}
+
+/** A value does not fit its type, or bytes are not a valid message. */
+export class CodecError extends Error {
+  constructor(message: string);
+}
+
+/** The protocol's refusal codes. */
+export const Code: Readonly<{
+  Ok: 0; WrongState: 1; Malformed: 2; TooLarge: 3; TooMany: 4; Version: 5; BadToken: 6; BadName: 7; NameTaken: 8;
+  Superseded: 9; BadResume: 10; Full: 11; GoingAway: 12; IdleTimeout: 13; SequenceGap: 14; UnknownAction: 15;
+  Refused: 16; Internal: 17; Unavailable: 18; NotAdmitted: 19; NotLeader: 20; Gap: 21; Forbidden: 22; Goodbye: 23;
+  Unborn: 24; Moved: 25; TooManyCharacters: 26; TokenExpired: 27; TokenNotYetValid: 28; TokenAudience: 29;
+  TokenIssuer: 30; TokenKey: 31; TokenSignature: 32;
+}>;
+
+/** The server's collision rule: where a character ends up if it tries to move by `way`. Both are `[east, south]`. */
+export interface Ground {
+  walk(from: [number, number], way: [number, number]): number[];
+}
+
+/** Builds the ground from the contents of `/play/map.json`. */
+export function groundFrom(map: unknown): Ground;
+
+/** Encodes and decodes a game's messages. */
+export class Codec {
+  constructor(schema: Schema);
+  readonly schema: Schema;
+  /** Missing fields get their zero value. Throws `CodecError`, which names the field. */
+  encode(type: string, value: unknown): Uint8Array;
+  /** Skips unknown fields. Throws `CodecError`. */
+  decode(type: string, bytes: Uint8Array): any;
+}
+
+/** The output of a game's `schema` command, and the `schema` field of `/play/game.json`. */
+export interface Schema {
+  format: number;
+  name: string;
+  types: { [name: string]: TypeSchema };
+  components: ComponentSchema[];
+  routes: RouteSchema[];
+  events: { name: string; code: number; type: string }[];
+}
+
+export interface TypeSchema {
+  doc?: string;
+  kind: 'struct' | 'enum' | 'oneof';
+  fields: FieldSchema[];
+}
+
+export interface FieldSchema {
+  name: string;
+  number: number;
+  doc?: string;
+  type: FieldType;
+  /** Show the field as a bar that is full at this value. */
+  bar?: number;
+  /** The rules have a default for this field, which applies if a request omits it. */
+  default?: boolean;
+}
+
+export interface ComponentSchema {
+  name: string;
+  code: number;
+  seen_by: 'everyone' | 'owner' | 'server';
+  type?: string;
+  colour?: string;
+}
+
+export interface RouteSchema {
+  name: string;
+  code: number;
+  request: string;
+  reply: string;
+  notify: boolean;
+}
+
+export type Scalar =
+  | 'bool' | 'u8' | 'u16' | 'u32' | 'i8' | 'i16' | 'i32' | 'f32' | 'f64' | 'string' | 'bytes'
+  | 'u64' | 'i64' | 'entity' | 'character' | 'item' | 'duration' | 'time' | 'unit';
+export type SingleType = Scalar | { named: string };
+export type FieldType =
+  | SingleType | { optional: SingleType } | { list: SingleType } | { map: [SingleType, SingleType] };

@@ -1,0 +1,7 @@
+// The public API of the npm package. `index.d.ts` declares and documents it.
+
+export { Client } from './client.js';
+export { Code, CodecError } from './codec.js';
+export { RefusedError, SessionError, UnknownOutcomeError } from './errors.js';
+export { groundFrom } from './ground.js';
+export { Codec } from './schema.js';

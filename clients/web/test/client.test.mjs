@@ -1,0 +1,159 @@
+// `node --experimental-websocket --test`: the package's client against the mock world, over real sockets.
+
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Client, Code, Codec } from '../index.js';
+import { DescribedWorld, SCHEMA } from './described-world.mjs';
+import { startMock } from './mock.mjs';
+
+async function setUp(t, options = {}) {
+  const { url, world, stop } = await startMock({ world: new DescribedWorld() });
+  const client = new Client({ url, name: 'Ada', schema: SCHEMA, ...options });
+  t.after(() => {
+    client.leave();
+    stop();
+  });
+  return { client, world, url, stop };
+}
+
+const next = (client, what) => new Promise((resolve) => client.on(what, resolve));
+
+test('a client knows itself and its surroundings once it has entered', async (t) => {
+  const { client, world } = await setUp(t);
+  await client.enter();
+  assert.deepEqual(client.own, { Purse: { gold: 0n }, Health: { left: 70 } });
+  assert.deepEqual(client.position, { x: 41, y: 47 });
+  const wolf = client.entities.get(BigInt(world.wolf.id));
+  assert.deepEqual([wolf.kind, wolf.position, wolf.components], [104, { x: 38, y: 46 }, { Health: { left: 40 } }]);
+
+  Object.assign(world.wolf, { look: { Health: { left: 9 } }, looked: world.tick + 1 });
+  assert.equal(await next(client, 'change'), wolf);
+  assert.equal(wolf.components.Health.left, 9);
+  world.entities.delete(world.wolf.id);
+  assert.equal(await next(client, 'leave'), wolf);
+  assert.equal(client.entities.size, 1);
+  await assert.rejects(client.enter(), { name: 'SessionError', code: Code.WrongState });
+});
+
+test('a game without visible components sends none, and can be entered', async (t) => {
+  const { client, world } = await setUp(t, { schema: { ...SCHEMA, components: SCHEMA.components.slice(3) } });
+  world.reply = () => {};
+  await client.enter();
+  assert.deepEqual(client.own, {});
+});
+
+test('a route replies after its changes, with all 64 bits, and a refusal has its reason', async (t) => {
+  const { client } = await setUp(t);
+  const changes = [];
+  client.onOwn('Purse', (purse) => changes.push(purse?.gold));
+  await assert.rejects(client.call('purse.drop'), { name: 'RefusedError', code: Code.Unavailable });
+  await client.enter();
+  const gold = 2n ** 64n - 1n;
+  assert.deepEqual(await client.call('purse.add', { gold }), { gold });
+  assert.equal(client.own.Purse.gold, gold);
+  await client.call('purse.drop');
+  assert.deepEqual([changes, client.own], [[0n, gold, undefined], { Health: { left: 70 } }]);
+  await assert.rejects(client.call('purse.add'), { code: Code.Refused, reason: 'you have no purse' });
+  await assert.rejects(client.act(7), { code: Code.UnknownAction, message: 'refused with code UnknownAction' });
+  await assert.rejects(client.call('chat.say', { words: 'x'.repeat(1024) }), { code: Code.TooLarge });
+  await assert.rejects(client.act(-1), TypeError);
+});
+
+test('every event reaches the listeners, and a failed notify is reported', async (t) => {
+  const { client } = await setUp(t);
+  await client.enter();
+  const [said, all] = [[], []];
+  const stop = client.onEvent('Said', (event, at) => said.push([event, at]));
+  client.on('event', ({ code, name }) => all.push(name ?? code));
+  client.notify('chat.say', { words: 'hello' });
+  await client.call('spell.cast');
+  stop();
+  await client.call('chat.say', { words: 'unheard' });
+  assert.deepEqual(said, [[{ who: 'Ada', words: 'hello' }, { x: 41, y: 47 }]]);
+  assert.deepEqual(all, ['Said', 'Cast', 9, 'Said']);
+  client.notify('chat.say', { words: '' });
+  assert.equal((await next(client, 'error')).reason, 'say something');
+});
+
+test('calls before and during a lost connection are applied once, in order', async (t) => {
+  const { client } = await setUp(t);
+  await client.enter();
+  const board = [...client.entities.values()][0];
+  const add = () => client.call('purse.add', { gold: 1 });
+  const calls = [add()];
+  client.on('state', (state) => state === 'playing' && calls.push(add()));
+  client.reconnect();
+  calls.push(add());
+  await next(client, 'welcome');
+  assert.deepEqual((await Promise.all(calls)).map(({ gold }) => gold), [1n, 2n, 3n]);
+  assert.equal(client.statistics.resumes, 1);
+  assert.equal(client.entities.get(board.id), board);
+});
+
+test('a call that cannot be answered says whether it may have been applied', async (t) => {
+  const { client, world } = await setUp(t);
+  await client.enter();
+  world.commands = () => world.sessions.clear();
+  const sent = client.call('purse.drop');
+  world.sessions.clear();
+  client.reconnect();
+  await assert.rejects(sent, { name: 'UnknownOutcomeError', message: 'the session could not be resumed' });
+
+  client.reconnect();
+  const queued = Array.from({ length: 129 }, () => client.call('purse.drop').catch(({ code }) => code));
+  client.leave();
+  assert.deepEqual(await Promise.all(queued), [...Array(128).fill(Code.Unavailable), Code.TooMany]);
+});
+
+test('calls and reconnecting time out', async (t) => {
+  const { client, world, stop } = await setUp(t, { callTimeoutMs: 20, reconnectTimeoutMs: 20 });
+  await client.enter();
+  world.commands = () => {};
+  await assert.rejects(client.call('purse.drop'), { name: 'UnknownOutcomeError', message: 'no reply within 20 ms' });
+  stop();
+  assert.match((await next(client, 'end')).message, /^no connection to the world within 20 ms/);
+  assert.equal(client.entities.size, 0);
+});
+
+test('a sign-in that fails says why', async (t) => {
+  const { url, stop } = await setUp(t);
+  const edges = [url.replace('http', 'ws')];
+  const enter = (options) => new Client({ name: 'Ada', ...options }).enter();
+  await assert.rejects(enter({ signIn: async () => ({ token: 'forged', edges }) }), { code: Code.BadToken });
+  await assert.rejects(enter({ signIn: async () => ({ token: 'mock', edges: [] }) }), /at least one edge/);
+  assert.throws(() => enter({}), /either url or signIn/);
+  stop();
+  await assert.rejects(enter({ url }), { name: 'SessionError', message: /^cannot sign in: cannot reach http/ });
+});
+
+test('walking ends when the server has the character there, or at a wall', async (t) => {
+  const { client, world } = await setUp(t);
+  await client.enter();
+  assert.equal(await client.walkTo({ x: 41, y: 49 }), true);
+  const { at } = world.entities.get(Number(client.id));
+  assert.ok(Math.hypot(at[0] - 41, at[1] - 49) <= 0.12, `at ${at}`);
+
+  const replaced = client.walkTo({ x: 41, y: 80 });
+  world.entities.get(Number(client.id)).at = [3, 3];
+  const blocked = client.walkTo({ x: -9, y: 3 });
+  assert.deepEqual([await replaced, await blocked], [false, false]);
+  assert.throws(() => client.walk({ x: NaN, y: 0 }), RangeError);
+});
+
+test('the codec names the field that does not fit, and never rounds', () => {
+  const codec = new Codec(SCHEMA);
+  for (const [type, value, message] of [
+    ['Purse', { gold: 2 ** 53 }, /^gold: expected a BigInt or safe integer/],
+    ['Purse', { gold: 2n ** 64n }, /^gold: /],
+    ['Health', { left: 256 }, /^left: expected an integer from 0 to 255, found 256$/],
+    ['Cast', { at: { x: 1e39 } }, /^at: x: expected a finite f32/],
+    ['Cast', { school: 'Wind' }, /^school: expected one of Fire, Ice, found "Wind"$/],
+    ['Cast', { shape: { kind: 'Ring' } }, /^shape: expected a kind of Point, Line/],
+    ['Cast', { runes: {} }, /^runes: expected a Map/],
+    ['Board', { richest: [{ name: 1 }] }, /^richest: name: expected a string/],
+    ['constructor', {}, /no type constructor/],
+  ]) assert.throws(() => codec.encode(type, value), { name: 'CodecError', message });
+  assert.throws(() => codec.decode('Purse', Uint8Array.of(10, 0)), /gold has wire type 2/);
+  assert.deepEqual(codec.decode('Purse', Uint8Array.of(16, 1, 8, 5)), { gold: 5n });
+  assert.equal(codec.decode('Cast', Uint8Array.of(8, 7)).school, 7);
+});
