@@ -245,8 +245,6 @@ export interface FieldSchema {
   type: FieldType;
   /** Show the field as a bar that is full at this value. */
   bar?: number;
-  /** The rules have a default for this field, which applies if a request omits it. */
-  default?: boolean;
 }
 
 export interface ComponentSchema {

@@ -355,12 +355,8 @@ export class Codec {
   }
 
   /** @param {FieldSchema} field */
-  #field({ name, number, type, default: hasDefault }) {
-    if (typeof type === 'string' || 'named' in type) {
-      const coder = this.#coder(type);
-      // The server reads an absent field as its default, so a zero must be written.
-      return { ...single(name, number, coder, hasDefault ?? false), zero: coder.zero };
-    }
+  #field({ name, number, type }) {
+    if (typeof type === 'string' || 'named' in type) return single(name, number, this.#coder(type), false);
     if ('optional' in type) return single(name, number, this.#coder(type.optional), true);
     if ('list' in type) return list(name, number, this.#coder(type.list));
     return map(name, number, type.map.map((part) => this.#coder(part)));

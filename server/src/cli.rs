@@ -5,7 +5,7 @@
 use std::process::ExitCode;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, name_service, new};
+use crate::{arguments, bench, bots, completions, demo, dev, generate, name_service, new};
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
 
@@ -26,6 +26,8 @@ enum Command {
     New(new::NewArgs),
     /// Run the game in the current folder, and rebuild and reload it on every change.
     Dev(dev::DevArgs),
+    /// Write typed GDScript and TypeScript for the game in the current folder.
+    Generate(generate::GenerateArgs),
     /// Connect headless players to a running cluster and check the responses they get.
     Bots(bots::BotsArgs),
     /// Run a benchmark and compare it with a baseline from the same run.
@@ -48,6 +50,7 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
+        Command::Generate(args) => block_on(generate::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),
         Command::Bench(args) => block_on(bench::run(args)),
         Command::Completions(args) => completions::run(&args, Cli::command()),

@@ -27,10 +27,13 @@ mod completions;
 pub mod demo;
 pub mod dev;
 mod fork;
+#[cfg(feature = "demo")]
+mod generate;
 mod name_service;
 pub mod new;
 pub mod replay;
 pub mod revive;
+mod schema;
 pub mod up;
 
 pub use marchland_node as node;

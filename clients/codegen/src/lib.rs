@@ -1,88 +1,33 @@
-//! Writes what each language needs of the protocol, from the one place where it is defined.
+//! Generates code for clients, from the one place where each message is defined.
 //!
-//! - [`rust`]: `generated/` in `proto/` and in `games/frontier/`.
-//! - [`javascript`]: `clients/web/codec.js`, a module without dependencies that reads and writes every message of the client
-//!   protocol and of the demo game.
-//! - [`godot`]: the same for Godot, as GDScript, one script for each schema; also for the schema of a game of one's own.
-//! - [`tables`]: the tables of codes and limits in `proto/README.md`.
+//! From a game's derived schema, for `marchland generate`:
 //!
-//! What always holds: the output is a function of the schema and of the sources alone (same input, same bytes), and files that are
-//! up to date are not touched. It refuses a schema that uses what the generated code does not do (maps, groups) instead of writing
-//! code that is wrong.
+//! - [`bindings`]: typed GDScript and TypeScript for the game's routes, events and components.
+//!
+//! From `.proto` files, with the default feature `proto`:
+//!
+//! - `rust`: `generated/` in `proto/` and in `games/frontier/`.
+//! - `javascript`: `clients/web/codec.js`, a module without dependencies that reads and writes every message of the
+//!   client protocol and of the demo game.
+//! - [`godot`]: the same as GDScript, one script for each file.
+//! - `tables`: the tables of codes and limits in `proto/README.md`.
+//!
+//! The same input always gives the same bytes, and files that are up to date are not touched. A `.proto` file with maps
+//! or groups is refused.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-
-use anyhow::{Context, Result, ensure};
-
+pub mod bindings;
 pub mod godot;
+#[cfg(feature = "proto")]
 pub mod javascript;
+#[cfg(feature = "proto")]
 pub mod rust;
+#[cfg(feature = "proto")]
 pub mod schema;
+#[cfg(feature = "proto")]
 pub mod tables;
+mod typescript;
+#[cfg(feature = "proto")]
+mod workspace;
 
-/// What writes the files of this workspace.
-const COMMAND: &str = "cargo run -p marchland-codegen";
-
-/// A generated file and what it should contain.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Output {
-    /// Relative to the root of the workspace.
-    pub path: PathBuf,
-    /// The whole file.
-    pub content: Vec<u8>,
-}
-
-/// The root of the workspace that this crate was built in.
-#[must_use]
-pub fn workspace_root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
-}
-
-/// Everything that is generated, from the sources below `root`.
-pub fn generate(root: &Path) -> Result<Vec<Output>> {
-    let schema = schema::load(root)?;
-    let codes = tables::codes(&read(root, tables::CODES)?)?;
-    let readme = tables::fill(&read(root, tables::README)?, &codes)?;
-    let [protocol, game] = &schema[..] else { unreachable!("schema::FILES has two") };
-    let addon = godot::Script { class: "MarchlandMessages", message_endings: true, command: COMMAND };
-    let demo = godot::Script { class: "Frontier", message_endings: false, command: COMMAND };
-    let texts = [
-        (javascript::PATH, javascript::module(&schema, &codes)?),
-        (godot::MESSAGES, godot::messages(protocol, addon)?),
-        (godot::CODES, godot::codes(&codes, COMMAND)),
-        (godot::DEMO, godot::messages(game, demo)?),
-        (tables::README, readme),
-    ];
-    let mut outputs = rust::all(root)?;
-    outputs.extend(texts.map(|(path, text)| Output { path: path.into(), content: text.into() }));
-    Ok(outputs)
-}
-
-/// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.
-pub fn game(schema: &Path, class: &str) -> Result<String> {
-    let is_name =
-        class.starts_with(|first: char| first.is_ascii_uppercase()) && class.chars().all(|c| c.is_ascii_alphanumeric());
-    ensure!(is_name, "{class:?} is no name for a script: expected one like MyGame");
-    let folder = schema.parent().unwrap_or(Path::new("."));
-    let file = schema
-        .file_name()
-        .and_then(|name| name.to_str())
-        .with_context(|| format!("{} is no file", schema.display()))?;
-    let namespace = schema::load_file(folder, file)?;
-    godot::messages(
-        &namespace,
-        godot::Script { class, message_endings: false, command: "marchland-codegen --gdscript" },
-    )
-}
-
-/// Of `outputs`, those that the files below `root` differ from.
-#[must_use]
-pub fn stale<'a>(root: &Path, outputs: &'a [Output]) -> Vec<&'a Output> {
-    let differs = |output: &&Output| fs::read(root.join(&output.path)).ok().as_ref() != Some(&output.content);
-    outputs.iter().filter(differs).collect()
-}
-
-fn read(root: &Path, path: &str) -> Result<String> {
-    fs::read_to_string(root.join(path)).with_context(|| format!("cannot read {path}"))
-}
+#[cfg(feature = "proto")]
+pub use self::workspace::{Output, game, generate, stale, workspace_root};

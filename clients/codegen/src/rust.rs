@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use tonic_prost_build::Builder;
 
-use crate::{COMMAND, Output};
+use crate::workspace::{COMMAND, Output};
 
 /// The files in `generated/` of the protocol's crate and of the demo game's.
 pub fn all(root: &Path) -> Result<Vec<Output>> {

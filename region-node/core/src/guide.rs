@@ -81,7 +81,7 @@ pub struct Guide {
     pub kinds: Vec<KindGuide>,
     /// In the order of the buttons.
     pub actions: Vec<ActionGuide>,
-    /// Events that are not listed are not shown.
+    /// Events that are not listed are shown by their code and bytes.
     pub events: Vec<EventGuide>,
     /// Nothing, as long as players have nothing of their own.
     pub own: Option<OwnGuide>,

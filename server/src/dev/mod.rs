@@ -22,7 +22,7 @@ use marchland_types::seam::Clock;
 use tokio::time::sleep;
 
 use self::files::Files;
-use self::project::Project;
+pub(crate) use self::project::Project;
 use self::server::Server;
 use crate::seams::SystemClock;
 
@@ -97,6 +97,8 @@ async fn follow(
         return Ok(());
     };
     let built = since(begun_ms);
+    #[cfg(feature = "demo")]
+    crate::generate::after_build(&program).await;
     if !server.replace(&program).await? {
         println!("reload failed; the world is running the previous build");
     } else if let Some(saved_ms) = saved_ms {

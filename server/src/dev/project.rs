@@ -9,7 +9,7 @@ use tokio::process::Command;
 
 /// The project in the current folder.
 #[derive(Debug)]
-pub(super) struct Project {
+pub(crate) struct Project {
     release: bool,
     bin: Option<String>,
     /// What cargo notes beside the program: all files that it was made of. Known after the first build.
@@ -30,7 +30,7 @@ struct Target {
 }
 
 impl Project {
-    pub(super) fn here(release: bool, bin: Option<String>) -> anyhow::Result<Self> {
+    pub(crate) fn here(release: bool, bin: Option<String>) -> anyhow::Result<Self> {
         ensure!(
             Path::new("Cargo.toml").is_file(),
             "no Cargo.toml in this folder: create a game with `marchland new mygame`"
@@ -50,7 +50,7 @@ impl Project {
     }
 
     /// Builds it. Returns the program, or nothing if it does not compile: cargo has said why.
-    pub(super) async fn build(&self) -> anyhow::Result<Option<PathBuf>> {
+    pub(crate) async fn build(&self) -> anyhow::Result<Option<PathBuf>> {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut command = Command::new(cargo);
         command.args(["build", "--message-format", "json-render-diagnostics"]);

@@ -7,19 +7,18 @@ use std::fmt::Write;
 use anyhow::{Context, Result, ensure};
 use prost_reflect::{EnumDescriptor, MethodDescriptor};
 
+use super::class::Class;
 use super::names::{constant, free_function, snake};
-use super::{Emitter, comment};
-
-/// Longest line that GDScript's style allows.
-pub(super) const COLUMNS: usize = 100;
+use super::{comment, signature};
 
 /// Writes the function for `call`, and a class for its answer unless that is an empty message.
 pub(super) fn write(
     out: &mut String,
     call: &MethodDescriptor,
+    doc: &str,
     actions: Option<&EnumDescriptor>,
-    input: &Emitter<'_>,
-    output: &Emitter<'_>,
+    [input, output]: [&Class; 2],
+    classes: &[Class],
 ) -> Result<()> {
     let name = snake(call.name());
     let number = name.to_uppercase();
@@ -27,38 +26,31 @@ pub(super) fn write(
     known.then_some(()).with_context(|| format!("{}: the enum Action has no ACTION_{number}", call.full_name()))?;
 
     let mut arguments = vec![format!("{}: MarchlandClient", input.local("client"))];
-    for (field, argument) in &input.fields {
-        let kind = input.type_of(&field.kind())?;
-        arguments.push(if field.is_list() {
-            format!("{argument}: Array[{kind}]")
-        } else {
-            format!("{argument}: {kind}")
-        });
-    }
+    arguments.extend(input.fields.iter().map(|field| format!("{}: {}", field.name, field.ty())));
     let function = free_function(&name);
     let has_body = !output.fields.is_empty();
     let answer = if has_body { format!("{}Answer", call.name()) } else { "MarchlandReply".to_owned() };
-    let is_free = !input.types.values().any(|taken| *taken == answer);
+    let is_free = classes.iter().all(|class| class.name != answer);
     ensure!(is_free, "{}: {answer} is what its answer is called here, and also a message", call.full_name());
     if has_body {
-        let member = snake(output.class());
+        let member = snake(&output.name);
         let _ = write!(
             out,
             "\n\n## The answer to [method {function}].\nclass {answer}:\n\textends MarchlandReply\n\
              \t## What the game answers; [code]null[/code] if the action was not done.\n\
              \tvar {member}: {class}:\n\t\tget:\n\t\t\treturn {class}.decode(body) if is_ok() else null\n",
-            class = output.class()
+            class = output.name
         );
     }
 
     out.push_str("\n\n");
-    comment(out, "", input.comments.of(call.path()));
-    signature(out, &function, &arguments, &answer);
+    comment(out, "", doc);
+    signature(out, &format!("static func {function}"), &arguments, &format!(" -> {answer}:"));
     let [client, message, reply] = ["client", "message", "reply"].map(|name| input.local(name));
-    let mut body = format!("{}.new()", input.class());
+    let mut body = format!("{}.new()", input.name);
     if !input.fields.is_empty() {
         let _ = writeln!(out, "\tvar {message} := {body}");
-        for (_, field) in &input.fields {
+        for field in input.fields.iter().map(|field| &field.name) {
             let _ = writeln!(out, "\t{message}.{field} = {field}");
         }
         body = message;
@@ -72,17 +64,4 @@ pub(super) fn write(
         let _ = writeln!(out, "\treturn await {client}.act({number}, {body}.encode())");
     }
     Ok(())
-}
-
-/// The first lines of a function, broken as `gdformat` breaks them.
-fn signature(out: &mut String, name: &str, arguments: &[String], answer: &str) {
-    let all = arguments.join(", ");
-    let line = format!("static func {name}({all}) -> {answer}:");
-    let _ = if line.len() <= COLUMNS {
-        writeln!(out, "{line}")
-    } else if all.len() + 4 <= COLUMNS {
-        writeln!(out, "static func {name}(\n\t{all}\n) -> {answer}:")
-    } else {
-        writeln!(out, "static func {name}(\n\t{}\n) -> {answer}:", arguments.join(",\n\t"))
-    };
 }

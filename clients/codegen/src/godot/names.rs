@@ -26,6 +26,7 @@ pub(super) fn snake(name: &str) -> String {
 }
 
 /// The value `ACTION_GATHER` of the enum `Action` is `GATHER`.
+#[cfg(feature = "proto")]
 pub(super) fn constant(enumeration: &str, value: &str) -> String {
     let value = snake(value).to_uppercase();
     let prefix = format!("{}_", snake(enumeration).to_uppercase());

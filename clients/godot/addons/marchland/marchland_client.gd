@@ -75,6 +75,8 @@ var movement: Callable:
 var tls_options: TLSOptions
 ## What the client sees of the world.
 var world := MarchlandWorld.new()
+## The character's components, undecoded. A game's generated script reads them.
+var own := MarchlandOwnComponents.new()
 ## What the world said about itself and the character when it was entered.
 var welcome: MarchlandMessages.WelcomeMessage
 ## The own character's state by the world's last word.
@@ -104,6 +106,7 @@ func _init() -> void:
 	_session.lost.connect(_on_lost)
 	_session.ended.connect(_on_ended)
 	_session.frame_received.connect(_on_frame)
+	_session.event_received.connect(own.take_event)
 	_session.event_received.connect(event.emit)
 
 
@@ -225,6 +228,7 @@ func _on_lost(why: String) -> void:
 
 func _on_ended(code: int, reason: String) -> void:
 	world.clear()
+	own.clear()
 	var entering := _entering
 	session_ended.emit(code, reason)
 	if not entering.is_complete:

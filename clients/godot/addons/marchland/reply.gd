@@ -30,6 +30,15 @@ func reason() -> String:
 	return MarchlandCode.meaning(code)
 
 
+## Passes the body of a successful reply to a message's [code]merge_from[/code]. For generated code.
+func read_into(merge_from: Callable) -> void:
+	if is_ok():
+		var reader := MarchlandReader.new(body)
+		merge_from.call(reader)
+		if reader.failed:
+			push_error("The reply does not match the generated script. Run `marchland generate`.")
+
+
 ## Fills in the answer. For the addon.
 func complete(with_code: int, with_body: PackedByteArray, unknown := false) -> void:
 	code = with_code

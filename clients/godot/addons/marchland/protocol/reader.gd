@@ -1,3 +1,4 @@
+# gdlint: disable=max-public-methods
 class_name MarchlandReader
 extends RefCounted
 ## Reads protobuf, for the generated messages.
@@ -149,6 +150,22 @@ func read_string() -> String:
 		out += char(0xFFFD)
 		start = end + 1
 	return out
+
+
+## A message with the floats [code]x[/code] and [code]y[/code].
+func read_vector2() -> Vector2:
+	var value := Vector2.ZERO
+	var outer := enter()
+	while position < limit:
+		var key := read_key()
+		if key == 13:
+			value.x = read_float()
+		elif key == 21:
+			value.y = read_float()
+		else:
+			skip(key, key >> 3 <= 2)
+	leave(outer)
+	return value
 
 
 ## Narrows [member limit] to the message that begins here. [method leave] takes what this returns.

@@ -80,6 +80,14 @@ func write_string(value: String) -> void:
 	write_bytes(value.to_utf8_buffer())
 
 
+## A message with the floats [code]x[/code] and [code]y[/code].
+func write_vector2(value: Vector2) -> void:
+	bytes.append_array([10, 13])
+	write_float(value.x)
+	bytes.append(21)
+	write_float(value.y)
+
+
 func _room(count: int) -> int:
 	var start := bytes.size()
 	bytes.resize(start + count)

@@ -24,6 +24,8 @@ var kind := 0
 var name := ""
 ## What it looks like, as a message of the game.
 var look := PackedByteArray()
+## [member look] as generated code has decoded it, or [code]null[/code] after a change.
+var decoded_look: RefCounted
 ## Where to draw it now: east, up and south, in metres.
 var position := Vector3.ZERO
 ## Where it looks, in radians: 0 is east, a quarter turn more is south.
@@ -76,6 +78,7 @@ func enter(told: MarchlandMessages.EnterMessage, since_ms: float, server_ms: flo
 func change_look(to: PackedByteArray) -> void:
 	if to != look:
 		look = to
+		decoded_look = null
 		look_changed.emit()
 
 

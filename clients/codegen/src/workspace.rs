@@ -1,0 +1,74 @@
+//! The generated files of this workspace, and GDScript for a game's own `.proto` file.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+
+use crate::{godot, javascript, rust, schema, tables};
+
+/// What writes the files of this workspace.
+pub(crate) const COMMAND: &str = "cargo run -p marchland-codegen";
+
+/// A generated file and what it should contain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Output {
+    /// Relative to the root of the workspace.
+    pub path: PathBuf,
+    /// The whole file.
+    pub content: Vec<u8>,
+}
+
+/// The root of the workspace that this crate was built in.
+#[must_use]
+pub fn workspace_root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// Everything that is generated, from the sources below `root`.
+pub fn generate(root: &Path) -> Result<Vec<Output>> {
+    let schema = schema::load(root)?;
+    let codes = tables::codes(&read(root, tables::CODES)?)?;
+    let readme = tables::fill(&read(root, tables::README)?, &codes)?;
+    let [protocol, game] = &schema[..] else { unreachable!("schema::FILES has two") };
+    let addon = godot::Script { class: "MarchlandMessages", message_endings: true, command: COMMAND };
+    let demo = godot::Script { class: "Frontier", message_endings: false, command: COMMAND };
+    let texts = [
+        (javascript::PATH, javascript::module(&schema, &codes)?),
+        (godot::MESSAGES, godot::messages(protocol, addon)?),
+        (godot::CODES, godot::codes(&codes, COMMAND)),
+        (godot::DEMO, godot::messages(game, demo)?),
+        (tables::README, readme),
+    ];
+    let mut outputs = rust::all(root)?;
+    outputs.extend(texts.map(|(path, text)| Output { path: path.into(), content: text.into() }));
+    Ok(outputs)
+}
+
+/// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.
+pub fn game(schema: &Path, class: &str) -> Result<String> {
+    let is_name =
+        class.starts_with(|first: char| first.is_ascii_uppercase()) && class.chars().all(|c| c.is_ascii_alphanumeric());
+    ensure!(is_name, "{class:?} is no name for a script: expected one like MyGame");
+    let folder = schema.parent().unwrap_or(Path::new("."));
+    let file = schema
+        .file_name()
+        .and_then(|name| name.to_str())
+        .with_context(|| format!("{} is no file", schema.display()))?;
+    let namespace = schema::load_file(folder, file)?;
+    godot::messages(
+        &namespace,
+        godot::Script { class, message_endings: false, command: "marchland-codegen --gdscript" },
+    )
+}
+
+/// Of `outputs`, those that the files below `root` differ from.
+#[must_use]
+pub fn stale<'a>(root: &Path, outputs: &'a [Output]) -> Vec<&'a Output> {
+    let differs = |output: &&Output| fs::read(root.join(&output.path)).ok().as_ref() != Some(&output.content);
+    outputs.iter().filter(differs).collect()
+}
+
+fn read(root: &Path, path: &str) -> Result<String> {
+    fs::read_to_string(root.join(path)).with_context(|| format!("cannot read {path}"))
+}

@@ -1,0 +1,141 @@
+//! A game's generated GDScript and TypeScript, and the npm package's codec, against the derived Rust codecs.
+//!
+//! `clients/godot/test/run` sets `MARCHLAND_GODOT` and `MARCHLAND_GDTOOLKIT`, and the `browser` step of `.ci/run` sets
+//! `MARCHLAND_TSC`.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::Write as _;
+use std::path::Path;
+use std::process::Command;
+
+use marchland::schema::Schema;
+use marchland::{Message, Pcg};
+use marchland_codegen::bindings::Bindings;
+use marchland_codegen::workspace_root;
+
+use crate::codec::{hex, node, unhex};
+use crate::sample_game::{self, Containers, Scalars, Script, State};
+
+const SEED: u64 = 33;
+const SAMPLES_PER_TYPE: usize = 300;
+
+/// A message as the derived codec writes it.
+struct Case {
+    name: &'static str,
+    bytes: Vec<u8>,
+    /// Decodes a message with the derived codec, and encodes it again.
+    normalise: fn(&[u8]) -> Vec<u8>,
+}
+
+fn cases(schema: &Schema) -> Vec<Case> {
+    fn of<M: Message>(schema: &Schema, random: &mut Pcg) -> Vec<Case> {
+        let normalise: fn(&[u8]) -> Vec<u8> = |bytes| M::decode(bytes).unwrap().encode();
+        let samples = (0..SAMPLES_PER_TYPE).map(|_| normalise(&schema.sample(M::NAME, random)));
+        samples.chain([normalise(&[])]).map(|bytes| Case { name: M::NAME, bytes, normalise }).collect()
+    }
+    let mut random = Pcg::new(SEED, 0);
+    let types = [of::<Scalars>, of::<Containers>, of::<State>, of::<Script>, of::<sample_game::Node>];
+    types.into_iter().flat_map(|of| of(schema, &mut random)).collect()
+}
+
+fn lines(cases: &[Case]) -> String {
+    cases.iter().map(|case| format!("{} {}\n", case.name, hex(&case.bytes))).collect()
+}
+
+/// Each answer is the message encoded again, and its decoded values as JSON. Without the values, a codec that misreads
+/// and miswrites a field in the same way would pass.
+fn compare(schema: &Schema, cases: &[Case], answers: &str) {
+    assert_eq!(answers.lines().count(), cases.len());
+    for (Case { name, bytes, normalise }, answer) in cases.iter().zip(answers.lines()) {
+        let (written, values) = answer.split_once(' ').unwrap();
+        let read = schema.types.encode_json(name, &serde_json::from_str(values).unwrap());
+        let json = |bytes: &[u8]| schema.to_json(name, &normalise(bytes)).unwrap();
+        assert_eq!(json(&read.unwrap()), json(bytes), "{name} {} was misread", hex(bytes));
+        assert_eq!(json(&unhex(written)), json(bytes), "{name} {} was miswritten", hex(bytes));
+    }
+}
+
+/// The value of a variable that names a tool. A missing tool is reported past the test harness's capture.
+fn tool(variable: &str) -> Option<String> {
+    let tool = std::env::var(variable).ok();
+    if tool.is_none() {
+        let _ = writeln!(std::io::stderr(), "skipped: {variable} is not set, the generated code was not checked");
+    }
+    tool
+}
+
+fn run(folder: &Path, command: &mut Command) {
+    let output = command.current_dir(folder).output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && !text.contains("SCRIPT ERROR"), "{command:?} failed:\n{text}");
+}
+
+/// A folder with the given files of the workspace.
+fn folder_with(files: &[&str]) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    run(&workspace_root(), Command::new("cp").arg("-r").args(files).arg(folder.path()));
+    folder
+}
+
+#[test]
+fn javascript_agrees_with_the_derived_codecs() {
+    let json = sample_game::schema();
+    let schema: Schema = serde_json::from_str(&json).unwrap();
+    let cases = cases(&schema);
+    let input = format!("{}\n{}", serde_json::json!(schema), lines(&cases));
+    if let Some(answers) = node(&["../codegen/tests/derived.mjs"], &input) {
+        compare(&schema, &cases, &answers);
+    }
+}
+
+#[test]
+fn gdscript_agrees_with_the_derived_codecs_and_is_clean() {
+    let Some(godot) = tool("MARCHLAND_GODOT") else { return };
+    let json = sample_game::schema();
+    let schema: Schema = serde_json::from_str(&json).unwrap();
+    let cases = cases(&schema);
+    let folder = folder_with(&[
+        "clients/godot/addons",
+        "clients/godot/test/scripted_edge.gd",
+        "clients/codegen/tests/derived.gd",
+    ]);
+    let folder = folder.path();
+    let script = Bindings::parse(&json).unwrap().gdscript("SampleGame", &BTreeSet::new());
+    let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
+    for (name, text) in [
+        ("sample.gd", script),
+        ("schema.json", json),
+        ("cases.txt", lines(&cases)),
+        ("project.godot", format!("config_version=5\n{strict}")),
+    ] {
+        fs::write(folder.join(name), text).unwrap();
+    }
+    if let Some(gdtoolkit) = tool("MARCHLAND_GDTOOLKIT") {
+        for check in [&["gdtoolkit.formatter", "--diff"][..], &["gdtoolkit.linter"]] {
+            run(folder, Command::new("python3").env("PYTHONPATH", &gdtoolkit).arg("-m").args(check).arg("sample.gd"));
+        }
+    }
+    // After a script error, Godot would run forever.
+    for arguments in [&["--import"][..], &["-s", "derived.gd"]] {
+        run(folder, Command::new("timeout").args(["120", &godot, "--headless", "--path", "."]).args(arguments));
+    }
+    compare(&schema, &cases, &fs::read_to_string(folder.join("answers.txt")).unwrap());
+}
+
+#[test]
+fn typescript_compiles_and_runs_with_the_packed_client() {
+    let Some(tsc) = tool("MARCHLAND_TSC") else { return };
+    let folder = folder_with(&["clients/codegen/tests/usage.ts"]);
+    let folder = folder.path();
+    let module = Bindings::parse(&sample_game::schema()).unwrap().typescript("SampleGame");
+    fs::write(folder.join("sample.ts"), module).unwrap();
+    fs::write(folder.join("package.json"), r#"{"type": "module"}"#).unwrap();
+    run(folder, Command::new("npm").arg("pack").arg(workspace_root().join("clients/web")));
+    let tarball = concat!("./marchland-", env!("CARGO_PKG_VERSION"), ".tgz");
+    run(folder, Command::new("npm").args(["install", "--offline", "--no-audit", tarball]));
+    let options = "--strict --exactOptionalPropertyTypes --noImplicitOverride --noUnusedLocals --erasableSyntaxOnly \
+        --verbatimModuleSyntax --target es2022 --module nodenext usage.ts";
+    run(folder, Command::new(tsc).args(options.split_whitespace()));
+    run(folder, Command::new("node").arg("usage.js"));
+}

@@ -1,0 +1,207 @@
+//! `marchland generate`: writes typed client code for the game in the current folder.
+//!
+//! It writes only files whose content changes, and never replaces a file that it did not generate.
+
+mod godot_project;
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use marchland_codegen::bindings::{Bindings, is_generated};
+use tokio::process::Command;
+
+use crate::dev::Project;
+use crate::schema::{class_name, file_stem};
+
+/// Printing the schema takes milliseconds, but a game's own `main` may do anything before that.
+const SCHEMA_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Arguments of `marchland generate`.
+#[derive(Args, Debug, Default)]
+#[command(after_help = "Example: marchland generate --typescript client/src/game.ts\n\n\
+    Run this in your game's folder. `marchland dev` keeps the default files up to date.")]
+pub(crate) struct GenerateArgs {
+    /// File for the GDScript. [default: godot/NAME.gd, if godot/project.godot exists]
+    #[arg(long, value_name = "FILE")]
+    gdscript: Option<PathBuf>,
+    /// File for the TypeScript. [default: web/NAME.ts, if the folder web exists]
+    #[arg(long, value_name = "FILE")]
+    typescript: Option<PathBuf>,
+    /// Write nothing, and fail if a file is out of date.
+    #[arg(long)]
+    check: bool,
+    /// Build in release mode.
+    #[arg(long)]
+    release: bool,
+    /// Binary to build, if the project has more than one.
+    #[arg(long, value_name = "NAME")]
+    bin: Option<String>,
+}
+
+impl GenerateArgs {
+    /// The GDScript file and the TypeScript file of the game in `folder`.
+    fn paths(&self, folder: &Path, game: &str) -> [Option<PathBuf>; 2] {
+        let default = |marker: &str, file: String| folder.join(marker).exists().then(|| folder.join(file));
+        let stem = file_stem(game);
+        [
+            self.gdscript.clone().or_else(|| default("godot/project.godot", format!("godot/{stem}.gd"))),
+            self.typescript.clone().or_else(|| default("web/", format!("web/{stem}.ts"))),
+        ]
+    }
+
+    fn has_clients(&self) -> bool {
+        self.paths(Path::new(""), "").iter().any(Option::is_some)
+    }
+}
+
+pub(crate) async fn run(args: GenerateArgs) -> anyhow::Result<()> {
+    let project = Project::here(args.release, args.bin.clone())?;
+    ensure!(
+        args.has_clients(),
+        "found neither godot/project.godot nor a folder web: create one, or name a file with --gdscript or --typescript"
+    );
+    let program = project.build().await?.context("the game does not compile")?;
+    if update(&args, Path::new(""), &schema_of(&program).await?)? == 0 {
+        println!("the generated code is up to date");
+    }
+    Ok(())
+}
+
+/// For `marchland dev`, which must keep running whatever happens here.
+pub(crate) async fn after_build(program: &Path) {
+    let args = GenerateArgs::default();
+    // A game need not have a schema, and `dev` itself reports a game that cannot start.
+    if args.has_clients()
+        && let Ok(schema) = schema_of(program).await
+        && let Err(error) = update(&args, Path::new(""), &schema)
+    {
+        println!("cannot generate the client code: {error:#}");
+    }
+}
+
+async fn schema_of(program: &Path) -> anyhow::Result<String> {
+    let command = format!("`{} schema`", program.display());
+    let output = Command::new(program).arg("schema").stdin(Stdio::null()).kill_on_drop(true).output();
+    let output = tokio::time::timeout(SCHEMA_TIMEOUT, output)
+        .await
+        .with_context(|| format!("{command} did not finish within {} s", SCHEMA_TIMEOUT.as_secs()))?
+        .with_context(|| format!("cannot run {command}"))?;
+    let complaint = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{command} failed: {}", complaint.trim().trim_start_matches("marchland: "));
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Brings the files of the game in `folder` up to date, and returns how many it wrote.
+fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<usize> {
+    let bindings = Bindings::parse(schema)?;
+    let class = class_name(bindings.name());
+    let [gdscript, typescript] = args.paths(folder, bindings.name());
+    ensure!(gdscript.is_none() || gdscript != typescript, "--gdscript and --typescript name the same file");
+    let gdscript = gdscript.map(|path| (bindings.gdscript(&class, &godot_project::global_names(&path)), path));
+    let typescript = typescript.map(|path| (bindings.typescript(&class), path));
+
+    let mut stale = Vec::new();
+    for (content, path) in gdscript.into_iter().chain(typescript) {
+        match std::fs::read(&path) {
+            Ok(found) if found == content.as_bytes() => continue,
+            Ok(found) => ensure!(
+                is_generated(&found),
+                "{} exists and was not written by `marchland generate`: move it, or choose another file",
+                path.display()
+            ),
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => bail!("cannot read {}: {error}", path.display()),
+        }
+        stale.push((content, path));
+    }
+    if args.check && !stale.is_empty() {
+        let paths: Vec<_> = stale.iter().map(|(_, path)| path.display().to_string()).collect();
+        bail!("out of date: {}; run `marchland generate` without --check", paths.join(", "));
+    }
+    for (content, path) in &stale {
+        std::fs::create_dir_all(path.parent().unwrap_or(folder))
+            .and_then(|()| std::fs::write(path, content))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+        println!("wrote {}", path.display());
+    }
+    Ok(stale.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn schema(component: &str) -> String {
+        format!(
+            r#"{{"format": 1, "name": "mygame", "routes": [], "events": [],
+                "types": {{"{component}": {{"doc": "", "kind": "struct", "fields": []}}}},
+                "components": [{{"name": "{component}", "code": 7, "seen_by": "owner", "type": "{component}"}}]}}"#
+        )
+    }
+
+    fn game(files: &[(&str, &str)]) -> tempfile::TempDir {
+        let folder = tempfile::tempdir().unwrap();
+        for (path, text) in files {
+            let path = folder.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        folder
+    }
+
+    #[test]
+    fn only_the_clients_that_exist_and_have_changed_are_written() {
+        let folder = game(&[("godot/project.godot", "")]);
+        let (write, check) = (GenerateArgs::default(), GenerateArgs { check: true, ..GenerateArgs::default() });
+        let update = |args, component| update(args, folder.path(), &schema(component)).map_err(|e| e.to_string());
+        assert!(update(&check, "Purse").unwrap_err().contains("godot/mygame.gd"));
+        assert_eq!([update(&write, "Purse"), update(&write, "Purse")], [Ok(1), Ok(0)]);
+        fs::create_dir(folder.path().join("web")).unwrap();
+        assert_eq!([update(&write, "Purse"), update(&check, "Purse")], [Ok(1), Ok(0)]);
+        assert!(update(&check, "Bag").unwrap_err().contains("web/mygame.ts"));
+        assert_eq!(update(&write, "Bag"), Ok(2));
+    }
+
+    #[test]
+    fn a_file_that_someone_else_wrote_stops_everything() {
+        let folder = game(&[("godot/project.godot", ""), ("web/mygame.ts", "// mine")]);
+        let error = update(&GenerateArgs::default(), folder.path(), &schema("Purse")).unwrap_err().to_string();
+        assert!(error.contains("mygame.ts exists and was not written by"), "{error}");
+        assert_eq!(fs::read_to_string(folder.path().join("web/mygame.ts")).unwrap(), "// mine");
+        assert!(!folder.path().join("godot/mygame.gd").exists());
+    }
+
+    #[test]
+    fn classes_avoid_the_global_names_of_the_godot_project() {
+        let folder = game(&[
+            ("godot/project.godot", "[autoload]\n\nBag=\"*res://bag.gd\"\n\n[other]\nPurse=1\n"),
+            ("godot/scenes/well.gd", "@tool class_name Well extends Node2D\n# class_name Purse\n"),
+        ]);
+        let script = folder.path().join("godot/net/game.gd");
+        let args = GenerateArgs { gdscript: Some(script.clone()), ..GenerateArgs::default() };
+        for (component, class) in [("Well", "WellMessage"), ("Bag", "BagMessage"), ("Purse", "Purse")] {
+            update(&args, folder.path(), &schema(component)).unwrap();
+            assert!(fs::read_to_string(&script).unwrap().contains(&format!("\nclass {class}:")), "{component}");
+        }
+    }
+
+    #[test]
+    fn a_schema_that_would_not_give_valid_code_is_refused() {
+        let folder = game(&[("godot/project.godot", "")]);
+        for (schema, expected) in [
+            ("Listening".to_owned(), "not JSON"),
+            (schema("Purse").replace("\"format\": 1", "\"format\": 2"), "has format 2"),
+            (schema("Two words"), "\"Two words\" is not an identifier"),
+            (schema("Purse").replace("\"type\": \"Purse\"", "\"type\": \"Bag\""), "no type \"Bag\""),
+        ] {
+            let error = update(&GenerateArgs::default(), folder.path(), &schema).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
