@@ -11,6 +11,7 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 
 pub use self::embedded::Embedded;
+use crate::schema::{class_name, file_stem};
 
 /// Stands in the template for the folder with Marchland's sources.
 const SOURCES: &str = "MARCHLAND";
@@ -18,6 +19,8 @@ const SOURCES: &str = "MARCHLAND";
 const TEMPLATE: &str = "meadow";
 /// The Godot addon: in a game's folder, and in `clients` of the sources.
 const ADDON: &str = "godot/addons/marchland";
+/// The template's output of `marchland generate`. The file and its class are named after the game.
+const GENERATED: &str = "godot/meadow.gd";
 
 /// Where each file goes, and what is in it.
 const FILES: &[(&str, &str)] = &[
@@ -26,6 +29,7 @@ const FILES: &[(&str, &str)] = &[
     ("content/map.tmx", include_str!("../../games/meadow/content/map.tmx")),
     ("godot/project.godot", include_str!("../../games/meadow/godot/project.godot")),
     ("godot/main.gd", include_str!("../../games/meadow/godot/main.gd")),
+    (GENERATED, include_str!("../../games/meadow/godot/meadow.gd")),
     ("godot/main.tscn", include_str!("../../games/meadow/godot/main.tscn")),
     ("src/lib.rs", include_str!("../../games/meadow/src/lib.rs")),
     ("src/main.rs", include_str!("../../games/meadow/src/main.rs")),
@@ -79,7 +83,7 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     );
     std::fs::create_dir(&args.folder).with_context(|| format!("cannot create folder {}", args.folder.display()))?;
     for (path, text) in FILES {
-        let path = args.folder.join(path);
+        let path = args.folder.join(path_for(path, name));
         std::fs::create_dir_all(path.parent().unwrap_or(&args.folder))
             .and_then(|()| std::fs::write(&path, text_for(text, name, written)))
             .with_context(|| format!("cannot write {}", path.display()))?;
@@ -110,9 +114,14 @@ fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
+fn path_for(path: &str, name: &str) -> String {
+    if path == GENERATED { format!("godot/{}.gd", file_stem(name)) } else { path.to_owned() }
+}
+
 fn text_for(text: &str, name: &str, sources: &str) -> String {
     let package = format!("name = \"{TEMPLATE}\"");
-    text.replace(SOURCES, sources)
+    text.replace(&class_name(TEMPLATE), &class_name(name))
+        .replace(SOURCES, sources)
         .replace(&package, &format!("name = \"{name}\""))
         .replace(&format!("App::new(\"{TEMPLATE}\")"), &format!("App::new(\"{name}\")"))
         .replace(&format!("{TEMPLATE}::"), &format!("{}::", name.replace('-', "_")))
@@ -173,7 +182,7 @@ mod tests {
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let args = NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()) };
         run(&args).unwrap();
-        let read = |path: &str| std::fs::read_to_string(args.folder.join(path)).unwrap();
+        let read = |path: &str| std::fs::read_to_string(args.folder.join(path_for(path, "my-game"))).unwrap();
         assert!(
             read("Cargo.toml").contains("name = \"my-game\"")
                 && read("src/main.rs").contains("App::new(\"my-game\").plugin(my_game::game)")
@@ -181,13 +190,14 @@ mod tests {
         for (path, _) in FILES {
             assert!(!read(path).contains(SOURCES) && !read(path).contains("meadow::"), "{path}");
         }
+        assert!(read("godot/my-game.gd").contains("class_name MyGame\n") && read("godot/main.gd").contains("MyGame."));
         assert!(read("godot/addons/marchland/session/world.gd").contains("entities"));
         // Whatever the template has.
         let template = sources.join("games/meadow");
         for part in ["src", "tests", "content", "godot"] {
             for file in std::fs::read_dir(template.join(part)).unwrap() {
-                let name = file.unwrap().file_name();
-                assert!(args.folder.join(part).join(&name).is_file(), "{part}/{} is missing in FILES", name.display());
+                let path = format!("{part}/{}", file.unwrap().file_name().display());
+                assert!(args.folder.join(path_for(&path, "my-game")).is_file(), "{path} is missing in FILES");
             }
         }
         let again = run(&args).unwrap_err().to_string();

@@ -1,13 +1,14 @@
 extends Node2D
 ## The game in Godot. Start a world with `cargo run`, and press play.
+##
+## MeadowGame is generated from the rules, by `marchland generate` and by `marchland dev`.
 
 ## The pages of the world's first node.
 const PAGES := "http://127.0.0.1:7201/play/"
-## Numbers of `action` in src/lib.rs.
-const DRAW := 1
-const PURSE := 3
-## By the numbers of `kind` there.
-const COLOURS: Dictionary[int, Color] = {1: Color.STEEL_BLUE, 2: Color.GOLD}
+const COLOURS: Dictionary[int, Color] = {
+	MeadowGame.EntityKind.CHARACTER: Color.STEEL_BLUE,
+	MeadowGame.EntityKind.WELL: Color.GOLD,
+}
 
 @export var player_name := "Grace"
 
@@ -15,6 +16,7 @@ var _ground := Rect2()
 var _walls: Array[Rect2] = []
 
 @onready var client: MarchlandClient = $MarchlandClient
+@onready var game := MeadowGame.new(client)
 @onready var camera: Camera2D = $Camera2D
 @onready var http: HTTPRequest = $HTTPRequest
 @onready var status: Label = $Hud/Status
@@ -22,20 +24,22 @@ var _walls: Array[Rect2] = []
 
 func _ready() -> void:
 	client.session_ended.connect(func(_code: int, reason: String) -> void: _say(reason))
+	game.purse_changed.connect(_on_purse_changed)
+	game.said.connect(_on_said)
 	var map := await _fetch("map.json")
 	if map.is_empty():
 		_say("No world answers at %s. Start one: cargo run" % PAGES)
 		return
 	_read_map(map)
 	if await client.enter(_ask_for_token, player_name) == OK:
-		_act(PURSE)
+		MeadowGame.chat_say(client, "Hello!")
 
 
 func _process(_delta: float) -> void:
 	client.walk = Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down")
 	camera.position = client.position
 	if Input.is_action_just_pressed("ui_accept"):
-		_act(DRAW)
+		_draw_gold()
 	queue_redraw()
 
 
@@ -47,14 +51,25 @@ func _draw() -> void:
 		var place := Vector2(entity.position.x, entity.position.z) * client.units_per_metre
 		var colour: Color = COLOURS.get(entity.kind, Color.TOMATO)
 		draw_circle(place, 8.0, colour)
-		draw_string(ThemeDB.fallback_font, place + Vector2(-16, -12), entity.name)
+		var well := MeadowGame.components_of(entity).well
+		var label := "%d gold" % well.gold if well else entity.name
+		draw_string(ThemeDB.fallback_font, place + Vector2(-16, -12), label)
 	draw_circle(client.position, 8.0, Color.WHITE)
 
 
-## Both actions answer with the gold in the purse.
-func _act(action: int) -> void:
-	var reply := await client.act(action)
-	_say("Gold: %d" % reply.body.decode_u32(0) if reply.is_ok() else reply.reason())
+func _draw_gold() -> void:
+	var drawn := await MeadowGame.well_draw(client)
+	if not drawn.is_ok():
+		_say(drawn.reason())
+
+
+func _on_purse_changed(purse: MeadowGame.Purse) -> void:
+	if purse:
+		_say("Gold: %d" % purse.gold)
+
+
+func _on_said(said: MeadowGame.Said) -> void:
+	_say("%s: %s" % [said.who, said.words])
 
 
 func _say(text: String) -> void:

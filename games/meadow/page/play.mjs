@@ -8,7 +8,6 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { launch } from '../../../clients/web/test/browser.mjs';
 
-const WELL = 2;
 const [address, rules] = process.argv.slice(2);
 
 const browser = await launch();
@@ -28,40 +27,43 @@ try {
   /** @type {(name: string) => Promise<number>} */
   const own = async (name) => (await see('inventory'))?.find((one) => one.name === name)?.value ?? 0;
 
+  const { schema } = await (await fetch(`${address}/game.json`)).json();
+  const WELL = schema.components.find(({ name }) => name === 'Well').code;
   await page.goto(address);
   await page.fill('#name', 'Ada');
   await page.keyboard.press('Enter');
   const health = rules ? 0 : 100; // the game as it was made has none
-  await until('a sound beginning', async () => (await see('inventory'))?.length > 0 && (await own('health')) === health, 20);
+  const hasBegun = async () => (await see('inventory'))?.length > 0 && (await own('Health.left')) === health;
+  await until('a sound beginning', hasBegun, 20);
 
   // To the nearest well, by clicks on the ground. Returns the gold that is in the purse.
   const draw = async () => {
     const place = (await see('self'))?.server;
     // Nothing is known before the first frame after a pause.
-    if (!place) return own('gold');
+    if (!place) return own('Purse.gold');
     const { x, z } = place;
     const wells = (await see('entities')).filter(({ kind }) => kind === WELL);
     const far = (one) => Math.hypot(one.x - x, one.z - z);
     const well = wells.sort((a, b) => far(a) - far(b))[0];
-    if (!well) return own('gold');
+    if (!well) return own('Purse.gold');
     if (far(well) < 2) {
       // The button is away while the player is.
-      await page.getByRole('button', { name: 'draw gold' }).click({ timeout: 500 }).catch(() => undefined);
+      await page.getByRole('button', { name: 'well.draw' }).click({ timeout: 500 }).catch(() => undefined);
     } else {
       const scale = (800 / 34) * Math.min(1, 11 / far(well));
       await page.mouse.click(640 + (well.x - x) * scale, 400 + (well.z - z) * scale);
       await page.waitForTimeout(500);
     }
-    return own('gold');
+    return own('Purse.gold');
   };
   await until('gold from a well', async () => (await draw()) > 0, 60);
   if (rules) {
     const text = await readFile(rules, 'utf8');
-    const generous = text.replace('purse::add(ctx, who, 1);', 'purse::add(ctx, who, 100);');
+    const generous = text.replace('const YIELD: u32 = 1;', 'const YIELD: u32 = 100;');
     assert.notEqual(generous, text, 'the rule is not there');
     const saved = Date.now();
     await writeFile(rules, generous);
-    let before = await own('gold');
+    let before = await own('Purse.gold');
     await until('more gold from the same well', async () => {
       const now = await draw();
       const came = now - before;
@@ -75,10 +77,10 @@ try {
   }
   await until('the scoreboard names who has gold', async () => {
     // A second click may have gone out before the first coin was shown.
-    const gold = await own('gold');
+    const gold = await own('Purse.gold');
     return gold > 0 && (await see('looks')).some((name) => name.includes(`Ada ${gold}`));
   }, 10);
-  await until('the wolf bites', async () => (await own('health')) < 100, 90);
+  await until('the wolf bites', async () => (await own('Health.left')) < 100, 90);
   if (process.env.MARCHLAND_PLAY_PICTURE) await page.screenshot({ path: process.env.MARCHLAND_PLAY_PICTURE });
   assert.deepEqual(problems, []);
   console.log('played: gold from a well, a place on the scoreboard, and a bite');

@@ -9,8 +9,9 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
+use marchland::engine::Game;
 use marchland::schema::Schema;
-use marchland::{Message, Pcg};
+use marchland::{App, Message, Pcg};
 use marchland_codegen::bindings::Bindings;
 use marchland_codegen::workspace_root;
 
@@ -138,4 +139,19 @@ fn typescript_compiles_and_runs_with_the_packed_client() {
         --verbatimModuleSyntax --target es2022 --module nodenext usage.ts";
     run(folder, Command::new(tsc).args(options.split_whitespace()));
     run(folder, Command::new("node").arg("usage.js"));
+}
+
+#[test]
+fn the_templates_script_is_up_to_date() {
+    let schema = App::new("meadow").plugin(meadow::game).build().unwrap().schema().unwrap();
+    let script = Bindings::parse(&schema).unwrap().gdscript("MeadowGame", &BTreeSet::new());
+    let path = workspace_root().join("games/meadow/godot/meadow.gd");
+    if std::env::var_os("MARCHLAND_WRITE_VECTORS").is_some() {
+        fs::write(&path, &script).unwrap();
+    }
+    assert!(
+        fs::read_to_string(&path).unwrap() == script,
+        "{} is out of date: run this test with MARCHLAND_WRITE_VECTORS=1",
+        path.display()
+    );
 }
