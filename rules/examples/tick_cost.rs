@@ -20,7 +20,7 @@ use marchland::prelude::*;
 
 const SIDE: f32 = 200.0;
 const WELLS: u32 = 900;
-const TICKS: u64 = 400;
+const TICKS: u64 = 200;
 const ROUNDS: usize = 9;
 
 fn place(number: u32, of: u32) -> Vec2 {

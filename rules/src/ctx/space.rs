@@ -92,7 +92,7 @@ impl<'a> Ctx<'a> {
     /// The nearest other entity or ghost within a radius that has a component.
     #[must_use]
     pub fn nearest_with<C: Component>(&self, to: Entity, radius: f32) -> Option<Entity> {
-        self.raw.nearest(self.raw.position(to)?, radius, |near| near != to && self.has::<C>(near))
+        self.raw.nearest_with::<Stored<C>>(self.raw.position(to)?, radius, |near, _| near != to)
     }
 
     /// The nearest other entity or ghost within a radius whose component passes a test.
@@ -101,7 +101,8 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn nearest_where<C: Component>(&self, to: Entity, radius: f32, test: impl Fn(&C) -> bool) -> Option<Entity> {
         const { assert!(C::ON_GHOSTS, "`nearest_where` reads across borders; add `#[component(on_ghosts)]`") };
-        self.raw.nearest(self.raw.position(to)?, radius, |near| near != to && self.get(near).is_ok_and(&test))
+        let passes = |near, value: Option<&Stored<C>>| near != to && value.is_some_and(|value| test(&value.0));
+        self.raw.nearest_with(self.raw.position(to)?, radius, passes)
     }
 
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.

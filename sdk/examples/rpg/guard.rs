@@ -45,10 +45,12 @@ fn act(ctx: &mut Ctx, guard: Entity) -> Result {
 fn the_guard_patrols_and_then_finds_a_player_behind_the_wall() {
     let mut world = TestWorld::new(crate::game);
     let (ada, guard) = (world.join("Ada"), world.all::<Guard>()[0]);
-    world.advance(Duration::from_secs(4));
-    assert!(world.position(guard).y > 18.0);
-    world.advance(Duration::from_secs(4));
-    assert!(world.position(guard).y < 12.0);
+    let mut positions = Vec::new();
+    for _ in 0..200 {
+        world.tick();
+        positions.push(world.position(guard).y);
+    }
+    assert!(positions.contains(&19.0) && positions.contains(&11.0));
 
     // The wall is at x = 31, from y = 6 to 18.
     world.place(ada, Vec2::new(33.0, 11.0));

@@ -2,7 +2,7 @@
 
 use marchland_types::EntityId;
 
-use super::World;
+use super::{GHOST_SLOT, Near, World};
 use crate::codec::Writer;
 use crate::component::{Cell, Component};
 
@@ -10,7 +10,23 @@ impl World {
     /// A component of an entity.
     #[must_use]
     pub fn get<C: Component>(&self, entity: EntityId) -> Option<&C> {
-        self.state.components.typed::<C>()?.get(self.slot_of(entity)?).map(|row| &row.0)
+        let table = self.state.components.typed::<C>().filter(|table| table.len() > 0)?;
+        table.get(self.slot_of(entity)?).map(|row| &row.0)
+    }
+
+    /// Like [`World::nearest`], among the entities and ghosts that have a component. `wanted` also gets its value,
+    /// unless that is on a ghost which does not carry it.
+    pub fn nearest_with<C: Component>(
+        &self,
+        center: [f32; 3],
+        radius_m: f32,
+        mut wanted: impl FnMut(EntityId, Option<&C>) -> bool,
+    ) -> Option<EntityId> {
+        let table = self.state.components.typed::<C>()?;
+        self.nearest_by(center, radius_m, |Near { entity, slot, .. }| match slot {
+            GHOST_SLOT => self.has_component(entity, C::TAG) && wanted(entity, self.get_on_ghost(entity)),
+            slot => table.get(slot).is_some_and(|row| wanted(entity, Some(&row.0))),
+        })
     }
 
     /// All entities that have a component, by slot.

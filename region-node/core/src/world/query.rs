@@ -64,11 +64,20 @@ impl World {
         radius_m: f32,
         mut wanted: impl FnMut(EntityId) -> bool,
     ) -> Option<EntityId> {
+        self.nearest_by(center, radius_m, |near| wanted(near.entity))
+    }
+
+    pub(super) fn nearest_by(
+        &self,
+        center: [f32; 3],
+        radius_m: f32,
+        mut wanted: impl FnMut(Near) -> bool,
+    ) -> Option<EntityId> {
         let mut best: Option<Near> = None;
         self.each_near(center, radius_m, |near| {
             let key = |near: &Near| (near.distance_sq, near.slot, near.entity);
             let better = best.is_none_or(|best| key(&near) < key(&best));
-            if better && wanted(near.entity) {
+            if better && wanted(near) {
                 best = Some(near);
             }
         });
