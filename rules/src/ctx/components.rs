@@ -1,7 +1,7 @@
 //! Entities, their components, and resources.
 
 use glam::Vec2;
-use marchland_region_core::{AUDIENCE_MAX, ENTITIES_MAX, Ground, Spawn};
+use marchland_region_core::{AUDIENCE_MAX, ENTITIES_MAX, Spawn};
 
 use super::Ctx;
 use super::transaction::{Touch, settle_component, settle_resource};
@@ -11,8 +11,7 @@ use crate::{Audience, Bundle, Component, Entity, Error, Resource, Result, SeenBy
 impl Ctx<'_> {
     /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
     pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Result<Entity> {
-        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
-        if !(at.cmpge(low).all() && at.cmple(high).all()) {
+        if !self.is_on_map(at) {
             return Err(Error::Blocked(at));
         }
         self.attempt(|ctx| {

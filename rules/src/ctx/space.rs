@@ -29,6 +29,12 @@ fn flat([x, _, z]: [f32; 3]) -> Vec2 {
 }
 
 impl<'a> Ctx<'a> {
+    /// Positions can come from clients, and the ground's arithmetic overflows far outside the map.
+    pub(super) fn is_on_map(&self, at: Vec2) -> bool {
+        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
+        at.cmpge(low).all() && at.cmple(high).all()
+    }
+
     pub(super) fn on_ground(&self, at: Vec2) -> [f32; 3] {
         [at.x, self.raw.ground().height(at.into()), at.y]
     }
@@ -70,14 +76,13 @@ impl<'a> Ctx<'a> {
     /// Whether an entity can stand at a position.
     #[must_use]
     pub fn is_free(&self, at: Vec2) -> bool {
-        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
-        at.cmpge(low).all() && at.cmple(high).all() && self.raw.ground().is_free(at.into())
+        self.is_on_map(at) && self.raw.ground().is_free(at.into())
     }
 
-    /// Whether no wall is between two positions.
+    /// Whether two positions are on the map, with no wall between them.
     #[must_use]
     pub fn line_of_sight(&self, from: Vec2, to: Vec2) -> bool {
-        self.raw.ground().sight(from.into(), to.into()) >= 1.0
+        self.is_on_map(from) && self.is_on_map(to) && self.raw.ground().sight(from.into(), to.into()) >= 1.0
     }
 
     /// The entities and ghosts within a radius, nearest first.
@@ -108,8 +113,12 @@ impl<'a> Ctx<'a> {
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.
     #[must_use]
     pub fn raycast(&self, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> {
-        let start = [from.x, 0.0, from.y];
-        let hits = self.raw.along_ray(self.raw.ground(), start, (to - from).into(), from.distance(to), radius);
+        if !self.is_on_map(from) {
+            return Vec::new();
+        }
+        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
+        let (start, length) = ([from.x, 0.0, from.y], from.distance(to).min(low.distance(high)));
+        let hits = self.raw.along_ray(self.raw.ground(), start, (to - from).into(), length, radius);
         hits.into_iter().map(|hit| hit.entity).collect()
     }
 
@@ -131,9 +140,8 @@ impl<'a> Ctx<'a> {
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
     pub fn walk_towards(&mut self, entity: Entity, target: Vec2, speed: f32) -> Result<Walk> {
         let from = self.position(entity)?;
-        let Some(next) = self.raw.ground().way(from.into(), target.into(), PATH_WITHIN_M).map(Vec2::from) else {
-            return Ok(Walk::NoPath);
-        };
+        let next = self.is_on_map(target).then(|| self.raw.ground().way(from.into(), target.into(), PATH_WITHIN_M));
+        let Some(next) = next.flatten().map(Vec2::from) else { return Ok(Walk::NoPath) };
         let reach = (speed * self.delta().as_secs_f32()).max(0.0);
         self.walk(entity, (next - from).clamp_length_max(reach))?;
         self.face(entity, next - from)?;

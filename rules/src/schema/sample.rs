@@ -64,7 +64,7 @@ impl Sampler<'_> {
             (Scalar::Bool, _) => (choice < 4).into(),
             (Scalar::F32 | Scalar::F64, _) => {
                 let any = self.random.between(-100.0, 100.0);
-                f64::from(*self.pick(&[0.0, 1.0, any, any.abs(), any * 1e30])).into()
+                f64::from(*self.pick(&[0.0, 1.0, any, any.abs(), any * 1e10, any * 1e30])).into()
             }
             (Scalar::String, _) => (*self.pick(&TEXTS)).into(),
             _ => (0..choice).map(|_| self.random.below(256)).collect(),

@@ -30,7 +30,8 @@ impl TestWorld {
         self.tick();
         client.receive(&self.country);
         let effects = self.country.effects.values().flat_map(|effects| &effects.attached);
-        let attached = effects.filter(|answer| answer.character == client.character).map(|answer| answer.entity).last();
+        let attached =
+            effects.filter(|answer| answer.character == client.character).map(|answer| answer.entity).next_back();
         let entity = Entity(attached.filter(|entity| *entity != 0).expect("the character was not admitted"));
         self.clients.insert(entity, client);
         self.settle_at_home(entity);

@@ -72,8 +72,8 @@ fn added_and_widened_fields_need_no_work() {
 fn incompatible_changes_are_refused_by_name_even_if_only_an_offline_character_has_the_data() {
     let (mut world, ada, bob) = world();
     world.leave(ada);
-    let cases: [(fn(&mut App), &str); 4] = [
-        (removed::game, "component Purse: `gems` was removed or renamed"),
+    let cases = [
+        (removed::game as fn(&mut App), "component Purse: `gems` was removed or renamed"),
         (reordered::game, "component Purse: `gold` moved from number 1 to 2"),
         (retyped::game, "component Purse: `gold` changed from u16 to string"),
         (renamed::game, "component Purse is stored in this world, but the new rules lack it"),

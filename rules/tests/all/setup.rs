@@ -105,3 +105,24 @@ fn the_client_schema_has_no_server_only_types() {
     assert_eq!(schema.types.definitions.keys().collect::<Vec<_>>(), ["Purse", "Sign"]);
     assert_eq!(schema.components.len(), 3);
 }
+
+#[test]
+fn no_position_that_a_client_can_send_causes_a_panic() {
+    #[derive(Message)]
+    struct Probe {
+        from: Vec2,
+        to: Vec2,
+        radius: f32,
+    }
+    fn probe(ctx: &mut Ctx, who: Entity, Probe { from, to, radius }: Probe) -> Result {
+        let _ = (ctx.is_free(to), ctx.line_of_sight(from, to), ctx.raycast(from, to, radius), ctx.near(from, radius));
+        let _ = (ctx.walk_towards(who, to, radius), ctx.walk(who, to), ctx.face(who, to), ctx.teleport(who, to));
+        ctx.spawn(from, Sign::default()).map(drop)
+    }
+    let probing = |app: &mut App| _ = app.component::<Sign>().route("probe", probe);
+    let mut on_tiles = TestWorld::with_grid(|app: &mut App| _ = app.plugin(probing).map(map(MAP.into())), 2, 1);
+    on_tiles.play_randomly(1, 60 * SECOND, |_| {});
+    let mut in_the_open = TestWorld::new(probing);
+    in_the_open.play_randomly(2, 60 * SECOND, |_| {});
+    assert!(!on_tiles.all::<Sign>().is_empty() && !in_the_open.all::<Sign>().is_empty());
+}
