@@ -56,15 +56,14 @@ impl Ctx<'_> {
         if !self.rules.app.components.get(&C::CODE).is_some_and(|known| known.ty.is::<C>()) {
             return Err(Error::NotRegistered { name: C::NAME, method: "component" });
         }
-        self.touch::<C>(entity);
+        self.touch::<C>(entity, self.local(entity)?);
         self.raw.set(entity, Stored(component));
         Ok(())
     }
 
     /// Takes a component off an entity, and returns it if the entity had it.
     pub fn remove<C: Component>(&mut self, entity: Entity) -> Result<Option<C>> {
-        self.local(entity)?;
-        self.touch::<C>(entity);
+        self.touch::<C>(entity, self.local(entity)?);
         self.removals += 1;
         Ok(self.raw.remove::<Stored<C>>(entity).map(|stored| stored.0))
     }
@@ -93,11 +92,10 @@ impl Ctx<'_> {
     /// A component, to be changed in place. Clients receive the change when the handler succeeds.
     #[inline]
     pub fn get_mut<C: Component>(&mut self, entity: Entity) -> Result<&mut C> {
-        if self.raw.get::<Stored<C>>(entity).is_none() {
-            return Err(self.why_not::<C>(entity));
-        }
-        self.touch::<C>(entity);
-        self.raw.get_mut::<Stored<C>>(entity).map(|stored| &mut stored.0).ok_or(Error::NoEntity(entity))
+        let slot = self.raw.slot_of(entity).filter(|slot| self.raw.get_at::<Stored<C>>(*slot).is_some());
+        let slot = slot.ok_or_else(|| self.why_not::<C>(entity))?;
+        self.touch::<C>(entity, slot);
+        self.raw.get_mut_at::<Stored<C>>(slot).map(|stored| &mut stored.0).ok_or(Error::NoEntity(entity))
     }
 
     #[cold]
@@ -109,12 +107,12 @@ impl Ctx<'_> {
     }
 
     #[inline]
-    fn touch<C: Component>(&mut self, entity: Entity) {
+    fn touch<C: Component>(&mut self, entity: Entity, slot: u32) {
         let (is_seen, settles) = (C::SEEN_BY != SeenBy::Server, !C::FIXED_SIZE || C::LOSSY);
         if is_seen || settles {
-            let before = if is_seen { self.owned_hash(entity, C::CODE) } else { None };
+            let before = if is_seen { self.owned_hash(slot, C::CODE) } else { None };
             let settle = settles.then_some(settle_component::<C> as _);
-            self.touched.push(Touch { entity, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
+            self.touched.push(Touch { entity, slot, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
         }
     }
 
@@ -143,6 +141,7 @@ impl Ctx<'_> {
             let settle = Some(settle_resource::<R> as _);
             self.touched.push(Touch {
                 entity: Entity(0),
+                slot: 0,
                 code: R::CODE,
                 seen_by: SeenBy::Server,
                 before: None,

@@ -4,6 +4,7 @@
 //! events, which are reliable and ordered with replies. Both are protobuf messages whose field numbers are the codes of
 //! components. `proto/README.md` specifies them.
 
+use bytes::Bytes;
 use marchland_region_core::{REPLY_MAX_BYTES, Writer, hash};
 
 use super::Ctx;
@@ -25,28 +26,30 @@ pub(crate) struct Stale;
 
 impl Ctx<'_> {
     /// Appends a component as a field. Returns its size, or `None` if the entity does not have it.
-    fn write_component(&self, slot: u32, code: u32, scratch: &mut Writer, out: &mut Vec<u8>) -> Option<usize> {
-        scratch.clear();
-        self.raw.put_component_at(slot, code, scratch).then(|| {
-            let (_, bytes) = wire::split_stored(scratch.as_slice());
-            wire::write_nested(code, out, |out| out.extend_from_slice(bytes));
-            bytes.len()
-        })
+    fn write_component(&self, slot: u32, code: u32, out: &mut Writer) -> Option<usize> {
+        let start = out.as_slice().len();
+        let at = wire::begin_nested(code, out.as_mut_vec());
+        if !self.raw.put_component_at(slot, code, out) {
+            out.as_mut_vec().truncate(start);
+            return None;
+        }
+        // Clients get plain protobuf, without the version.
+        let (stored, size) = (out.as_slice().len() - at, wire::split_stored(&out.as_slice()[at..]).1.len());
+        out.as_mut_vec().drain(at..at + stored - size);
+        wire::end_nested(at, out.as_mut_vec());
+        Some(size)
     }
 
     /// The hash of a character's component, or 0 if it has none; `None` for other entities.
-    pub(super) fn owned_hash(&mut self, entity: Entity, code: u32) -> Option<u64> {
-        let slot = self.raw.own(entity).filter(|view| view.identity.character.is_some())?.slot;
+    pub(super) fn owned_hash(&mut self, slot: u32, code: u32) -> Option<u64> {
+        self.raw.at_slot(slot)?.identity.character?;
         self.scratch.clear();
-        Some(if self.raw.put_component_at(slot, code, &mut self.scratch) {
-            hash(1, self.scratch.as_slice())
-        } else {
-            0
-        })
+        let has_it = self.raw.put_component_at(slot, code, &mut self.scratch);
+        Some(if has_it { hash(1, self.scratch.as_slice()) } else { 0 })
     }
 
     pub(super) fn note_for_owner(&mut self, touch: &Touch) -> Result {
-        if touch.before.is_some() && self.owned_hash(touch.entity, touch.code) != touch.before {
+        if touch.before.is_some() && self.owned_hash(touch.slot, touch.code) != touch.before {
             let what =
                 || format!("the bytes of {}, which its owner sees,", self.rules.app.components[&touch.code].ty.name);
             Error::check_limit(self.scratch.as_slice().len(), OWNED_MAX_BYTES, what)?;
@@ -56,19 +59,18 @@ impl Ctx<'_> {
     }
 
     pub(super) fn update_look(&mut self, entity: Entity) -> Result {
-        let mut scratch = std::mem::take(&mut self.scratch);
         let Some(view) = self.raw.own(entity) else { return Ok(()) };
-        let mut look = Vec::with_capacity(view.identity.look.len() + 8);
+        let mut look = std::mem::take(&mut self.scratch);
+        look.clear();
         for code in &self.rules.public {
-            self.write_component(view.slot, *code, &mut scratch, &mut look);
+            self.write_component(view.slot, *code, &mut look);
         }
-        let is_same = look == view.identity.look;
-        self.scratch = scratch;
         let what = || format!("the bytes of the components that everyone sees on entity {entity}");
-        Error::check_limit(look.len(), PUBLIC_MAX_BYTES, what)?;
-        if !is_same {
-            self.raw.set_look(entity, look);
+        Error::check_limit(look.as_slice().len(), PUBLIC_MAX_BYTES, what)?;
+        if look.as_slice() != view.identity.look {
+            self.raw.set_look(entity, Bytes::copy_from_slice(look.as_slice()));
         }
+        self.scratch = look;
         Ok(())
     }
 
@@ -103,26 +105,26 @@ impl Ctx<'_> {
         let Some((slot, Some(character))) = self.raw.own(who).map(|view| (view.slot, view.identity.character)) else {
             return;
         };
-        let (savepoint, mut scratch) = (self.raw.savepoint(), std::mem::take(&mut self.scratch));
-        let (mut event, mut all_sent) = (Vec::new(), true);
-        reset.write_field(RESET, false, &mut event);
+        let (savepoint, mut event, mut all_sent) = (self.raw.savepoint(), std::mem::take(&mut self.scratch), true);
+        let tell = |ctx: &mut Self, body| ctx.raw.tell(character, FRAMEWORK_CODE, body).is_ok();
+        event.clear();
+        reset.write_field(RESET, false, event.as_mut_vec());
         for code in codes {
-            let start = event.len();
-            match self.write_component(slot, code, &mut scratch, &mut event) {
+            let start = event.as_slice().len();
+            match self.write_component(slot, code, &mut event) {
                 // Only a migration or a changed `seen_by` can cause this. The other components must still arrive.
-                Some(size) if size > OWNED_MAX_BYTES => event.truncate(start),
-                None if !reset => code.write_field(REMOVED, true, &mut event),
+                Some(size) if size > OWNED_MAX_BYTES => event.as_mut_vec().truncate(start),
+                None if !reset => code.write_field(REMOVED, true, event.as_mut_vec()),
                 Some(_) | None => {}
             }
-            if event.len() > REPLY_MAX_BYTES {
-                let next = event.split_off(start);
-                all_sent &= self.raw.tell(character, FRAMEWORK_CODE, std::mem::replace(&mut event, next)).is_ok();
+            if event.as_slice().len() > REPLY_MAX_BYTES {
+                all_sent &= tell(self, event.as_mut_vec().drain(..start).collect());
             }
         }
-        self.scratch = scratch;
-        if !(all_sent && self.raw.tell(character, FRAMEWORK_CODE, event).is_ok()) {
+        if !(all_sent && tell(self, Bytes::copy_from_slice(event.as_slice()))) {
             self.raw.roll_back_to(savepoint);
             self.raw.set(who, Stored(Stale));
         }
+        self.scratch = event;
     }
 }

@@ -11,6 +11,7 @@ use crate::{Entity, Error, Message, Result, SeenBy};
 pub(super) struct Touch {
     /// Entity 0 stands for a resource.
     pub(super) entity: Entity,
+    pub(super) slot: u32,
     pub(super) code: u32,
     pub(super) seen_by: SeenBy,
     /// For a character's visible component, the hash of its encoding before the write.

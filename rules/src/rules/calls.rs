@@ -1,5 +1,6 @@
 //! Runs the calls of players and operators.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
@@ -43,7 +44,11 @@ fn refusal(code: Code, text: impl ToString) -> Refusal {
 
 impl From<Error> for Refusal {
     fn from(error: Error) -> Self {
-        refusal(if matches!(error, Error::Malformed(_)) { Code::Malformed } else { Code::Refused }, error)
+        match error {
+            Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
+            Error::Malformed(_) => refusal(Code::Malformed, error),
+            _ => refusal(Code::Refused, error),
+        }
     }
 }
 

@@ -79,7 +79,10 @@ impl<M: Message> Value for M {
     }
 
     fn write(&self, out: &mut Vec<u8>) {
-        with_length(out, |out| self.write_fields(out));
+        out.push(0);
+        let start = out.len();
+        self.write_fields(out);
+        end_nested(start, out);
     }
 
     fn read(&mut self, input: &mut Input<'_>) -> Result<(), DecodeError> {
@@ -109,19 +112,26 @@ pub(crate) fn write_key(number: u32, wire: WireType, out: &mut Vec<u8>) {
 /// Appends a length-delimited field whose content `write` appends.
 #[inline]
 pub fn write_nested(number: u32, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
-    write_key(number, WireType::Length, out);
-    with_length(out, write);
+    let start = begin_nested(number, out);
+    write(out);
+    end_nested(start, out);
 }
 
-/// Reserves one byte for the length, which is enough for most messages, so that they are encoded in one pass.
+/// Starts a length-delimited field, and returns where its content starts. It reserves one byte for the length, which
+/// is enough for most messages, so that they are encoded in one pass.
 #[inline]
-pub(crate) fn with_length(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
-    let at = out.len();
+pub(crate) fn begin_nested(number: u32, out: &mut Vec<u8>) -> usize {
+    write_key(number, WireType::Length, out);
     out.push(0);
-    write(out);
-    match out.len() - at - 1 {
-        short @ ..0x80 => out[at] = short as u8,
-        long => widen_length(out, at, long),
+    out.len()
+}
+
+/// Writes the length into the byte before `start`.
+#[inline]
+pub(crate) fn end_nested(start: usize, out: &mut Vec<u8>) {
+    match out.len() - start {
+        short @ ..0x80 => out[start - 1] = short as u8,
+        long => widen_length(out, start - 1, long),
     }
 }
 

@@ -201,3 +201,19 @@ pub fn joined(kept: &MapRegion, gone: &MapRegion) -> Option<MapRegion> {
         ..*kept
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use prost::Message as _;
+
+    use super::*;
+
+    #[test]
+    fn a_stored_order_of_version_2_is_read_whole() {
+        let stored = b"\x12\x03ada\x62\x09\x31\x07\0\0\0\0\0\0\0\x78\x02\x82\x01\x0bpurse.grant";
+        let order = OperationOrder::decode(&stored[..]).unwrap();
+        assert_eq!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(7)) })));
+        assert_eq!((order.command.as_str(), version_of(&order)), ("purse.grant", 2));
+        assert_eq!(order.encode_to_vec(), stored);
+    }
+}

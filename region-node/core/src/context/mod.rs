@@ -267,7 +267,12 @@ impl<'a, G: Game> Context<'a, G> {
 
     /// A component, to be changed in place; `None` when the entity has none.
     pub fn get_mut<C: Component>(&mut self, entity: EntityId) -> Option<&mut C> {
-        self.world.component_mut(self.world.slot_of(entity)?)
+        self.get_mut_at(self.world.slot_of(entity)?)
+    }
+
+    /// The same for the entity in a slot.
+    pub fn get_mut_at<C: Component>(&mut self, slot: u32) -> Option<&mut C> {
+        self.world.component_mut(slot)
     }
 
     /// A resource, to be changed in place; `None` when it is not in the game's registry.

@@ -14,6 +14,12 @@ impl World {
         table.get(self.slot_of(entity)?).map(|row| &row.0)
     }
 
+    /// The same for the entity in a slot.
+    #[must_use]
+    pub fn get_at<C: Component>(&self, slot: u32) -> Option<&C> {
+        self.state.components.typed::<C>()?.get(slot).map(|row| &row.0)
+    }
+
     /// Like [`World::nearest`], among the entities and ghosts that have a component. `wanted` also gets its value,
     /// unless that is on a ghost which does not carry it.
     pub fn nearest_with<C: Component>(
