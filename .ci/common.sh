@@ -20,8 +20,9 @@ need_browser() {
   local tools=${TMPDIR:-/tmp}/marchland-browser-tools
   need chromium nodejs:node npm
   export NODE_PATH=$tools/node_modules MARCHLAND_TSC=$tools/node_modules/.bin/tsc
-  [ -d "$NODE_PATH/playwright-core" ] && [ -x "$MARCHLAND_TSC" ] \
-    || flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9
+  if [ ! -d "$NODE_PATH/playwright-core" ] || [ ! -x "$MARCHLAND_TSC" ]; then
+    flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9
+  fi
 }
 
 # with_cluster BINARY PORT BOTS COMMAND...: runs COMMAND against a new cluster, which must then verify and stop cleanly.
