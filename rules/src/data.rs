@@ -170,8 +170,8 @@ tuples! {
     (A 0, B 1, C 2, D 3, E 4, F 5, G 6) (A 0, B 1, C 2, D 3, E 4, F 5, G 6, H 7)
 }
 
-/// The code of everything that the framework itself sends or stores. Codes of names are above it, and those of a wrapped
-/// `Game` must be below it.
+/// The code of everything that the framework itself sends or stores. Codes of names are above it, and those of a
+/// wrapped `Game` must be below it.
 pub(crate) const FRAMEWORK_CODE: u32 = 1_000_000;
 
 /// The code of a name: its FNV-1a hash, within the range of protobuf field numbers. It is stored, so it cannot change.

@@ -19,8 +19,8 @@
 //! }
 //! ```
 //!
-//! [`App`] registers a game's parts, [`Ctx`] is what a handler can do, and [`testing::TestWorld`] tests it. The manual's
-//! page `docs/rules.md` explains the concepts.
+//! [`App`] registers a game's parts, [`Ctx`] is what a handler can do, and [`testing::TestWorld`] tests it. The page
+//! `docs/rules.md` explains the concepts.
 
 #[cfg(feature = "simulation")]
 mod simulate;

@@ -106,7 +106,10 @@ impl Body {
             zero: quote!({ #(#checks)* #path { #(#keys: #zeros),* } }),
             duplicate: quote!(#path { #(#keys: #codecs::duplicate(#locals)),* }),
             write: quote!(#(#writes)*),
-            read: quote!(match key.number { #(#numbers => #codecs::read_field(#locals, key, input),)* _ => input.skip(key) }),
+            read: quote!(match key.number {
+                #(#numbers => #codecs::read_field(#locals, key, input),)*
+                _ => input.skip(key),
+            }),
             describe: quote!(::std::vec![#(#described),*]),
         })
     }
@@ -115,7 +118,9 @@ impl Body {
 fn describe(member: &Member, number: u32, ty: TokenStream) -> TokenStream {
     let Member { name, doc, default, bar, .. } = member;
     let (default, bar) = (default.is_some(), bar.as_ref().map_or(quote!(None), |bar| quote!(Some((#bar) as f64))));
-    quote!(schema::Field { name: #name.into(), number: #number, doc: #doc.into(), ty: #ty, default: #default, bar: #bar })
+    quote!(schema::Field {
+        name: #name.into(), number: #number, doc: #doc.into(), ty: #ty, default: #default, bar: #bar,
+    })
 }
 
 fn define(name: &str, doc: &str, kind: TokenStream, fields: &TokenStream) -> TokenStream {

@@ -221,8 +221,8 @@ impl App {
         self
     }
 
-    /// Runs a game that implements the [`Game`] trait inside this app, so that it can gain plugins. It keeps its ground,
-    /// its way of placing new characters, and its stored data. `parameters` are those of [`Game::ground`].
+    /// Runs a game that implements the [`Game`] trait inside this app, so that it can gain plugins. It keeps its
+    /// ground, its placement of new characters, and its stored data. `parameters` are those of [`Game::ground`].
     pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
         self.wrapped = Some(Box::new(Wrapper(game)));
         self.parameters = parameters.into();

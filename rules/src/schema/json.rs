@@ -1,7 +1,7 @@
 //! Converts between JSON and protobuf by a description, for admin commands, tables and tools.
 //!
-//! A struct is an object, a map is an object with its keys as text, and bytes are a list of numbers. An enum is the name
-//! of its variant, or `{"Variant": {…}}` if it has data. Durations and times are milliseconds.
+//! A struct is an object, a map is an object with its keys as text, and bytes are a list of numbers. An enum is the
+//! name of its variant, or `{"Variant": {…}}` if it has data. Durations and times are milliseconds.
 
 use serde_json::{Map, Value as Json};
 

@@ -11,7 +11,10 @@ use crate::schema::{self, Kind, Scalar, Type, Types};
 use crate::{Message, Time};
 
 macro_rules! scalar {
-    ($ty:ty, $scalar:ident, $wire:ident, |$value:ident| $is_zero:expr, |$out:ident| $write:expr, |$input:ident| $read:expr) => {
+    (
+        $ty:ty, $scalar:ident, $wire:ident,
+        |$value:ident| $is_zero:expr, |$out:ident| $write:expr, |$input:ident| $read:expr
+    ) => {
         impl Value for $ty {
             const WIRE: WireType = WireType::$wire;
             const FIXED_SIZE: bool = !matches!(WireType::$wire, WireType::Length);

@@ -42,11 +42,13 @@ fn every_way_of_saving_gives_the_same_rows_and_content_hash() {
     assert_eq!((plain.by_id("épée"), plain[1].id.as_str(), plain.len()), (Some(&sword), "a, \"b\"\nc", 2));
 
     let semicolons = "ID;Base Price;Weight;Stacks;Rarity;Cooldown;Tags;# notes;;\r\n\
-        épée;1\u{a0}200,00;1,5;FALSE;rare;1,5 s;sharp | metal;ask Kim;;\r\n\r\n\"a, \"\"b\"\"\r\nc\";5;0,25;TRUE;COMMON\r\n;;;;\r\n";
+        épée;1\u{a0}200,00;1,5;FALSE;rare;1,5 s;sharp | metal;too cheap;;\r\n\r\n\
+        \"a, \"\"b\"\"\r\nc\";5;0,25;TRUE;COMMON\r\n;;;;\r\n";
     let tabs = PLAIN.replace(',', "\t").replace("a\t ", "a, ");
     let utf16 = format!("\u{feff}{tabs}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let keyed = "[\"épée\"]\nbase_price = 1_200\nweight = 1.5\nstacks = false\nrarity = 'Rare'\ncooldown = '1500ms'\n\
-        tags = ['sharp', 'metal']\n[\"a, \\\"b\\\"\\nc\"]\nbase_price = 5\nweight = 0.25\nstacks = true\nrarity = 'Common'\n";
+        tags = ['sharp', 'metal']\n[\"a, \\\"b\\\"\\nc\"]\n\
+        base_price = 5\nweight = 0.25\nstacks = true\nrarity = 'Common'\n";
     let listed = keyed.replace("[\"", "[[ware]]\nid = \"").replace("\"]", "\"");
     let files: [(&str, Vec<u8>); 10] = [
         ("bom.csv", format!("\u{feff}{PLAIN}").into()),

@@ -1,4 +1,4 @@
-//! The components that a ghost carries. Each is a tag, a flag, and the length and bytes of its value if the flag is set.
+//! The components that a ghost carries. Each is a tag, a flag, and, if the flag is set, a length and a value.
 
 use std::any::Any;
 use std::sync::OnceLock;

@@ -42,7 +42,7 @@ impl World {
         })
     }
 
-    /// All entities that have a component which is wanted, by slot. The others cost a look at their component and no more.
+    /// All entities whose component passes a test, by slot. The other entities cost only that test.
     pub fn with_wanted<C: Component>(&self, wanted: impl Fn(&C) -> bool) -> impl Iterator<Item = (EntityId, &C)> {
         let rows = self.state.components.typed::<C>().into_iter().flat_map(|table| table.iter());
         let wanted = rows.filter(move |(_, row)| wanted(&row.0));
