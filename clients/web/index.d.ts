@@ -130,7 +130,7 @@ export class Client<G extends GameTypes = Untyped> {
   readonly destination: Vec2 | undefined;
   /** The character's components. Changes made by a route are here before its reply arrives. */
   readonly own: Readonly<G['components']>;
-  /** Other entities in view, by id. */
+  /** Other entities in view, by id. They may arrive a few frames after `enter` resolves. */
   readonly entities: ReadonlyMap<bigint, Entity<G['components']>>;
   readonly statistics: Statistics;
 

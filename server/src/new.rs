@@ -41,7 +41,7 @@ const FILES: &[(&str, &str)] = &[
     ("clippy.toml", include_str!("../../games/meadow/clippy.toml")),
     ("rustfmt.toml", include_str!("../../rustfmt.toml")),
     (".cargo/config.toml", include_str!("../../.cargo/config.toml")),
-    (".gitignore", "/target\n/marchland-data\n/godot/.godot\n"),
+    (".gitignore", "/target\n/marchland-data\n/godot/.godot\n/web/node_modules\n"),
 ];
 
 /// Options of `marchland new`.

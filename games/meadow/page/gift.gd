@@ -77,8 +77,10 @@ func _walk(client: MarchlandClient, target: Vector2) -> void:
 func _is_on_board(client: MarchlandClient, name: String) -> bool:
 	for entity: MarchlandEntity in client.world.entities.values():
 		var board := MyGame.components_of(entity).board
-		if board and board.richest.any(func(one: MyGame.Score) -> bool: return one.name == name):
-			return true
+		if board:
+			return board.richest.any(
+				func(score: MyGame.Score) -> bool: return score.name == name and score.gold == 1
+			)
 	return false
 
 
