@@ -9,8 +9,10 @@ use simulation::studio::{self, Action, Code, Deeds, Moment, Move, Player, Reply,
 use crate::schema::Schema;
 use crate::{App, ItemId, Pcg, Rules, Vec2};
 
+type GamePlugin = fn(&mut App);
+
 /// A `Studio` has no value that could hold these.
-static GAME: OnceLock<(fn(&mut App), Schema)> = OnceLock::new();
+static GAME: OnceLock<(GamePlugin, Schema)> = OnceLock::new();
 
 /// The `main` of a test that plays a game on three simulated nodes while they lose power, the network splits and disks
 /// fill. It fails if replicas differ, if an acknowledged call is lost, or if a route panics.
@@ -22,7 +24,7 @@ pub fn simulate(game: fn(&mut App), seeds: u64) -> ExitCode {
     studio::main(&[Trial::holds::<Simulated>(seeds)])
 }
 
-fn game() -> &'static (fn(&mut App), Schema) {
+fn game() -> &'static (GamePlugin, Schema) {
     GAME.get().expect("`simulate` sets it")
 }
 
