@@ -13,7 +13,8 @@ use super::admin::NodeAdmin;
 
 /// Why nobody can take a region over that no build with its own rules runs.
 const UNFINISHED: &str = "its log has entries that only the build that ran the world can apply, because the nodes were \
-    not stopped together. Start that build again, then stop it with Ctrl-C";
+    not stopped together. Start that build again, then stop it with Ctrl-C. If the region is halted, first resume it \
+    with a fix that keeps the rules version and the content, or skip its entry";
 
 /// As it is written to operators' tools.
 pub(super) fn told(rules: RulesId) -> cluster::RulesId {

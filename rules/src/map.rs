@@ -34,7 +34,11 @@ impl MapObject {
     /// Whether `selector` is its class or the name of its layer.
     #[must_use]
     pub fn is(&self, selector: &str) -> bool {
-        self.drawn.class == selector || self.drawn.layer == selector
+        self.selectors().contains(&selector)
+    }
+
+    pub(crate) fn selectors(&self) -> [&str; 2] {
+        [&self.drawn.class, &self.drawn.layer]
     }
 
     /// A custom property that the object must have.

@@ -67,7 +67,9 @@ impl Player for RandomPlayer {
 
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
         match game().1.routes.iter().find(|route| Some(route.code) == code) {
-            Some(route) if reply.code == Code::Internal as u32 => Err(format!("route {} panicked", route.name)),
+            Some(route) if reply.code == Code::Internal as u32 => {
+                Err(format!("route {} panicked, or uses a type that is not registered", route.name))
+            }
             _ => Ok(Vec::new()),
         }
     }

@@ -7,7 +7,7 @@ use marchland_region_core::{hash, mix};
 use super::{App, SetupError, SetupErrors, TypeInfo};
 use crate::SeenBy;
 use crate::data::code_of;
-use crate::map::Map;
+use crate::map::{Map, MapObject};
 use crate::rules::{MapEntity, Rules};
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
 
@@ -62,6 +62,11 @@ impl App {
                     Err(error) => self.errors.push(SetupError::MapObject { file, id, selector, error }),
                 }
             }
+            if ids.is_empty() {
+                let names = objects.iter().flat_map(MapObject::selectors).filter(|name| !name.is_empty());
+                let known = Vec::from_iter(names.collect::<BTreeSet<_>>()).join(", ");
+                self.errors.push(SetupError::UnusedSelector { file, selector, known });
+            }
         }
         entities
     }
@@ -70,7 +75,7 @@ impl App {
         for (at, filter) in self.filters.iter().enumerate() {
             let matching = self.routes.values_mut().filter(|route| filter.matches(route.name));
             if matching.map(|route| route.filters.push(at)).count() == 0 {
-                self.errors.push(SetupError::UnusedFilter { pattern: filter.pattern, plugin: filter.plugin });
+                self.errors.push(SetupError::UnusedFilter(filter.pattern));
             }
         }
         let names: BTreeSet<_> = self.routes.values().map(|route| route.name).collect();

@@ -23,8 +23,8 @@ pub enum SetupError {
     Prefix(&'static str, &'static str),
     #[error("plugin {plugin} requires plugin {required}, which the game does not add")]
     MissingPlugin { plugin: &'static str, required: &'static str },
-    #[error("the filter `{pattern}` of {plugin} matches no route")]
-    UnusedFilter { pattern: &'static str, plugin: &'static str },
+    #[error("the filter `{0}` matches no route")]
+    UnusedFilter(&'static str),
     #[error("{0} has an `on_returned` handler, but no `on` handler")]
     NoHandler(&'static str),
     #[error(
@@ -39,6 +39,8 @@ pub enum SetupError {
     Map(MapError),
     #[error("`map_object(\"{0}\")` needs a map; call `app.map`")]
     NoMap(&'static str),
+    #[error("{file}: no object has the class or layer `{selector}`; the map has {known}")]
+    UnusedSelector { file: &'static str, selector: &'static str, known: String },
     #[error("{file}: object {id} of `{selector}`: {error}")]
     MapObject { file: &'static str, id: u32, selector: &'static str, error: Error },
     #[error("{file}: two objects of `{selector}` have the id {id}; saving the map in Tiled gives each its own")]

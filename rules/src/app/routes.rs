@@ -23,7 +23,6 @@ pub(crate) struct Filter {
     pub(crate) is_before: bool,
     pub(crate) run: Box<FilterFn>,
     pub(super) pattern: &'static str,
-    pub(super) plugin: &'static str,
 }
 
 type FilterFn = dyn Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync;
@@ -83,8 +82,8 @@ impl App {
     /// Adds a route that players call, such as `shop.buy`. The handler gets the caller's character and the request, and
     /// returns the reply. It runs exactly once per call, and has no effect if it fails.
     ///
-    /// If the handler fails because an entity is across a border, the caller is handed to that region, and the call
-    /// runs there.
+    /// If the handler needs an entity that is across a border, the call is rolled back, the caller is handed to that
+    /// region, and the call runs there.
     pub fn route<Request: Message, Reply: Message>(
         &mut self,
         name: &'static str,
@@ -128,7 +127,7 @@ impl App {
         pattern: &'static str,
         filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.filters.push(Filter { is_before: true, run: Box::new(filter), pattern, plugin: self.plugins.current() });
+        self.filters.push(Filter { is_before: true, run: Box::new(filter), pattern });
         self
     }
 
@@ -138,7 +137,7 @@ impl App {
         pattern: &'static str,
         filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.filters.push(Filter { is_before: false, run: Box::new(filter), pattern, plugin: self.plugins.current() });
+        self.filters.push(Filter { is_before: false, run: Box::new(filter), pattern });
         self
     }
 

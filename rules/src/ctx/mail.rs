@@ -63,9 +63,10 @@ pub(crate) struct Held {
 impl Ctx<'_> {
     /// Sends a message to an entity or a ghost. The handler that [`App::on`](crate::App::on) registered runs exactly
     /// once, in a transaction of its own, after the current handler has succeeded. In this region that is within the
-    /// same tick. A character that has just gone offline gets the message when it returns.
+    /// same tick. It fails with [`Error::NoEntity`] if the receiver is offline, or neither in this region nor near it.
     ///
-    /// If the handler fails, or the entity no longer exists, the message goes to
+    /// A character that signs out while the message is on its way gets it when it returns. If the handler fails, or
+    /// the entity is despawned in the meantime, the message goes to
     /// [`App::on_returned`](crate::App::on_returned).
     pub fn send<M: Message>(&mut self, to: Entity, message: M) -> Result {
         let body = self.encode_message(&message)?;

@@ -13,7 +13,7 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use marchland_region_core::{Context, GroupId, Writer};
+use marchland_region_core::{Context, Writer};
 
 use self::mail::Envelope;
 pub use self::space::Walk;
@@ -42,8 +42,8 @@ pub struct Ctx<'a> {
     sent: usize,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
     pub(crate) removals: u64,
-    /// The region of the last ghost that was out of the handler's reach.
-    pub(crate) needed: Cell<Option<GroupId>>,
+    /// The last ghost that the handler could not read or change.
+    pub(crate) needed: Cell<Option<Entity>>,
     scratch: Writer,
 }
 
@@ -119,12 +119,10 @@ impl<'a> Ctx<'a> {
 
     #[cold]
     fn not_local(&self, entity: Entity) -> Error {
-        match self.raw.ghost_of(entity) {
-            Some(group) => {
-                self.needed.set(Some(group));
-                Error::Remote(entity)
-            }
-            None => Error::NoEntity(entity),
+        if !self.is_ghost(entity) {
+            return Error::NoEntity(entity);
         }
+        self.needed.set(Some(entity));
+        Error::Remote(entity)
     }
 }

@@ -47,6 +47,7 @@ impl From<Error> for Refusal {
         match error {
             Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
             Error::Malformed(_) => refusal(Code::Malformed, error),
+            Error::NotRegistered { .. } => refusal(Code::Internal, error),
             _ => refusal(Code::Refused, error),
         }
     }
@@ -54,6 +55,14 @@ impl From<Error> for Refusal {
 
 fn checked_reply(reply: Vec<u8>) -> Result<Bytes> {
     Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into()).map(|()| reply.into())
+}
+
+/// Asks the engine to run the current call again in a ghost's region. If that is possible, it returns the new count.
+fn request_move(ctx: &mut Ctx<'_>, who: Entity, ghost: Entity) -> Option<Moves> {
+    let seq = ctx.raw.command_seq(who)?.0;
+    let count = ctx.raw.get::<Stored<Moves>>(who).filter(|moves| moves.0.seq == seq).map_or(0, |moves| moves.0.count);
+    let group = ctx.raw.ghost_of(ghost)?;
+    (count < MOVES_MAX && ctx.raw.retry_in(who, group)).then_some(Moves { seq, count: count + 1 })
 }
 
 impl Rules {
@@ -73,20 +82,22 @@ impl Rules {
             filter(ctx, &call)?;
             call.reply = Some((route.handler)(ctx, who, request)?);
             filter(ctx, &call)?;
+            // A handler that ignored a ghost's error would otherwise give another result near a border.
+            if let Some(ghost) = ctx.needed.get().filter(|ghost| request_move(ctx, who, *ghost).is_some()) {
+                return Err(Error::Remote(ghost));
+            }
             checked_reply(call.reply.unwrap_or_default())
         });
-        let Err(error) = &result else { return Ok(result?) };
-        if let Some(group) = ctx.needed.get() {
-            let seq = ctx.raw.command_seq(who).unwrap_or_default().0;
-            let count =
-                ctx.raw.get::<Stored<Moves>>(who).filter(|moves| moves.0.seq == seq).map_or(0, |moves| moves.0.count);
-            if count < MOVES_MAX && ctx.raw.retry_in(who, group) {
-                ctx.raw.set(who, Stored(Moves { seq, count: count + 1 }));
-                return Ok(Refusal::from(error.clone()).body);
-            }
+        let error = match result {
+            Ok(reply) => return Ok(reply),
+            Err(error) => error,
+        };
+        if let Some(moves) = ctx.needed.get().and_then(|ghost| request_move(ctx, who, ghost)) {
+            ctx.raw.set(who, Stored(moves));
+            return Ok(Refusal::from(error).body);
         }
-        self.log.route_failure(route.name, error, ctx.now());
-        Ok(result?)
+        self.log.route_failure(route.name, &error, ctx.now());
+        Err(error.into())
     }
 
     pub(super) fn call_command(&self, ctx: &mut Ctx<'_>, body: &[u8], operator: &str) -> Result<Bytes, Refusal> {

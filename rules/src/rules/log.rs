@@ -20,21 +20,19 @@ pub(crate) struct Log {
 impl Log {
     /// A handler that has no caller failed.
     pub(crate) fn failure(&self, handler: &'static str, error: &Error, now: Time) {
-        let hint =
-            if matches!(error, Error::Remote(_)) { "; outside a route, use `ctx.send` to change it" } else { "" };
-        if let Some(text) = self.write(handler, error, hint, now) {
+        if let Some(text) = self.write(handler, error, now) {
             self.unseen.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(text);
         }
     }
 
-    /// A route failed. A client can cause that with a bad request, which is not worth a warning.
+    /// A route failed. A malformed request is the client's mistake, and is not logged.
     pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
-        if matches!(error, Error::NotRegistered { .. } | Error::Limit { .. } | Error::NoComponent { .. }) {
-            self.write(route, error, "", now);
+        if !matches!(error, Error::Malformed(_)) {
+            self.write(route, error, now);
         }
     }
 
-    fn write(&self, handler: &'static str, error: &Error, hint: &str, now: Time) -> Option<String> {
+    fn write(&self, handler: &'static str, error: &Error, now: Time) -> Option<String> {
         if let Error::Refused(reason) = error {
             tracing::debug!(target: "marchland_rules", "{handler} refused: {reason}");
             return None;
@@ -44,6 +42,7 @@ impl Log {
             return None;
         }
         logged.insert(handler, now);
+        let hint = if matches!(error, Error::Remote(_)) { "; use `ctx.send` to change it" } else { "" };
         let text = format!("{handler} failed and was rolled back: {error}{hint}");
         tracing::warn!(target: "marchland_rules", "{text}");
         Some(text)

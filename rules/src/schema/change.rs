@@ -40,7 +40,7 @@ impl Shape {
 pub enum Incompatible {
     #[error("`{field}` was removed or renamed")]
     Removed { field: String },
-    #[error("`{field}` moved from number {from} to {to}; add new fields and variants at the end")]
+    #[error("`{field}` moved from number {from} to {to}; add new ones at the end, or use #[field(number = {from})]")]
     Moved { field: String, from: u32, to: u32 },
     #[error("`{field}` changed from {from} to {to}")]
     Retyped { field: String, from: String, to: String },

@@ -85,7 +85,9 @@ impl Types {
         for field in &definition.fields {
             let written = match object.get(&field.name).filter(|value| !value.is_null()) {
                 Some(value) => self.write_field(&field.ty, field.number, value, out),
-                None if field.is_required() => Err(JsonError::new(format!("missing; expected {}", field.ty))),
+                None if field.is_required() => {
+                    Err(JsonError::new(format!("missing; expected {}, because it is not an Option", field.ty)))
+                }
                 None => Ok(()),
             };
             written.map_err(|error| error.within(&field.name))?;

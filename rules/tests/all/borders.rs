@@ -36,6 +36,10 @@ fn game(app: &mut App) {
         let (first, second) = (ctx.remove::<Diary>(a)?, ctx.remove::<Diary>(b)?);
         ctx.insert(a, second.unwrap_or_default()).and(ctx.insert(b, first.unwrap_or_default()))
     });
+    app.route("lenient", |ctx, _, Pair { a, .. }| {
+        let length = ctx.get::<Diary>(a).map_or(999, |diary| diary.text.len() as u32);
+        Ok(Gold { gold: length })
+    });
     app.route("hand", |ctx, who, Pair { b, .. }| ctx.move_item(ctx.items(who)?[0].item, who, b));
     app.route("read", |ctx, _, Pair { a, .. }| Ok(Diary { text: ctx.get::<Diary>(a).or_refuse("none")?.text.clone() }));
 }
@@ -79,6 +83,13 @@ fn items_and_private_components_are_reached_across_a_border() {
     let (mut world, ada, bob) = neighbours();
     world.insert(bob, Diary { text: "secret".into() });
     assert_eq!(world.call(ada, "read", Pair { a: bob, b: bob }), Ok(Diary { text: "secret".into() }));
+}
+
+#[test]
+fn a_route_that_ignores_a_ghosts_error_still_gets_the_real_value() {
+    let (mut world, ada, bob) = neighbours();
+    world.insert(bob, Diary { text: "secret".into() });
+    assert_eq!(world.call(ada, "lenient", Pair { a: bob, b: bob }), Ok(Gold { gold: 6 }));
 }
 
 #[test]

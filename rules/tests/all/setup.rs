@@ -38,7 +38,8 @@ mod other {
 #[test]
 fn each_mistake_is_reported_with_its_names() {
     type Mistake = fn(&mut App) -> &mut App;
-    let cases: [(Mistake, &str); 13] = [
+    let cases: [(Mistake, &str); 14] = [
+        (|app| app.map(map(MAP.into())).map_object("Wells", |_| Ok(Sign::default())), "the map has spawn, wells"),
         (
             |app| app.plugin(shop).plugin(market),
             "`shop.buy` is registered twice, by all::setup::shop and by all::setup::market",

@@ -100,7 +100,8 @@ async fn follow(
     #[cfg(feature = "demo")]
     crate::generate::after_build(&program).await;
     if !server.replace(&program).await? {
-        println!("reload failed; the world is running the previous build");
+        let waiting = "waiting for changes. If a panic has halted a region, first fix only that handler";
+        println!("reload failed; {}", if server.runs() { "the world is running the previous build" } else { waiting });
     } else if let Some(saved_ms) = saved_ms {
         println!("reloaded {:.1} s after the change was saved; the build took {built:.1} s", since(saved_ms));
     }

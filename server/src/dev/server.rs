@@ -2,6 +2,7 @@
 //! and is there to go back to.
 
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -12,6 +13,7 @@ use tokio::time::{sleep, timeout};
 /// A world stops within this, or is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(40);
 const HELP_WITHIN: Duration = Duration::from_secs(10);
+const CHECK_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// The file with the name of the copy that ran the world last.
 const LAST: &str = "last-server";
@@ -39,8 +41,13 @@ impl Server {
         self.child.is_some()
     }
 
-    /// Has the world run by this program. Returns whether it does: if not, the program before it goes on.
+    /// Has the world run by this program. Returns whether it does; if not, the previous one runs if it can.
     pub(super) async fn replace(&mut self, program: &Path) -> anyhow::Result<bool> {
+        // An `App` reports mistakes in its setup before it reads its arguments, so the world need not stop for them.
+        let check = Command::new(program).arg("--version").stdout(Stdio::null()).kill_on_drop(true).status();
+        if matches!(timeout(CHECK_WITHIN, check).await, Ok(Ok(status)) if status.code() == Some(1)) {
+            return Ok(false);
+        }
         let name = if self.program == Some(self.data.join("server-1")) { "server-2" } else { "server-1" };
         let copy = self.data.join(name);
         // A file that is being run cannot be written to.
@@ -57,8 +64,7 @@ impl Server {
             return Ok(true);
         }
         let before = self.program.clone().context("the server failed to start")?;
-        ensure!(self.start(&before).await?, "both the new build and the previous build failed to start");
-        Ok(false)
+        self.start(&before).await.map(|_| false)
     }
 
     /// Returns whether the world runs: if not, the program has said why.
