@@ -80,7 +80,7 @@ impl RealmRig {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_speaks_for_the_worlds_of_its_certificate() {
     let rig = RealmRig::begun().await;
     let record = async |peer, world| {
@@ -112,7 +112,7 @@ async fn a_node_speaks_for_the_worlds_of_its_certificate() {
     rig.check().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_realm_is_told_at_a_cut_and_as_it_stands() {
     let rig = RealmRig::begun().await;
     let now = rig.service.inspect(CutNumber(0)).await;
@@ -170,7 +170,7 @@ async fn directory(issuer: Arc<Near>) -> (Arc<FakeGroup>, TestService) {
     (group, service)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_folder_gets_what_the_realm_issues_and_waits_while_it_is_away() {
     let rig = RealmRig::begun().await;
     let issuer = Arc::new(Near { realm: rig.service.clone(), away: Mutex::default(), asked: AtomicUsize::new(0) });

@@ -18,6 +18,7 @@ use marchland_router::{Accounts, Audited, DirectoryOptions, OrderError, SiteKeys
 use marchland_router_core::{KeySet, Name, TrustedIssuer};
 use marchland_types::{CharacterId, ReplicaId, Term, WorldId};
 
+/// The tests run on a paused clock, so a busy machine cannot miss these deadlines.
 fn quick() -> DirectoryOptions {
     DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }
 }
@@ -26,7 +27,7 @@ fn code(number: u32) -> Code {
     Code::from_u32(number).unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_sign_in_whose_answer_was_not_heard_takes_effect_once() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -58,7 +59,7 @@ async fn stored_before(rig: &Rig, account: &str, name: &str) {
     assert_eq!(rig.service.order(Body::SignIn(order)).await.unwrap().code, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_name_has_one_holder_however_it_is_typed() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -70,7 +71,7 @@ async fn one_name_has_one_holder_however_it_is_typed() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn names_of_before_keep_their_holder_in_every_spelling() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -97,7 +98,7 @@ async fn names_of_before_keep_their_holder_in_every_spelling() {
     assert_eq!(ask("anna", "c\u{600}d").await.0, Code::BadName);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_that_stays_unknown_is_unavailable_and_can_be_repeated() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -116,7 +117,7 @@ const SITE_TOKEN: &str = "eyJhbGciOiJFZERTQSIsImtpZCI6IjEifQ\
     .eyJpc3MiOiJzaXRlIiwic3ViIjoiYW5uYSIsImF1ZCI6ImF1cm9yYSIsImV4cCI6OTAwfQ\
     .6wTAnFrBLgrx0_AcHFbCB0QwwFNYgM7wCWsY0sJBvvHXuOPyHagnvnVzLqvrwQyRDvJhC_J65fdOhXvEuDmSDQ";
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn players_sign_in_at_a_site_and_with_the_worlds_own_tokens_while_these_count() {
     let site = TrustedIssuer::new("site".into(), vec!["aurora".into()]).unwrap();
     let edge = peer(9, &[PeerRole::Edge]);
@@ -141,7 +142,7 @@ async fn players_sign_in_at_a_site_and_with_the_worlds_own_tokens_while_these_co
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refusals_have_their_codes() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -181,7 +182,7 @@ async fn refusals_have_their_codes() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn followers_name_the_leader_and_answer_only_for_the_map() {
     let rig = Rig::begun(quick()).await;
     let edge = peer(9, &[PeerRole::Edge, PeerRole::Shard]);
@@ -206,7 +207,7 @@ async fn followers_name_the_leader_and_answer_only_for_the_map() {
     assert_eq!(rig.group.proposals.load(Ordering::Relaxed), proposals);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_registers_itself_and_nobody_else() {
     let rig = Rig::begun(quick()).await;
     let node = |node, folder: u8| {
@@ -240,7 +241,7 @@ async fn a_node_registers_itself_and_nobody_else() {
     assert_eq!(nodes.iter().map(|n| (n.node, n.incarnation)).collect::<Vec<_>>(), [(4, 2)]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn deliveries_are_committed_once_and_bounded() {
     let rig = Rig::begun(quick()).await;
     let shard = peer(2, &[PeerRole::Shard]);
@@ -264,7 +265,7 @@ async fn deliveries_are_committed_once_and_bounded() {
     assert_eq!(code(rig.service.deliver(&shard, elsewhere).await.code), Code::Forbidden);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_map_is_told_and_changed_by_the_leader_and_who_does_not_know_it_yet_is_counted() {
     let rig = Rig::begun(quick()).await;
     let change = async |map_epoch, map: &[Neighbour]| {
@@ -296,7 +297,7 @@ async fn the_map_is_told_and_changed_by_the_leader_and_who_does_not_know_it_yet_
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_cut_without_a_number_is_not_repeated() {
     let rig = Rig::begun(quick()).await;
     rig.group.then([Outcome::CommitUnheard]);
@@ -305,7 +306,7 @@ async fn a_cut_without_a_number_is_not_repeated() {
     assert!(rig.service.view().records().cut(1.into()).await.unwrap().is_some());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_cut_of_the_directory_names_those_who_must_be_somewhere() {
     let rig = Rig::begun(quick()).await;
     for n in 1..=3 {
@@ -332,7 +333,7 @@ async fn open_for_sign_ins(options: DirectoryOptions) -> Rig {
     rig
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn many_sign_ins_share_an_entry_and_keep_their_order() {
     let rig = open_for_sign_ins(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -348,7 +349,7 @@ async fn many_sign_ins_share_an_entry_and_keep_their_order() {
     assert_eq!(rig.group.proposals.load(Ordering::Relaxed) - before, 4);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn whoever_finds_the_queue_full_is_told_when_to_come_back() {
     let rig = open_for_sign_ins(DirectoryOptions { sign_ins_waiting: 2, ..quick() }).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -360,7 +361,7 @@ async fn whoever_finds_the_queue_full_is_told_when_to_come_back() {
     assert_eq!(code(sign_in("carl").await.code), Code::Ok);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn whoever_gives_up_in_the_queue_is_not_signed_in() {
     let rig = open_for_sign_ins(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
@@ -371,7 +372,7 @@ async fn whoever_gives_up_in_the_queue_is_not_signed_in() {
     assert_eq!(reply.answer.map(|answer| answer.character), Some(1), "nobody was before");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_sign_in_waits_for_room_towards_its_region() {
     let rig = open_for_sign_ins(DirectoryOptions { order_ms: 2_000, ..quick() }).await;
     let edge = peer(9, &[PeerRole::Edge]);

@@ -20,6 +20,7 @@ use marchland_storage::disk::SimDisk;
 use marchland_types::{CutNumber, GroupId, LogIndex, Position, Term, WorldId};
 use proptest::prelude::*;
 
+/// The tests run on a paused clock, so a busy machine cannot miss these deadlines.
 fn quick() -> DirectoryOptions {
     DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }
 }
@@ -48,7 +49,7 @@ async fn inspect(rig: &VaultRig, cut: u64) -> InspectReply {
     rig.vaults.inspect(vault(1), CutNumber(cut)).await.expect("it is here")
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn deliveries_reach_their_vault_once_and_from_shards_alone() {
     let rig = VaultRig::new(quick()).await;
     rig.group.then([Outcome::CommitUnheard, Outcome::Lose]);
@@ -88,7 +89,7 @@ impl Deliver for Taker {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn its_pump_delivers_and_an_acknowledgement_brings_the_receivers_cut() {
     let rig = VaultRig::new(quick()).await;
     deliver(&rig, vec![message(region(1), 1, 0, deposit(7, 2))]).await;
@@ -122,7 +123,7 @@ async fn its_pump_delivers_and_an_acknowledgement_brings_the_receivers_cut() {
     assert_eq!(way, [(region(2).0, 1, &[7][..], &[70][..])]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_cut_is_told_or_why_it_can_not_be() {
     let rig = VaultRig::new(quick()).await;
     for character in 1..=1200 {
@@ -159,7 +160,7 @@ async fn a_cut_is_told_or_why_it_can_not_be() {
     check_vault(records(rig.machine.store()).await).unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn seeds_are_repeated_without_effect() {
     let rig = VaultRig::new(quick()).await;
     let seed = |first| Body::Seed(VaultSeed { first, count: 1000, vaults: 1, record: Bytes::from_static(b"new") });
