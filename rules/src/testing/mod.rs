@@ -83,6 +83,13 @@ fn build(game: impl Plugin) -> Arc<Rules> {
     Arc::new(App::new("test").plugin(game).build().unwrap_or_else(|errors| panic!("{errors}")))
 }
 
+/// The corner of a grid, and the size of its cells.
+fn cell(rules: &Rules, columns: u32, rows: u32) -> ([f32; 2], [f32; 2]) {
+    let ground = rules.ground(&rules.parameters()).unwrap_or_else(|error| panic!("{error}"));
+    let [low, high] = ground.bounds().map(Vec2::from);
+    (low.into(), ((high - low) / Vec2::new(columns as f32, rows as f32)).into())
+}
+
 impl TestWorld {
     /// A new world with one region.
     pub fn new(game: impl Plugin) -> Self {
@@ -92,11 +99,8 @@ impl TestWorld {
     /// A new world that is cut into regions, like one started with `--grid`.
     pub fn with_grid(game: impl Plugin, columns: u32, rows: u32) -> Self {
         let rules = build(game);
-        let ground = rules.ground(&rules.parameters()).unwrap_or_else(|error| panic!("{error}"));
-        let [low, high] = ground.bounds().map(Vec2::from);
-        let size = (high - low) / Vec2::new(columns as f32, rows as f32);
-        let mut country =
-            Country::with_cells(rules.clone(), &rules.parameters(), [columns, rows], low.into(), size.into());
+        let (origin, size) = cell(&rules, columns, rows);
+        let mut country = Country::with_cells(rules.clone(), &rules.parameters(), [columns, rows], origin, size);
         country.add_replicas();
         let active_ms = country.now_ms();
         let mut world =
@@ -145,6 +149,13 @@ impl TestWorld {
         (1..=self.regions).for_each(|region| self.country.restore(region));
         self.country.leap(crate::time::millis(downtime));
         self.tick();
+    }
+
+    /// Moves the borders to another grid, as splits and merges do. It can have at most as many regions as the first.
+    pub fn redraw(&mut self, columns: u32, rows: u32) {
+        let (origin, size) = cell(&self.rules, columns, rows);
+        self.country.redraw([columns, rows], origin, size);
+        self.settle();
     }
 
     /// Upgrades the world to other rules.
@@ -315,7 +326,7 @@ impl TestWorld {
     /// Runs an admin command in every region, and returns each reply.
     pub fn command(&mut self, name: &str, arguments: Json) -> Result<Vec<Json>, Refused> {
         let body = json!({ "command": name, "arguments": arguments }).to_string();
-        (1..=self.regions).map(|region| Ok(reply(&self.order(region, body.clone())?))).collect()
+        (1..=self.country.map().len() as u32).map(|region| Ok(reply(&self.order(region, body.clone())?))).collect()
     }
 
     /// Runs an admin command on the online character with this name.

@@ -150,6 +150,18 @@ fn a_message_waits_for_a_character_that_has_just_left() {
 }
 
 #[test]
+fn a_waiting_message_survives_the_merge_of_the_region_that_holds_it() {
+    let (mut world, ada, bob) = neighbours();
+    world.leave(ada);
+    world.act(bob, "post", Gold { gold: 2 }).unwrap();
+    world.advance(SECOND);
+    world.redraw(1, 1);
+    world.join("Ada");
+    world.advance(SECOND);
+    assert_eq!((gold(&world, [ada, bob]), world.region_of(bob)), ([12, 8], Some(1)));
+}
+
+#[test]
 fn a_message_to_a_despawned_entity_returns() {
     let (mut world, ada, bob) = neighbours();
     world.place(bob, Vec2::new(300.0, 50.0));

@@ -91,6 +91,23 @@ fn a_map_object_is_spawned_once_in_the_world_and_a_new_one_by_the_upgrade() {
 }
 
 #[test]
+fn merges_and_splits_spawn_no_map_object_again() {
+    let game = |version| {
+        move |app: &mut App| {
+            app.plugin(wells(MAP.into())).version(version).component::<Sign>();
+            app.on_redrawn(|ctx| ctx.area().map_or(Ok(()), |[corner, _]| ctx.spawn(corner, Sign::default()).map(drop)));
+        }
+    };
+    let mut world = TestWorld::with_grid(game(1), 2, 2);
+    for (version, side, redrawn) in [(2, 1, 1), (3, 2, 5)] {
+        world.redraw(side, side);
+        world.upgrade(game(version)).unwrap();
+        world.advance(5 * SECOND);
+        assert_eq!((world.all::<Purse>().len(), world.all::<Sign>().len()), (6, redrawn));
+    }
+}
+
+#[test]
 fn the_content_hash_follows_what_replicas_must_agree_on() {
     let hash = |text: String| App::new("game").plugin(wells(text)).build().unwrap().content_hash();
     assert_eq!(hash(MAP.into()), hash(MAP.replace('\n', "\r\n")));

@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, Neighbour, RegionEntry, SessionInputs, Sleep,
-    StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry, stored_input,
+    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, MapChange, Neighbour, RegionEntry,
+    SessionInputs, Sleep, StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry,
+    stored_input,
 };
 use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
@@ -64,6 +65,19 @@ fn restored<G: Game>(region: &Region<G>) -> Region<G> {
     copy
 }
 
+fn cells(grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Vec<Neighbour> {
+    let [columns, rows] = grid;
+    let corner = |column: u32, row: u32| (origin[0] + column as f32 * size[0], origin[1] + row as f32 * size[1]);
+    let mut map = Vec::new();
+    for (row, column) in (0..rows).flat_map(|row| (0..columns).map(move |column| (row, column))) {
+        let region = RegionId(row * columns + column + 1);
+        let ((min_x, min_z), (max_x, max_z)) = (corner(column, row), corner(column + 1, row + 1));
+        let group = GroupId::region(WORLD, region).0;
+        map.push(Neighbour { region: region.0, group, min_x, min_z, max_x, max_z });
+    }
+    map
+}
+
 /// Whether a server tells one region about the other.
 fn are_neighbours(a: &Neighbour, b: &Neighbour) -> bool {
     let gap_x = (a.min_x - b.max_x).max(b.min_x - a.max_x).max(0.0);
@@ -103,15 +117,7 @@ impl<G: Game> Country<G> {
     /// # Panics
     /// When the game cannot make a region of them.
     pub fn with_cells(game: Arc<G>, parameters: &[u8], grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Self {
-        let [columns, rows] = grid;
-        let corner = |column: u32, row: u32| (origin[0] + column as f32 * size[0], origin[1] + row as f32 * size[1]);
-        let mut map = Vec::new();
-        for (row, column) in (0..rows).flat_map(|row| (0..columns).map(move |column| (row, column))) {
-            let region = RegionId(row * columns + column + 1);
-            let ((min_x, min_z), (max_x, max_z)) = (corner(column, row), corner(column + 1, row + 1));
-            let group = GroupId::region(WORLD, region).0;
-            map.push(Neighbour { region: region.0, group, min_x, min_z, max_x, max_z });
-        }
+        let (map, [columns, rows]) = (cells(grid, origin, size), grid);
         let mut country = Self {
             parts: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -228,6 +234,21 @@ impl<G: Game> Country<G> {
         part.told += 1;
         let from_group = GroupId::directory(WORLD).0;
         part.next.messages.push(ChannelMessage { from_group, seq: part.told, cut: 0, map_epoch: 1, body: Some(body) });
+    }
+
+    /// Moves the borders to a grid with at most as many cells as there are regions, and tells each region. The regions
+    /// that are left over become spare.
+    pub fn redraw(&mut self, grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) {
+        let former = std::mem::replace(&mut self.map, cells(grid, origin, size));
+        assert!(self.map.len() <= self.parts.len(), "the world has only {} regions", self.parts.len());
+        for number in 1..=self.parts.len() as u32 {
+            let areas = || self.map.iter().chain(&former).filter(|area| area.region == number);
+            let is_near =
+                |other: &&Neighbour| areas().next().is_none() || areas().any(|own| are_neighbours(own, other));
+            let map = self.map.iter().filter(is_near).copied().collect();
+            let map_epoch = self.region(number).world().map().0.0 + 1;
+            self.tell(number, channel_message::Body::MapChange(MapChange { map_epoch, map }));
+        }
     }
 
     /// Replaces the map of the whole world. A region uses it once it is told.
