@@ -8,10 +8,10 @@ struct Plain;
 
 #[derive(Component)]
 struct Fields {
-    scores: HashMap<String, u32>, //~ `HashMap<String, u32>` cannot be a field of a component or message
-    index: usize,                 //~ `usize` cannot be a field of a component or message
-    plain: Plain,                 //~ `Plain` cannot be a field of a component or message
-    grid: Vec<Vec<u8>>,           //~ `Vec<Vec<u8>>` cannot be a field of a component or message
+    scores: HashMap<u32, u32>, //~ `HashMap<u32, u32>` cannot be a field of a component or message
+    index: usize,              //~ `usize` cannot be a field of a component or message
+    plain: Plain,              //~ `Plain` cannot be a field of a component or message
+    grid: Vec<Vec<u8>>,        //~ `Vec<Vec<u8>>` cannot be a field of a component or message
 }
 
 #[derive(Component)]
