@@ -54,7 +54,7 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
     }
 
     let mut out = format!(
-        "# Generated from {}: change that instead of this file.\n# `{}` writes it anew.\n\
+        "# Generated from {}: change that instead of this file.\n# `{}` rewrites it.\n\
          # gdlint: disable=max-file-lines,max-public-methods,function-arguments-number\n\
          class_name {}\nextends RefCounted\n",
         namespace.path, script.command, script.class
@@ -99,7 +99,7 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
 #[must_use]
 pub fn codes(codes: &[CodeLine], command: &str) -> String {
     let mut out = format!(
-        "# Generated from proto/src/codes.rs: change that instead of this file.\n# `{command}` writes it anew.\n\
+        "# Generated from proto/src/codes.rs: change that instead of this file.\n# `{command}` rewrites it.\n\
          # gdlint: disable=max-line-length\nclass_name MarchlandCode\nextends RefCounted\n"
     );
     comment(&mut out, "", "Why the server refused something. [method meaning] says it in English.");

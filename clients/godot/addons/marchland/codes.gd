@@ -1,5 +1,5 @@
 # Generated from proto/src/codes.rs: change that instead of this file.
-# `cargo run -p marchland-codegen` writes it anew.
+# `cargo run -p marchland-codegen` rewrites it.
 # gdlint: disable=max-line-length
 class_name MarchlandCode
 extends RefCounted

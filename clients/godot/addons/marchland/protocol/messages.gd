@@ -1,5 +1,5 @@
 # Generated from proto/schema/client.proto: change that instead of this file.
-# `cargo run -p marchland-codegen` writes it anew.
+# `cargo run -p marchland-codegen` rewrites it.
 # gdlint: disable=max-file-lines,max-public-methods,function-arguments-number
 class_name MarchlandMessages
 extends RefCounted
