@@ -1,4 +1,4 @@
-//! Embeds the pages of the browser client: every script, style and page in `clients/web`, and nothing below it.
+//! Embeds the pages of the browser client: every script, style, image and page directly in `clients/web`.
 //!
 //! A list by hand would be one more place to forget; what a directory holds at build time is what the node serves.
 
@@ -18,6 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             Some("js") => "text/javascript; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
             Some("svg") => "image/svg+xml",
+            Some("png") => "image/png",
             _ => continue,
         };
         let name = path.file_name().and_then(|name| name.to_str()).ok_or("a page's name is not UTF-8")?.to_owned();
@@ -27,7 +28,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut code = String::from("&[\n");
     for (name, content_type, path) in &files {
         println!("cargo:rerun-if-changed={}", path.display());
-        writeln!(code, "    ({name:?}, {content_type:?}, include_str!({path:?})),")?;
+        writeln!(code, "    ({name:?}, {content_type:?}, include_bytes!({path:?})),")?;
     }
     code.push_str("]\n");
     let out = std::env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?;

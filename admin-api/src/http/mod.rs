@@ -9,6 +9,7 @@ mod api;
 mod caller;
 mod calls;
 mod pages;
+mod regions;
 mod serve;
 
 use std::sync::Arc;
@@ -65,6 +66,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .route("/dashboard/{file}", get(|Path(file): Path<String>| async move { pages::dashboard(&file) }))
         .route("/play", get(|| async { pages::play("play.html") }))
         .route("/play/", get(|| async { pages::play("play.html") }))
+        .route("/play/regions.json", get(regions::page))
         .route("/play/{file}", get(|Path(file): Path<String>| async move { pages::play(&file) }))
         .fallback(|| async { (StatusCode::NOT_FOUND, "no such page\n") })
         .layer(middleware::from_fn(bounded))

@@ -3,17 +3,17 @@
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 
-/// (name, content type, text)
-type Page = (&'static str, &'static str, &'static str);
+/// (name, content type, content)
+type Page = (&'static str, &'static str, &'static [u8]);
 
 const DASHBOARD: &[Page] = &[
-    ("dashboard.html", "text/html; charset=utf-8", include_str!("assets/dashboard.html")),
-    ("dashboard.js", "text/javascript; charset=utf-8", include_str!("assets/dashboard.js")),
-    ("dashboard.css", "text/css; charset=utf-8", include_str!("assets/dashboard.css")),
-    ("api.js", "text/javascript; charset=utf-8", include_str!("assets/api.js")),
-    ("map.js", "text/javascript; charset=utf-8", include_str!("assets/map.js")),
-    ("operations.js", "text/javascript; charset=utf-8", include_str!("assets/operations.js")),
-    ("openapi.json", "application/json", include_str!("assets/openapi.json")),
+    ("dashboard.html", "text/html; charset=utf-8", include_bytes!("assets/dashboard.html")),
+    ("dashboard.js", "text/javascript; charset=utf-8", include_bytes!("assets/dashboard.js")),
+    ("dashboard.css", "text/css; charset=utf-8", include_bytes!("assets/dashboard.css")),
+    ("api.js", "text/javascript; charset=utf-8", include_bytes!("assets/api.js")),
+    ("map.js", "text/javascript; charset=utf-8", include_bytes!("assets/map.js")),
+    ("operations.js", "text/javascript; charset=utf-8", include_bytes!("assets/operations.js")),
+    ("openapi.json", "application/json", include_bytes!("assets/openapi.json")),
 ];
 
 const PLAY: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
@@ -23,7 +23,7 @@ const HEALTH: &str = "{{health}}";
 
 /// The dashboard, with its first line.
 pub(super) fn dashboard_of(health: &str) -> Response {
-    let text = DASHBOARD[0].2.replacen(HEALTH, &escape(health), 1);
+    let text = String::from_utf8_lossy(DASHBOARD[0].2).replacen(HEALTH, &escape(health), 1);
     ([(header::CONTENT_TYPE, DASHBOARD[0].1), (header::CACHE_CONTROL, "no-store")], text).into_response()
 }
 
@@ -44,8 +44,8 @@ pub(super) fn play(name: &str) -> Response {
 fn find(pages: &[Page], name: &str) -> Response {
     match pages.iter().find(|(found, ..)| *found == name) {
         // Asked again every time: a node that was updated serves new files under old names.
-        Some((_, content_type, text)) => {
-            ([(header::CONTENT_TYPE, *content_type), (header::CACHE_CONTROL, "no-cache")], *text).into_response()
+        Some((_, content_type, content)) => {
+            ([(header::CONTENT_TYPE, *content_type), (header::CACHE_CONTROL, "no-cache")], *content).into_response()
         }
         None => (StatusCode::NOT_FOUND, "no such page\n").into_response(),
     }
@@ -57,16 +57,16 @@ mod tests {
 
     #[test]
     fn the_dashboard_has_one_place_for_its_first_line() {
-        assert_eq!(DASHBOARD[0].2.matches(HEALTH).count(), 1);
+        assert_eq!(str::from_utf8(DASHBOARD[0].2).unwrap().matches(HEALTH).count(), 1);
         assert_eq!(escape("<b> & co"), "&lt;b&gt; &amp; co");
     }
 
     #[test]
     fn the_browser_client_is_complete() {
-        let text = |name| PLAY.iter().find(|page| page.0 == name).map(|page| page.2);
+        let text = |name| PLAY.iter().find(|page| page.0 == name).map(|page| String::from_utf8_lossy(page.2));
         let page = text("play.html").expect("play.html");
         for (name, _, code) in PLAY.iter().filter(|page| page.1.starts_with("text/javascript")) {
-            for import in code
+            for import in String::from_utf8_lossy(code)
                 .lines()
                 .filter_map(|line| line.split_once("from './"))
                 .filter_map(|(_, rest)| rest.split('\'').next())

@@ -60,6 +60,7 @@ async fn every_page_answers() {
         ("/play", 200, "<title>Marchland</title>"),
         ("/play/codec.js", 200, "text/javascript"),
         ("/play/style.css", 200, "text/css"),
+        ("/play/sprites.png", 200, "image/png"),
         ("/play/map.json", 200, "side_m"),
         (
             "/play/token?name=Ada",
@@ -222,6 +223,7 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
         ("/play/token?name=", true),
         ("/play/map.json", true),
         ("/play/game.json", true),
+        ("/play/regions.json", true),
         ("/status.json", false),
         ("/play", false),
     ] {
@@ -230,6 +232,25 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
             let is_readable = answer.contains(&format!("access-control-allow-origin: {origin}\r\n"));
             assert_eq!(is_readable, is_for_games && is_named, "{path} for {origin}: {answer}");
         }
+    }
+}
+
+#[tokio::test]
+async fn the_play_page_of_another_node_reads_borders_and_owners() {
+    let members = vec![MemberPages { node: 2, http: "http://127.0.0.1:7202".into() }];
+    let (address, _stop, _) = start(Node { members, ..Node::new(3, &world()) }).await;
+    for (origin, is_member) in
+        [("http://127.0.0.1:7202", true), ("http://localhost:7202", true), ("http://localhost:7209", false)]
+    {
+        let (_, answer) = ask(&address, "GET", "/play/regions.json", &format!("origin: {origin}\r\n")).await;
+        assert_eq!(answer.contains(&format!("access-control-allow-origin: {origin}\r\n")), is_member, "{answer}");
+        let page: serde_json::Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+        assert_eq!((page["node"].as_u64(), page["uptime_ms"].as_u64()), (Some(3), Some(0)));
+        assert_eq!(page["members"], serde_json::json!([{ "node": 2, "http": "http://127.0.0.1:7202" }]));
+        assert_eq!(
+            page["regions"][1],
+            serde_json::json!({ "region": 2, "min_x": 100.0, "min_z": 0.0, "max_x": 200.0, "max_z": 100.0, "owner": 1 })
+        );
     }
 }
 

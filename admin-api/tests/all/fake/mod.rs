@@ -10,8 +10,8 @@ use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPage
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectCode,
-    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
-    SkipEntryReply, StatusReply, TakeCutReply,
+    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
@@ -378,7 +378,10 @@ impl AdminBackend for Node {
 
     /// Unlike a directory, it ignores keys: every order begins an operation.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
-        let all = &mut self.world.lock().unwrap().operations;
+        let World { operations: all, map, owner, .. } = &mut *self.world.lock().unwrap();
+        let region = |ground: &Neighbour| RegionLook { ground: Some(*ground), owner: *owner, ..RegionLook::default() };
+        let world = matches!(request.what, Some(What::Look(_)))
+            .then(|| WorldLook { regions: map.iter().map(region).collect(), ..WorldLook::default() });
         let operations = match request.what {
             Some(What::Order(order)) => {
                 all.push(Operation { id: all.len() as u64 + 1, order: Some(order), ..Operation::default() });
@@ -387,7 +390,7 @@ impl AdminBackend for Node {
             Some(What::List(_)) => all.iter().rev().cloned().collect(),
             _ => Vec::new(),
         };
-        Box::pin(async move { OperateReply { operations, ..OperateReply::default() } })
+        Box::pin(async move { OperateReply { operations, world, ..OperateReply::default() } })
     }
 
     fn tickets(&self) -> &Tickets {
