@@ -540,13 +540,14 @@ function write_client_ClientMessage(w, m) {
  * @property {client_Resume|undefined} resume
  * @property {string} client_name - free text for logs, at most 64 bytes
  * @property {boolean} can_wait - the client knows Waiting, and stays in the queue for as long as it takes
+ * @property {boolean} wants_walls - the client predicts movement, and wants Walls
  * @property {'sign_in'|'resume'|undefined} how - which is set
  */
 function new_client_Hello() {
-  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, how: undefined };
+  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, wants_walls: false, how: undefined };
 }
 
-const known_client_Hello = new Set([1, 2, 3, 4, 5]);
+const known_client_Hello = new Set([1, 2, 3, 4, 5, 6]);
 
 function read_client_Hello(r, m) {
   while (r.pos < r.limit) {
@@ -576,6 +577,9 @@ function read_client_Hello(r, m) {
         break;
       case 40:
         m.can_wait = r.bool();
+        break;
+      case 48:
+        m.wants_walls = r.bool();
         break;
       default:
         r.skip(tag, known_client_Hello);
@@ -609,6 +613,10 @@ function write_client_Hello(w, m) {
   if (m.can_wait) {
     w.tag(40);
     w.bool(m.can_wait);
+  }
+  if (m.wants_walls) {
+    w.tag(48);
+    w.bool(m.wants_walls);
   }
 }
 
@@ -989,13 +997,14 @@ function write_client_Goodbye(w, m) {
  * @property {client_Pong|undefined} pong
  * @property {client_Refused|undefined} refused
  * @property {client_Waiting|undefined} waiting - to clients that can
- * @property {'welcome'|'frame'|'pong'|'refused'|'waiting'|undefined} body - which is set
+ * @property {client_Walls|undefined} walls - to clients that asked
+ * @property {'welcome'|'frame'|'pong'|'refused'|'waiting'|'walls'|undefined} body - which is set
  */
 function new_client_ServerMessage() {
-  return { welcome: undefined, frame: undefined, pong: undefined, refused: undefined, waiting: undefined, body: undefined };
+  return { welcome: undefined, frame: undefined, pong: undefined, refused: undefined, waiting: undefined, walls: undefined, body: undefined };
 }
 
-const known_client_ServerMessage = new Set([1, 2, 3, 4, 5]);
+const known_client_ServerMessage = new Set([1, 2, 3, 4, 5, 6]);
 
 function read_client_ServerMessage(r, m) {
   while (r.pos < r.limit) {
@@ -1005,7 +1014,7 @@ function read_client_ServerMessage(r, m) {
         {
           const outer = r.enter();
           const value = read_client_Welcome(r, m.welcome ?? new_client_Welcome());
-          m.frame = m.pong = m.refused = m.waiting = undefined; m.body = 'welcome'; m.welcome = value;
+          m.frame = m.pong = m.refused = m.waiting = m.walls = undefined; m.body = 'welcome'; m.welcome = value;
           r.leave(outer);
         }
         break;
@@ -1013,7 +1022,7 @@ function read_client_ServerMessage(r, m) {
         {
           const outer = r.enter();
           const value = read_client_Frame(r, m.frame ?? new_client_Frame());
-          m.welcome = m.pong = m.refused = m.waiting = undefined; m.body = 'frame'; m.frame = value;
+          m.welcome = m.pong = m.refused = m.waiting = m.walls = undefined; m.body = 'frame'; m.frame = value;
           r.leave(outer);
         }
         break;
@@ -1021,7 +1030,7 @@ function read_client_ServerMessage(r, m) {
         {
           const outer = r.enter();
           const value = read_client_Pong(r, m.pong ?? new_client_Pong());
-          m.welcome = m.frame = m.refused = m.waiting = undefined; m.body = 'pong'; m.pong = value;
+          m.welcome = m.frame = m.refused = m.waiting = m.walls = undefined; m.body = 'pong'; m.pong = value;
           r.leave(outer);
         }
         break;
@@ -1029,7 +1038,7 @@ function read_client_ServerMessage(r, m) {
         {
           const outer = r.enter();
           const value = read_client_Refused(r, m.refused ?? new_client_Refused());
-          m.welcome = m.frame = m.pong = m.waiting = undefined; m.body = 'refused'; m.refused = value;
+          m.welcome = m.frame = m.pong = m.waiting = m.walls = undefined; m.body = 'refused'; m.refused = value;
           r.leave(outer);
         }
         break;
@@ -1037,7 +1046,15 @@ function read_client_ServerMessage(r, m) {
         {
           const outer = r.enter();
           const value = read_client_Waiting(r, m.waiting ?? new_client_Waiting());
-          m.welcome = m.frame = m.pong = m.refused = undefined; m.body = 'waiting'; m.waiting = value;
+          m.welcome = m.frame = m.pong = m.refused = m.walls = undefined; m.body = 'waiting'; m.waiting = value;
+          r.leave(outer);
+        }
+        break;
+      case 50:
+        {
+          const outer = r.enter();
+          const value = read_client_Walls(r, m.walls ?? new_client_Walls());
+          m.welcome = m.frame = m.pong = m.refused = m.waiting = undefined; m.body = 'walls'; m.walls = value;
           r.leave(outer);
         }
         break;
@@ -1049,7 +1066,7 @@ function read_client_ServerMessage(r, m) {
 }
 
 function write_client_ServerMessage(w, m) {
-  atMostOne('marchland.client.v1.ServerMessage.body', m.welcome, m.frame, m.pong, m.refused, m.waiting);
+  atMostOne('marchland.client.v1.ServerMessage.body', m.welcome, m.frame, m.pong, m.refused, m.waiting, m.walls);
   if (m.welcome !== undefined) {
     w.tag(10);
     const start = w.begin();
@@ -1078,6 +1095,12 @@ function write_client_ServerMessage(w, m) {
     w.tag(42);
     const start = w.begin();
     write_client_Waiting(w, m.waiting);
+    w.end(start);
+  }
+  if (m.walls !== undefined) {
+    w.tag(50);
+    const start = w.begin();
+    write_client_Walls(w, m.walls);
     w.end(start);
   }
 }
@@ -1119,6 +1142,86 @@ function write_client_Waiting(w, m) {
   if (m.wait_ms !== undefined && m.wait_ms !== 0) {
     w.tag(16);
     w.uint32(m.wait_ms);
+  }
+}
+
+/**
+ * The tiles that block movement. Sent before Welcome, and again when an upgrade changes the world's content.
+ * @typedef {object} client_Walls
+ * @property {number|bigint} content_hash - the content that they belong to
+ * @property {number} width - tiles of one copy of the map, eastward; 0 if this edge cannot describe the walls
+ * @property {number} height - southward
+ * @property {number} tile_m
+ * @property {number} columns - copies of the map, eastward
+ * @property {number} rows - southward
+ * @property {Uint8Array} solid - zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
+ */
+function new_client_Walls() {
+  return { content_hash: 0, width: 0, height: 0, tile_m: 0, columns: 0, rows: 0, solid: new Uint8Array(0) };
+}
+
+const known_client_Walls = new Set([1, 2, 3, 4, 5, 6, 7]);
+
+function read_client_Walls(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 9:
+        m.content_hash = r.fixed64();
+        break;
+      case 16:
+        m.width = r.uint32();
+        break;
+      case 24:
+        m.height = r.uint32();
+        break;
+      case 37:
+        m.tile_m = r.float();
+        break;
+      case 40:
+        m.columns = r.uint32();
+        break;
+      case 48:
+        m.rows = r.uint32();
+        break;
+      case 58:
+        m.solid = r.bytes_();
+        break;
+      default:
+        r.skip(tag, known_client_Walls);
+    }
+  }
+  return m;
+}
+
+function write_client_Walls(w, m) {
+  if (m.content_hash !== undefined && m.content_hash !== 0 && m.content_hash !== 0n) {
+    w.tag(9);
+    w.fixed64(m.content_hash);
+  }
+  if (m.width !== undefined && m.width !== 0) {
+    w.tag(16);
+    w.uint32(m.width);
+  }
+  if (m.height !== undefined && m.height !== 0) {
+    w.tag(24);
+    w.uint32(m.height);
+  }
+  if (m.tile_m !== undefined && m.tile_m !== 0) {
+    w.tag(37);
+    w.float(m.tile_m);
+  }
+  if (m.columns !== undefined && m.columns !== 0) {
+    w.tag(40);
+    w.uint32(m.columns);
+  }
+  if (m.rows !== undefined && m.rows !== 0) {
+    w.tag(48);
+    w.uint32(m.rows);
+  }
+  if (m.solid !== undefined && m.solid.length !== 0) {
+    w.tag(58);
+    w.bytes_(m.solid);
   }
 }
 
@@ -1905,6 +2008,7 @@ export const client = Object.freeze({
   Goodbye: codec(new_client_Goodbye, read_client_Goodbye, write_client_Goodbye),
   ServerMessage: codec(new_client_ServerMessage, read_client_ServerMessage, write_client_ServerMessage),
   Waiting: codec(new_client_Waiting, read_client_Waiting, write_client_Waiting),
+  Walls: codec(new_client_Walls, read_client_Walls, write_client_Walls),
   Welcome: codec(new_client_Welcome, read_client_Welcome, write_client_Welcome),
   Frame: codec(new_client_Frame, read_client_Frame, write_client_Frame),
   SelfState: codec(new_client_SelfState, read_client_SelfState, write_client_SelfState),
@@ -2197,14 +2301,15 @@ function write_frontier_Item(w, m) {
 /**
  * What an entity looks like.
  * @typedef {object} frontier_Look
- * @property {number} variant
+ * @property {number} variant - A colour; for ore and items, the kind of item: 0 to 3 are ores, 4 berries, 5 mushrooms, 6 firewood.
  * @property {number} left - of an ore node: how often it can be gathered from
+ * @property {number} form
  */
 function new_frontier_Look() {
-  return { variant: 0, left: 0 };
+  return { variant: 0, left: 0, form: 0 };
 }
 
-const known_frontier_Look = new Set([1, 2]);
+const known_frontier_Look = new Set([1, 2, 3]);
 
 function read_frontier_Look(r, m) {
   while (r.pos < r.limit) {
@@ -2215,6 +2320,9 @@ function read_frontier_Look(r, m) {
         break;
       case 16:
         m.left = r.uint32();
+        break;
+      case 24:
+        m.form = r.int32();
         break;
       default:
         r.skip(tag, known_frontier_Look);
@@ -2231,6 +2339,10 @@ function write_frontier_Look(w, m) {
   if (m.left !== undefined && m.left !== 0) {
     w.tag(16);
     w.uint32(m.left);
+  }
+  if (m.form !== undefined && m.form !== 0) {
+    w.tag(24);
+    w.int32(m.form);
   }
 }
 

@@ -20,7 +20,7 @@ use marchland_proto::client::{ServerMessage, server_message::Body};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{Transport, Tune};
 use marchland_types::GroupId;
-use marchland_types::limits::{HELLO_MAX_BYTES, RESUME_SECRET_BYTES, SERVER_MESSAGE_MAX_BYTES};
+use marchland_types::limits::{HELLO_MAX_BYTES, RESUME_SECRET_BYTES, SERVER_MESSAGE_MAX_BYTES, WALLS_MAX_BYTES};
 use marchland_types::seam::{Clock, Entropy};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -38,8 +38,8 @@ use crate::worker::Worker;
 
 /// Allocated for every connection. The default of the library, 128 KiB, is a quarter of an edge's work and most of its memory.
 const READ_BUFFER_BYTES: usize = 4 * 1024;
-/// Room for the largest message and its header.
-const WRITE_BUFFER_MAX_BYTES: usize = SERVER_MESSAGE_MAX_BYTES + 1024;
+/// Room for the largest message and for the walls, which do not wait until the socket is writable.
+const WRITE_BUFFER_MAX_BYTES: usize = SERVER_MESSAGE_MAX_BYTES + WALLS_MAX_BYTES + 2048;
 
 /// A connection, shared by its reader and the loop that flushes frames.
 pub(crate) type ConnRef<S> = Rc<RefCell<Conn<S>>>;

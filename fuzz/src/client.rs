@@ -23,7 +23,13 @@ fn message(body: Body) -> Vec<u8> {
 }
 
 pub(crate) fn hello(how: How) -> Vec<u8> {
-    message(Body::Hello(Hello { protocol_version: 1, how: Some(how), client_name: "fuzz".into(), can_wait: true }))
+    message(Body::Hello(Hello {
+        protocol_version: 1,
+        how: Some(how),
+        client_name: "fuzz".into(),
+        can_wait: true,
+        wants_walls: true,
+    }))
 }
 
 pub(crate) fn sign_in() -> Vec<u8> {

@@ -87,6 +87,7 @@ impl<S: Seams> Node<S> {
         // First of all: new nodes ask this one who they are before it knows who it is, and operators ask what it waits for.
         let stop_server = start.serve_port().await?;
         let (mut raft, mut storage) = (None, None);
+        let walls = served.game.walls(&served.parameters);
         if settings.shard {
             let storage = storage.insert(start.open_storage().await?);
             let incarnation = start.learn_incarnation(storage).await?;
@@ -94,7 +95,7 @@ impl<S: Seams> Node<S> {
             start.open_groups(storage, raft, served).await?;
             start.start_upkeep(storage, raft);
         }
-        let (edge, edge_end) = start.start_edge().await?.unzip();
+        let (edge, edge_end) = start.start_edge(walls).await?.unzip();
         source.waits(None);
         let Start { tasks, watchers, fatal, stopping, .. } = start;
         let parts = Mutex::new(Some(Parts { tasks, watchers, stop_server, edge_end, storage }));

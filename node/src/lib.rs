@@ -54,6 +54,7 @@ mod site_keys;
 mod sleepers;
 mod spread;
 mod start;
+mod walls;
 
 pub use admin::{Metrics, NodeAdmin, Pages};
 pub use assembly::Node;

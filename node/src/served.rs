@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_maps::TiledMap;
+use marchland_proto::client::Walls;
 use marchland_proto::storage::Genesis;
 use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::{DecodeError, Game, Ground, Region, character_template};
@@ -64,6 +65,10 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// # Errors
     /// What the parameters lack, for a person to read.
     fn bounds(&self, parameters: &[u8]) -> Result<[[f32; 2]; 2], String>;
+    /// The walls that clients predict movement against; empty if the parameters are not the game's.
+    fn walls(&self, _parameters: &[u8]) -> Walls {
+        Walls::default()
+    }
     /// See [`character_template`].
     ///
     /// # Errors
@@ -95,6 +100,11 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn bounds(&self, parameters: &[u8]) -> Result<[[f32; 2]; 2], String> {
         self.0.ground(parameters).map(|ground| ground.bounds()).map_err(|bad| bad.to_string())
+    }
+
+    fn walls(&self, parameters: &[u8]) -> Walls {
+        let walls = self.0.ground(parameters).map(|ground| crate::walls::of(&ground)).unwrap_or_default();
+        Walls { content_hash: self.0.content_hash(), ..walls }
     }
 
     fn template(&self, genesis: &Genesis) -> Result<Bytes, String> {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use marchland_admin::{AdminService, add_standard_services};
-use marchland_edge::{Edge, EdgeOptions};
+use marchland_edge::{Edge, EdgeOptions, SessionConfig};
+use marchland_proto::client::Walls;
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot};
@@ -286,7 +287,7 @@ impl<'a, S: Seams> Start<'a, S> {
     }
 
     /// Returns the edge and its end, if this node serves players.
-    pub(super) async fn start_edge(&mut self) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+    pub(super) async fn start_edge(&mut self, walls: Walls) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
         let Self { seams, settings, ref security, source, .. } = *self;
         let Some(listen) = &settings.listen_ws else { return Ok(None) };
         let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
@@ -297,6 +298,7 @@ impl<'a, S: Seams> Start<'a, S> {
             interest: settings.interest,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
+            session: SessionConfig { walls, ..SessionConfig::of_world(&settings.world_name) },
             ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
         };
         let (edge, workers) =

@@ -31,6 +31,9 @@ pub struct Hello {
     /// the client knows Waiting, and stays in the queue for as long as it takes
     #[prost(bool, tag = "5")]
     pub can_wait: bool,
+    /// the client predicts movement, and wants Walls
+    #[prost(bool, tag = "6")]
+    pub wants_walls: bool,
     #[prost(oneof = "hello::How", tags = "2, 3")]
     pub how: ::core::option::Option<hello::How>,
 }
@@ -135,7 +138,7 @@ pub struct Ping {
 pub struct Goodbye {}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ServerMessage {
-    #[prost(oneof = "server_message::Body", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "server_message::Body", tags = "1, 2, 3, 4, 5, 6")]
     pub body: ::core::option::Option<server_message::Body>,
 }
 /// Nested message and enum types in `ServerMessage`.
@@ -153,6 +156,9 @@ pub mod server_message {
         /// to clients that can
         #[prost(message, tag = "5")]
         Waiting(super::Waiting),
+        /// to clients that asked
+        #[prost(message, tag = "6")]
+        Walls(super::Walls),
     }
 }
 /// Many sign in at once: this one is in the queue. Comes about every second until Welcome.
@@ -164,6 +170,30 @@ pub struct Waiting {
     /// about so long until its turn
     #[prost(uint32, tag = "2")]
     pub wait_ms: u32,
+}
+/// The tiles that block movement. Sent before Welcome, and again when an upgrade changes the world's content.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Walls {
+    /// the content that they belong to
+    #[prost(fixed64, tag = "1")]
+    pub content_hash: u64,
+    /// tiles of one copy of the map, eastward; 0 if this edge cannot describe the walls
+    #[prost(uint32, tag = "2")]
+    pub width: u32,
+    /// southward
+    #[prost(uint32, tag = "3")]
+    pub height: u32,
+    #[prost(float, tag = "4")]
+    pub tile_m: f32,
+    /// copies of the map, eastward
+    #[prost(uint32, tag = "5")]
+    pub columns: u32,
+    /// southward
+    #[prost(uint32, tag = "6")]
+    pub rows: u32,
+    /// zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
+    #[prost(bytes = "bytes", tag = "7")]
+    pub solid: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Welcome {

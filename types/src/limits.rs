@@ -49,6 +49,9 @@ pub const LOOK_MAX_BYTES: usize = 1024;
 pub const CHARACTERS_PER_ACCOUNT_MAX: usize = 32;
 /// Largest WebSocket message that a client is sent: a reply that goes alone, everything in view, and what happens near.
 pub const SERVER_MESSAGE_MAX_BYTES: usize = 160 * 1024;
+/// Largest compressed wall bitmap that a client is sent. With larger walls, clients play without predicting them.
+pub const WALLS_MAX_BYTES: usize = 128 * 1024;
+const _: () = assert!(WALLS_MAX_BYTES + 1024 <= SERVER_MESSAGE_MAX_BYTES);
 /// Longest free text with which a client names itself in `Hello`, in bytes.
 pub const CLIENT_NAME_MAX_BYTES: usize = 64;
 /// Most movement time that one input may cover, and the most that a character may have saved up, in milliseconds.

@@ -20,11 +20,12 @@ mod key;
 mod pace;
 mod region;
 mod transit;
+mod walls;
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::client::{ClientMessage, client_message::Body};
+use marchland_proto::client::{ClientMessage, Walls, client_message::Body};
 use marchland_proto::cluster::SessionMoved;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{AttachOrder, DetachOrder};
@@ -45,6 +46,7 @@ pub use join::{Located, SignInRefused, Whereabouts};
 pub use key::SessionKey;
 use pace::Pace;
 use transit::Transit;
+use walls::WallsSent;
 
 /// Version of the client protocol that is spoken here.
 pub const PROTOCOL_VERSION: u32 = 1;
@@ -70,6 +72,8 @@ pub struct SessionConfig {
     pub idle_timeout: Duration,
     /// Actions of a client that go on to the region in a second; more wait.
     pub actions_per_s: u32,
+    /// The walls of this build's content. During an upgrade the world may have other content.
+    pub walls: Walls,
 }
 
 impl SessionConfig {
@@ -84,6 +88,7 @@ impl SessionConfig {
             join_deadline: Duration::from_millis(JOIN_DEADLINE_MS),
             idle_timeout: Duration::from_millis(IDLE_TIMEOUT_MS),
             actions_per_s: ACTIONS_PER_S,
+            walls: Walls::default(),
         }
     }
 }
@@ -135,6 +140,7 @@ pub struct Session {
     messages: TokenBucket,
     pings: TokenBucket,
     actions: TokenBucket,
+    walls: WallsSent,
 }
 
 impl Session {
@@ -150,6 +156,7 @@ impl Session {
             messages: TokenBucket::new(now, CLIENT_MESSAGES_PER_S, CLIENT_MESSAGES_BURST),
             pings: TokenBucket::new(now, PINGS_PER_S, PINGS_BURST),
             actions: TokenBucket::new(now, config.actions_per_s, config.actions_per_s.saturating_mul(ACTIONS_BURST_S)),
+            walls: WallsSent::Unwanted,
         }
     }
 

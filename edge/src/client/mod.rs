@@ -192,8 +192,13 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
                 last_reply_seq: key.last_reply_seq,
             }),
         };
-        let hello =
-            Hello { protocol_version: 1, how: Some(how), client_name: options.client_name.clone(), can_wait: true };
+        let hello = Hello {
+            protocol_version: 1,
+            how: Some(how),
+            client_name: options.client_name.clone(),
+            can_wait: true,
+            wants_walls: false,
+        };
         client.send(Body::Hello(hello)).await?;
         client.welcome = client.wait_for_welcome().await?;
         client.next_seq = client.welcome.next_seq;

@@ -161,6 +161,12 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     self.follow(&mut self.state.borrow_mut(), home, conn);
                 }
             }
+            Effect::Walls(walls) => {
+                let conn_mut = &mut *conn.borrow_mut();
+                if conn_mut.send_message(Body::Walls(walls)).is_err() {
+                    conn_mut.session.handle_socket_lost(more);
+                }
+            }
             Effect::Waiting(waiting) => {
                 let conn_mut = &mut *conn.borrow_mut();
                 // One that does not go now is old when it could.

@@ -54,6 +54,10 @@ impl Ground for AnyGround {
     fn bounds(&self) -> [[f32; 2]; 2] {
         self.0.bounds()
     }
+
+    fn tiles(&self) -> Option<&marchland_region_core::TileGround> {
+        self.0.tiles()
+    }
 }
 
 pub(crate) struct Wrapper<G>(pub(crate) G);

@@ -63,9 +63,13 @@ var position_3d: Vector3:
 	get:
 		var on_ground := position
 		return Vector3(on_ground.x, _height * units_per_metre, on_ground.y)
-## The game's own rule of walking, so that nobody is shown inside a wall: [code]func(from: Vector2,
-## way: Vector2) -> Vector2[/code], in metres. It must do what the server's rules do. Without one,
-## nothing stands in the way until the world says so.
+## The server's walls. They are known before [signal entered], and movement is predicted against
+## them.
+var walls: MarchlandWalls:
+	get:
+		return _walker.prediction.walls
+## Replaces [member walls] in prediction, for a game whose server has its own rule of walking:
+## [code]func(from: Vector2, way: Vector2) -> Vector2[/code], in metres.
 var movement: Callable:
 	get:
 		return _walker.prediction.movement
@@ -105,6 +109,7 @@ func _init() -> void:
 	_session.resumed.connect(_on_resumed)
 	_session.lost.connect(_on_lost)
 	_session.ended.connect(_on_ended)
+	_session.walls_received.connect(walls.take)
 	_session.frame_received.connect(_on_frame)
 	_session.event_received.connect(own.take_event)
 	_session.event_received.connect(event.emit)
@@ -207,6 +212,7 @@ func _on_began(told: MarchlandMessages.WelcomeMessage) -> void:
 	world.clear()
 	_walker.prediction.clear()
 	_walker.prediction.speed = told.max_speed
+	walls.forget_unless_of(told.content_hash)
 	_restored()
 
 

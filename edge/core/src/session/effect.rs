@@ -1,6 +1,6 @@
 //! What a session asks of the edge's shell.
 
-use marchland_proto::client::{Waiting, Welcome};
+use marchland_proto::client::{Waiting, Walls, Welcome};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{AttachOrder, DetachOrder, SessionInputs};
 use marchland_types::{CharacterId, GroupId};
@@ -62,6 +62,8 @@ pub enum Effect {
     },
     /// To the client, first of all: it plays now, and frames may follow.
     Welcome(Box<Welcome>),
+    /// To the client, before `Welcome` or at any time after it: the walls to predict movement against.
+    Walls(Walls),
     /// To the client: how long it takes until its turn.
     Waiting(Waiting),
     /// To the client: the answer to a ping, with the edge's clock.

@@ -12,6 +12,7 @@ use marchland_types::{AttachNumber, CharacterId, GroupId, RegionId, SecretTag, S
 
 use super::commands::Unacked;
 use super::pace::Pace;
+use super::walls::WallsSent;
 use super::{
     Effect, PROTOCOL_VERSION, Playing, Refusal, Session, SessionConfig, SessionKey, State, is_region, refusal_of,
 };
@@ -202,6 +203,7 @@ impl Session {
         match joining {
             Ok(joining) => {
                 let joining = Joining { can_wait: hello.can_wait, ..joining };
+                self.walls = if hello.wants_walls { WallsSent::NotYet } else { WallsSent::Unwanted };
                 self.state = State::Joining { joining, until: now + config.join_deadline };
             }
             Err(refusal) => self.refuse(refusal, out),
@@ -407,6 +409,7 @@ impl Session {
         };
         self.state = State::Playing(playing);
         self.heard_at = now;
+        self.walls.update(answer.content_hash, &config.walls, out);
         out.push(Effect::Welcome(Box::new(welcome)));
     }
 }

@@ -16,6 +16,7 @@ use crate::secret_hash;
 
 mod actions;
 mod moving;
+mod walls;
 
 const SECRET: [u8; 32] = [7; 32];
 
@@ -36,7 +37,7 @@ fn bytes(body: client_message::Body) -> Bytes {
 }
 
 fn hello(how: How) -> Bytes {
-    bytes(Body::Hello(Hello { protocol_version: 1, how: Some(how), client_name: "test".into(), can_wait: false }))
+    bytes(Body::Hello(Hello { protocol_version: 1, how: Some(how), client_name: "test".into(), ..Hello::default() }))
 }
 
 fn sign_in(name: &str) -> Bytes {

@@ -38,4 +38,9 @@ pub trait Ground: Send + Sync + 'static {
 
     /// The rectangle that holds the ground: its least and greatest (east, south), in metres.
     fn bounds(&self) -> [[f32; 2]; 2];
+
+    /// The tiles that [`Ground::walk`] collides with, if it uses any. Clients receive them to predict movement.
+    fn tiles(&self) -> Option<&TileGround> {
+        None
+    }
 }

@@ -185,6 +185,10 @@ impl Ground for TileGround {
         let [wide, deep] = self.whole();
         [[0.0, 0.0], [wide as f32 * self.tile_m, deep as f32 * self.tile_m]]
     }
+
+    fn tiles(&self) -> Option<&TileGround> {
+        Some(self)
+    }
 }
 
 #[cfg(test)]

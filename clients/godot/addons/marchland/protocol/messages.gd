@@ -96,6 +96,8 @@ class HelloMessage:
 	var client_name := ""
 	## the client knows Waiting, and stays in the queue for as long as it takes
 	var can_wait := false
+	## the client predicts movement, and wants Walls
+	var wants_walls := false
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> HelloMessage:
@@ -122,6 +124,9 @@ class HelloMessage:
 		if can_wait:
 			writer.write_uint64(40)
 			writer.write_bool(can_wait)
+		if wants_walls:
+			writer.write_uint64(48)
+			writer.write_bool(wants_walls)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -148,8 +153,10 @@ class HelloMessage:
 				client_name = reader.read_string()
 			elif key == 40:
 				can_wait = reader.read_bool()
+			elif key == 48:
+				wants_walls = reader.read_bool()
 			else:
-				reader.skip(key, key >> 3 <= 5)
+				reader.skip(key, key >> 3 <= 6)
 
 
 class SignInMessage:
@@ -494,6 +501,8 @@ class ServerMessage:
 	var refused: RefusedMessage
 	## to clients that can
 	var waiting: WaitingMessage
+	## to clients that asked
+	var walls: WallsMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> ServerMessage:
@@ -520,6 +529,9 @@ class ServerMessage:
 		if waiting != null:
 			writer.write_uint64(42)
 			writer.write_bytes(waiting.encode())
+		if walls != null:
+			writer.write_uint64(50)
+			writer.write_bytes(walls.encode())
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -536,6 +548,7 @@ class ServerMessage:
 				pong = null
 				refused = null
 				waiting = null
+				walls = null
 			elif key == 18:
 				var outer := reader.enter()
 				if frame == null:
@@ -546,6 +559,7 @@ class ServerMessage:
 				pong = null
 				refused = null
 				waiting = null
+				walls = null
 			elif key == 26:
 				var outer := reader.enter()
 				if pong == null:
@@ -556,6 +570,7 @@ class ServerMessage:
 				frame = null
 				refused = null
 				waiting = null
+				walls = null
 			elif key == 34:
 				var outer := reader.enter()
 				if refused == null:
@@ -566,6 +581,7 @@ class ServerMessage:
 				frame = null
 				pong = null
 				waiting = null
+				walls = null
 			elif key == 42:
 				var outer := reader.enter()
 				if waiting == null:
@@ -576,8 +592,20 @@ class ServerMessage:
 				frame = null
 				pong = null
 				refused = null
+				walls = null
+			elif key == 50:
+				var outer := reader.enter()
+				if walls == null:
+					walls = WallsMessage.new()
+				walls.merge_from(reader)
+				reader.leave(outer)
+				welcome = null
+				frame = null
+				pong = null
+				refused = null
+				waiting = null
 			else:
-				reader.skip(key, key >> 3 <= 5)
+				reader.skip(key, key >> 3 <= 6)
 
 
 ## Many sign in at once: this one is in the queue. Comes about every second until Welcome.
@@ -616,6 +644,79 @@ class WaitingMessage:
 				wait_ms = reader.read_uint32()
 			else:
 				reader.skip(key, key >> 3 <= 2)
+
+
+## The tiles that block movement. Sent before Welcome, and again when an upgrade changes the
+## world's content.
+class WallsMessage:
+	extends RefCounted
+	## the content that they belong to
+	var content_hash := 0
+	## tiles of one copy of the map, eastward; 0 if this edge cannot describe the walls
+	var width := 0
+	## southward
+	var height := 0
+	var tile_m := 0.0
+	## copies of the map, eastward
+	var columns := 0
+	## southward
+	var rows := 0
+	## zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
+	var solid := PackedByteArray()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> WallsMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := WallsMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if content_hash != 0:
+			writer.write_uint64(9)
+			writer.write_fixed64(content_hash)
+		if width != 0:
+			writer.write_uint64(16)
+			writer.write_uint32(width)
+		if height != 0:
+			writer.write_uint64(24)
+			writer.write_uint32(height)
+		if tile_m != 0.0:
+			writer.write_uint64(37)
+			writer.write_float(tile_m)
+		if columns != 0:
+			writer.write_uint64(40)
+			writer.write_uint32(columns)
+		if rows != 0:
+			writer.write_uint64(48)
+			writer.write_uint32(rows)
+		if not solid.is_empty():
+			writer.write_uint64(58)
+			writer.write_bytes(solid)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 9:
+				content_hash = reader.read_fixed64()
+			elif key == 16:
+				width = reader.read_uint32()
+			elif key == 24:
+				height = reader.read_uint32()
+			elif key == 37:
+				tile_m = reader.read_float()
+			elif key == 40:
+				columns = reader.read_uint32()
+			elif key == 48:
+				rows = reader.read_uint32()
+			elif key == 58:
+				solid = reader.read_bytes()
+			else:
+				reader.skip(key, key >> 3 <= 7)
 
 
 class WelcomeMessage:

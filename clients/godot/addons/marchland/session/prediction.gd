@@ -10,8 +10,10 @@ const GLIDE_MS := 100.0
 const GLIDE_MAX_M := 3.0
 
 ## How the character walks: [code]func(from: Vector2, way: Vector2) -> Vector2[/code]. Must do what
-## the server's rules do. Without one nothing stands in the way.
+## the server's rules do. Without one the character collides with [member walls].
 var movement := Callable()
+## The server's walls.
+var walls := MarchlandWalls.new()
 ## Full speed, in metres a second.
 var speed := 0.0
 ## The server's position, advanced by every input that it has not used up.
@@ -101,4 +103,4 @@ func _advance(from: Vector2, direction: Vector2, duration_ms: float) -> Vector2:
 	var way := direction.limit_length() * speed * duration_ms / 1000.0
 	if movement.is_valid():
 		return movement.call(from, way)
-	return from + way
+	return walls.walk(from, way)

@@ -14,6 +14,8 @@ signal lost(why: String)
 signal resumed
 ## The session is over.
 signal ended(code: int, reason: String)
+## The world's walls arrived: before [signal began] or [signal resumed], and after an upgrade.
+signal walls_received(walls: MarchlandMessages.WallsMessage)
 ## A frame came. Its replies are handed on after it.
 signal frame_received(frame: MarchlandMessages.FrameMessage)
 ## Something happened to this character.
@@ -237,6 +239,7 @@ func _greet() -> void:
 	message.hello = MarchlandMessages.HelloMessage.new()
 	message.hello.protocol_version = PROTOCOL_VERSION
 	message.hello.client_name = client_name
+	message.hello.wants_walls = true
 	if _resume.resume_secret.is_empty():
 		message.hello.sign_in = MarchlandMessages.SignInMessage.new()
 		message.hello.sign_in.token = _token
@@ -259,6 +262,8 @@ func _receive(connection: MarchlandConnection) -> void:
 				_take_frame(message.frame)
 		elif message.pong != null:
 			round_trip_ms = _now_ms - message.pong.client_ms
+		elif message.walls != null:
+			walls_received.emit(message.walls)
 		elif message.welcome != null:
 			_take_welcome(message.welcome)
 		elif message.refused != null:

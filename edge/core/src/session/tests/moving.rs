@@ -34,6 +34,7 @@ fn groups(effects: &[Effect]) -> Vec<(&'static str, u32)> {
         | Effect::Welcome(_)
         | Effect::Waiting(_)
         | Effect::Pong { .. }
+        | Effect::Walls(_)
         | Effect::Close(_)
         | Effect::Forget => None,
     };

@@ -1,0 +1,75 @@
+//! A ground in the form that clients predict movement against.
+
+use std::io::Read;
+
+use flate2::Compression;
+use flate2::bufread::ZlibEncoder;
+use marchland_proto::client::Walls;
+use marchland_region_core::Ground;
+use marchland_types::limits::WALLS_MAX_BYTES;
+
+/// The ground's tiles. A ground without tiles is one free tile, if it is a square at the origin, so that its edge is
+/// still predicted. The result is empty if the ground cannot be described.
+pub(crate) fn of(ground: &impl Ground) -> Walls {
+    let Some(tiles) = ground.tiles() else {
+        return match ground.bounds() {
+            [[0.0, 0.0], [east, south]] if east == south => packed([1, 1], east, [1, 1], &[0]),
+            _ => Walls::default(),
+        };
+    };
+    let (size, copy) = (tiles.size(), tiles.repeated(1, 1));
+    let (width, count) = (size[0] as usize, size[0] as usize * size[1] as usize);
+    let mut bits = vec![0; count.div_ceil(8)];
+    for index in 0..count {
+        let solid = copy.as_ref().is_some_and(|copy| copy.is_solid((index % width) as i32, (index / width) as i32));
+        bits[index / 8] |= u8::from(solid) << (index % 8);
+    }
+    packed(size, tiles.tile_m(), tiles.copies(), &bits)
+}
+
+fn packed([width, height]: [u32; 2], tile_m: f32, [columns, rows]: [u32; 2], bits: &[u8]) -> Walls {
+    let mut solid = Vec::new();
+    match ZlibEncoder::new(bits, Compression::default()).take(WALLS_MAX_BYTES as u64 + 1).read_to_end(&mut solid) {
+        Ok(..=WALLS_MAX_BYTES) => Walls { content_hash: 0, width, height, tile_m, columns, rows, solid: solid.into() },
+        _ => {
+            tracing::warn!(
+                "the map's walls exceed {WALLS_MAX_BYTES} bytes when compressed; clients cannot predict them"
+            );
+            Walls::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flate2::bufread::ZlibDecoder;
+    use marchland_region_core::{OpenGround, TileGround, mix};
+
+    use super::*;
+
+    fn bits(walls: &Walls) -> Vec<u8> {
+        let mut bits = Vec::new();
+        ZlibDecoder::new(&walls.solid[..]).read_to_end(&mut bits).unwrap();
+        bits
+    }
+
+    #[test]
+    fn one_copy_of_a_repeated_map_is_sent_with_its_rim() {
+        let tiles = TileGround::new(3, 2.0, "#.#..#.##".bytes().map(|tile| tile == b'#').collect()).unwrap();
+        let walls = of(&tiles.repeated(2, 3).unwrap());
+        assert_eq!((walls.width, walls.height, walls.tile_m, walls.columns, walls.rows), (3, 3, 2.0, 2, 3));
+        assert_eq!(bits(&walls), [0b1010_0101, 1]);
+    }
+
+    #[test]
+    fn open_ground_is_one_free_tile() {
+        let walls = of(&OpenGround::new(500.0));
+        assert_eq!((walls.width, walls.height, walls.tile_m, bits(&walls)), (1, 1, 500.0, vec![0]));
+    }
+
+    #[test]
+    fn walls_that_do_not_fit_a_message_are_left_out() {
+        let noise = (0..1100 * 1100).map(|index| mix(1, index) & 1 == 0).collect();
+        assert_eq!(of(&TileGround::new(1100, 1.0, noise).unwrap()), Walls::default());
+    }
+}
