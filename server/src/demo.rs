@@ -7,7 +7,7 @@ use frontier::map::FrontierMap;
 use frontier::{ANIMALS_MAX, Frontier, Parameters};
 use prost::Message;
 
-use crate::config::{GridConfig, GroundConfig, WorldConfig};
+use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
 use crate::replay::{AnyServe, ReplayArgs};
 use crate::seams::Production;
 use crate::served::{AnyServed, Served};
@@ -52,6 +52,7 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
         GroundConfig::Open { side_m } => Parameters::open(side_m, 0),
     };
     let parameters = parameters.grid(world.grid.columns, world.grid.rows).animals(world.animals);
+    let parameters = parameters.village(world.edition == DemoEdition::Village);
     let map_json = map_json(world.ground, world.grid, game.aurora())?;
     Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
 }

@@ -156,6 +156,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         map: world.map.clone().map(|file| OwnMap { file, content: format!("{content_hash:#018x}") }),
         grid: Some(world.grid),
         animals: Some(world.animals),
+        edition: Some(world.edition),
         ..Asked::default()
     };
     Ok(Layout::open(asked, &SystemEntropy)?)

@@ -29,6 +29,18 @@ enum Event {
 	SAID = 4,
 }
 
+## Refines an entity's kind. A client that does not know a form draws the kind.
+enum Form {
+	## A player, a deer, or anything else.
+	PLAIN = 0,
+	## A character that the server controls.
+	VILLAGER = 1,
+	## An animal.
+	SHEEP = 2,
+	## An animal.
+	CHICKEN = 3,
+}
+
 const GATHER := 1
 const DROP := 2
 const PICK_UP := 3
@@ -353,9 +365,12 @@ class Item:
 ## What an entity looks like.
 class Look:
 	extends RefCounted
+	## A colour; for ore and items, the kind of item: 0 to 3 are ores, 4 berries, 5 mushrooms, 6
+	## firewood.
 	var variant := 0
 	## of an ore node: how often it can be gathered from
 	var left := 0
+	var form := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> Look:
@@ -373,6 +388,9 @@ class Look:
 		if left != 0:
 			writer.write_uint64(16)
 			writer.write_uint32(left)
+		if form != 0:
+			writer.write_uint64(24)
+			writer.write_int32(form)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -383,8 +401,10 @@ class Look:
 				variant = reader.read_uint32()
 			elif key == 16:
 				left = reader.read_uint32()
+			elif key == 24:
+				form = reader.read_int32()
 			else:
-				reader.skip(key, key >> 3 <= 2)
+				reader.skip(key, key >> 3 <= 3)
 
 
 ## Somebody near said something.

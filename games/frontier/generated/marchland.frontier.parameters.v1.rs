@@ -14,6 +14,9 @@ pub struct Parameters {
     /// take such characters out of what is heard: their rules must answer as they did.
     #[prost(bool, tag = "6")]
     pub plain_talk: bool,
+    /// Whether the world has the village edition of the demo, or else the classic one.
+    #[prost(bool, tag = "7")]
+    pub village: bool,
     #[prost(oneof = "parameters::Ground", tags = "1, 2")]
     pub ground: ::core::option::Option<parameters::Ground>,
 }

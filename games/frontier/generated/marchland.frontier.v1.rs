@@ -47,11 +47,14 @@ pub struct Item {
 /// What an entity looks like.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Look {
+    /// A colour; for ore and items, the kind of item: 0 to 3 are ores, 4 berries, 5 mushrooms, 6 firewood.
     #[prost(uint32, tag = "1")]
     pub variant: u32,
     /// of an ore node: how often it can be gathered from
     #[prost(uint32, tag = "2")]
     pub left: u32,
+    #[prost(enumeration = "Form", tag = "3")]
+    pub form: i32,
 }
 /// Somebody near said something.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -163,6 +166,43 @@ impl Event {
         match value {
             "EVENT_NONE" => Some(Self::None),
             "EVENT_SAID" => Some(Self::Said),
+            _ => None,
+        }
+    }
+}
+/// Refines an entity's kind. A client that does not know a form draws the kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Form {
+    /// A player, a deer, or anything else.
+    Plain = 0,
+    /// A character that the server controls.
+    Villager = 1,
+    /// An animal.
+    Sheep = 2,
+    /// An animal.
+    Chicken = 3,
+}
+impl Form {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Plain => "FORM_PLAIN",
+            Self::Villager => "FORM_VILLAGER",
+            Self::Sheep => "FORM_SHEEP",
+            Self::Chicken => "FORM_CHICKEN",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "FORM_PLAIN" => Some(Self::Plain),
+            "FORM_VILLAGER" => Some(Self::Villager),
+            "FORM_SHEEP" => Some(Self::Sheep),
+            "FORM_CHICKEN" => Some(Self::Chicken),
             _ => None,
         }
     }

@@ -13,8 +13,8 @@ use marchland_region_core::{Body, Context, EntityId, Ground, Spawn, World};
 use prost::Message;
 
 use crate::components::{Animal, Herd};
-use crate::messages::Look;
-use crate::{Frontier, FrontierGround, PLACES_TRIED, ground, kind, stream};
+use crate::messages::{Form, Look};
+use crate::{Frontier, FrontierGround, PLACES_TRIED, ground, kind, stream, village};
 
 /// Farthest that an animal is from its home along either axis, in metres.
 pub const LEASH_M: f32 = 12.0;
@@ -52,7 +52,7 @@ pub(crate) fn settle(ctx: &mut Context<'_, Frontier>, own: [[f32; 2]; 2], count:
         // They begin somewhere in the middle of their grazing, so that they never decide all at once.
         let until_ms = random.between(0.0, ROUND_MS) as u64;
         let (yaw, variant) = (random.below(256) as u8, random.below(ANIMAL_LOOKS));
-        let look = Look { variant, left: 0 };
+        let look = Look { variant, ..Look::default() };
         let spawn = Spawn::new(kind::ANIMAL).at([home[0], 0.0, home[1]]).facing(yaw).look(look.encode_to_vec());
         let Some(entity) = ctx.spawn(spawn) else { return };
         ctx.set(entity, Animal { home, velocity: [0.0; 2], until_ms });
@@ -127,7 +127,11 @@ pub(crate) fn move_all(ctx: &mut Context<'_, Frontier>) {
         }
         let walk = if walks { None } else { begin_walk(ctx, entity, at, pasture) };
         let (velocity, ms) = walk.unwrap_or_else(|| {
-            let [least, most] = GRAZE_MS;
+            let form = if ctx.ground().village { village::form_of(ctx, entity) } else { Form::Plain };
+            if form == Form::Villager && walks {
+                village::greet(ctx, entity);
+            }
+            let [least, most] = if form == Form::Plain { GRAZE_MS } else { village::PAUSE_MS };
             ([0.0; 2], ctx.random(stream::ANIMALS).between(least, most) as u64)
         });
         ctx.set(entity, Animal { velocity, until_ms: time_ms + ms, ..animal });

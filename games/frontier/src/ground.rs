@@ -28,6 +28,8 @@ pub struct FrontierGround {
     pub animals: u32,
     /// Whether a saying with characters that harm others is refused.
     pub plain_talk: bool,
+    /// Whether the world has the village edition.
+    pub village: bool,
 }
 
 /// What the ground is.
@@ -58,15 +60,18 @@ impl FrontierGround {
         if u64::from(columns) * u64::from(rows) > REGIONS_MAX {
             return bad(format!("{columns} times {rows} regions; {REGIONS_MAX} at most"));
         }
-        let (animals, plain_talk) = (parameters.animals, parameters.plain_talk);
+        let Parameters { animals, plain_talk, village, .. } = parameters;
         if animals > ANIMALS_MAX {
             return bad(format!("{animals} animals in each region; {ANIMALS_MAX} at most"));
         }
         match parameters.ground {
             Some(Chosen::Map(map)) if map.name == "aurora" => match aurora.ground().repeated(columns, rows) {
-                Some(tiles) => {
-                    Ok(Self { land: Land::Map { map: aurora.clone(), tiles: Arc::new(tiles) }, animals, plain_talk })
-                }
+                Some(tiles) => Ok(Self {
+                    land: Land::Map { map: aurora.clone(), tiles: Arc::new(tiles) },
+                    animals,
+                    plain_talk,
+                    village,
+                }),
                 None => {
                     let side_m = aurora.ground().bounds()[1];
                     bad(format!(
@@ -81,6 +86,7 @@ impl FrontierGround {
                     land: Land::Open { ground: OpenGround::new(open.side_m), ore_nodes: open.ore_nodes },
                     animals,
                     plain_talk,
+                    village,
                 })
             }
             Some(Chosen::Open(open)) => bad(format!(
@@ -101,9 +107,20 @@ impl FrontierGround {
         }
     }
 
-    /// Places to begin within a rectangle, as the map has them. On open ground one begins anywhere.
-    pub(crate) fn spawns(&self, own: [[f32; 2]; 2]) -> Vec<[f32; 2]> {
+    /// Places of the village within a rectangle. Only the built-in map has a village.
+    pub(crate) fn in_village(&self, places: &[[f32; 2]], own: [[f32; 2]; 2]) -> Vec<[f32; 2]> {
         match &self.land {
+            Land::Map { map, tiles } if self.village && map.is_built_in() => copied(places, tiles, own),
+            Land::Map { .. } | Land::Open { .. } => Vec::new(),
+        }
+    }
+
+    /// Where new players start within a rectangle: the village square, or else the map's spawn points. On open ground
+    /// they start anywhere.
+    pub(crate) fn spawns(&self, own: [[f32; 2]; 2]) -> Vec<[f32; 2]> {
+        let square = self.in_village(&crate::village::SQUARE, own);
+        match &self.land {
+            _ if !square.is_empty() => square,
             Land::Map { map, tiles } => copied(&map.spawns, tiles, own),
             Land::Open { .. } => Vec::new(),
         }
@@ -157,6 +174,13 @@ impl Ground for FrontierGround {
         match &self.land {
             Land::Map { tiles, .. } => tiles.bounds(),
             Land::Open { ground, .. } => ground.bounds(),
+        }
+    }
+
+    fn tiles(&self) -> Option<&TileGround> {
+        match &self.land {
+            Land::Map { tiles, .. } => Some(tiles),
+            Land::Open { .. } => None,
         }
     }
 }

@@ -5,6 +5,7 @@
 //! - this file: [`Frontier`] and its [`Game`] implementation, the whole of what the server knows of a game;
 //! - `actions/`: one file for each thing that a player can do;
 //! - `animals.rs`: what moves by itself, thousands of them in a region, and costs little;
+//! - `village.rs`: the edition that new worlds get, with a starting village;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
 //! - `edition.rs`: later versions of the rules, and their migrations;
@@ -25,6 +26,7 @@ mod messages;
 mod ore;
 mod parameters;
 mod talk;
+mod village;
 mod words;
 
 use bytes::Bytes;
@@ -40,7 +42,7 @@ pub use crate::edition::Edition;
 pub use crate::ground::{ANIMALS_MAX, FrontierGround, Land};
 use crate::map::{ContentError, FrontierMap};
 pub use crate::messages::{
-    Drop, Gather, Gathered, Inventory, Item, Items, Look, Map, Nothing, Open, Parameters, PickUp, Said, Say,
+    Drop, Form, Gather, Gathered, Inventory, Item, Items, Look, Map, Nothing, Open, Parameters, PickUp, Said, Say,
     parameters as parameters_schema,
 };
 pub use crate::parameters::{map_parameters, open_parameters};
@@ -186,6 +188,7 @@ impl Game for Frontier {
             }
         }
         animals::settle(ctx, own, ctx.ground().animals);
+        village::build(ctx, own);
     }
 
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, _name: &str) -> Spawn {
@@ -198,7 +201,7 @@ impl Game for Frontier {
             let [x, z] = spawns[random.below(spawns.len() as u32) as usize];
             [x + random.between(-1.0, 1.0), z + random.between(-1.0, 1.0)]
         };
-        let look = Look { variant: (character.0 % CHARACTER_LOOKS) as u32, left: 0 };
+        let look = Look { variant: (character.0 % CHARACTER_LOOKS) as u32, ..Look::default() };
         Spawn::new(kind::CHARACTER).at([x, 0.0, z]).look(look.encode_to_vec())
     }
 

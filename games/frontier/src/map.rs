@@ -32,6 +32,7 @@ pub struct FrontierMap {
     /// The rules that it is drawn for: the number in its property `rules_version`, or else the first.
     pub edition: Edition,
     content_hash: u64,
+    is_built_in: bool,
 }
 
 impl FrontierMap {
@@ -46,7 +47,7 @@ impl FrontierMap {
             _ => Err(io::ErrorKind::NotFound.into()),
         })?;
         // Worlds that exist were made with the hash of these very files.
-        Ok(Self::new(map, mix(hash(1, AURORA), hash(2, TILESET))))
+        Ok(Self { is_built_in: true, ..Self::new(map, mix(hash(1, AURORA), hash(2, TILESET))) })
     }
 
     /// The files of the map `aurora` as Tiled saves them: the map, and the tileset that it names.
@@ -75,7 +76,12 @@ impl FrontierMap {
             tiles: map.classes.into(),
             tile_names: map.class_names.into(),
             content_hash,
+            is_built_in: false,
         }
+    }
+
+    pub(crate) fn is_built_in(&self) -> bool {
+        self.is_built_in
     }
 
     /// The tiles that one can and cannot walk on.

@@ -11,5 +11,5 @@ mod generated {
 }
 
 pub(crate) use generated::frontier::{Action as ActionCode, Event as EventKind, Kind as EntityKind};
-pub use generated::frontier::{Drop, Gather, Gathered, Inventory, Item, Items, Look, Nothing, PickUp, Said, Say};
+pub use generated::frontier::{Drop, Form, Gather, Gathered, Inventory, Item, Items, Look, Nothing, PickUp, Said, Say};
 pub use generated::parameters::{self, Map, Open, Parameters};

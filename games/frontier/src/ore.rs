@@ -14,10 +14,15 @@ const GROW_MS: u64 = 4000;
 /// Kinds of ore.
 const ORE_KINDS: u32 = 4;
 
-/// Puts a full vein into the world.
-pub(crate) fn plant(ctx: &mut Context<'_, Frontier>, [x, z]: [f32; 2]) {
-    let random = ctx.random(stream::ORE);
-    let (ore, most) = (random.below(ORE_KINDS), 4 + random.below(5));
+/// Puts a full vein of a random ore into the world.
+pub(crate) fn plant(ctx: &mut Context<'_, Frontier>, place: [f32; 2]) {
+    let ore = ctx.random(stream::ORE).below(ORE_KINDS);
+    plant_kind(ctx, place, ore);
+}
+
+/// Puts a full vein into the world that yields items of the kind `ore`.
+pub(crate) fn plant_kind(ctx: &mut Context<'_, Frontier>, [x, z]: [f32; 2], ore: u32) {
+    let most = 4 + ctx.random(stream::ORE).below(5);
     let vein = Vein { ore, left: most, most };
     let spawn = Spawn::new(kind::ORE).at([x, 0.0, z]).look(look(&vein));
     if let Some(entity) = ctx.spawn(spawn) {
@@ -55,5 +60,5 @@ fn show(ctx: &mut Context<'_, Frontier>, entity: EntityId, vein: &Vein) {
 }
 
 fn look(vein: &Vein) -> Vec<u8> {
-    Look { variant: vein.ore, left: vein.left }.encode_to_vec()
+    Look { variant: vein.ore, left: vein.left, ..Look::default() }.encode_to_vec()
 }

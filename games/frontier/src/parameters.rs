@@ -15,6 +15,7 @@ impl Parameters {
             rows: 1,
             animals: 0,
             plain_talk: true,
+            village: false,
         }
     }
 
@@ -27,6 +28,7 @@ impl Parameters {
             rows: 1,
             animals: 0,
             plain_talk: true,
+            village: false,
         }
     }
 
@@ -34,6 +36,12 @@ impl Parameters {
     #[must_use]
     pub fn grid(self, columns: u32, rows: u32) -> Self {
         Self { columns, rows, ..self }
+    }
+
+    /// With the village edition, or else the classic one.
+    #[must_use]
+    pub fn village(self, village: bool) -> Self {
+        Self { village, ..self }
     }
 
     /// With so many animals in each region.

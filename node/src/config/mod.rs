@@ -10,6 +10,7 @@ mod flaws;
 mod grid;
 mod paths;
 mod realm;
+mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -25,6 +26,7 @@ pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::realm::{RealmAddress, RealmConfig};
+pub use self::world::{DemoEdition, GroundConfig, WorldConfig};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -148,48 +150,6 @@ pub struct MemberConfig {
     /// Its pages, `http://host:port`, as operators' browsers reach them. With them one dashboard shows every node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
-}
-
-/// The world that this cluster runs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct WorldConfig {
-    /// Its number, from 1.
-    pub id: u32,
-    /// Its name.
-    pub name: String,
-    /// Seed of the state's random streams. Used once, when the world is made.
-    #[serde(default = "default_seed")]
-    pub seed: u64,
-    /// `map` for the demo map, once for each region, or the side in metres of an open square. Used once, when the world is made.
-    #[serde(default)]
-    pub ground: GroundConfig,
-    /// A map drawn in Tiled, in place of the demo map. Read at every start; a world goes on only with the map that it was made with.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub map: Option<PathBuf>,
-    /// How many regions it has. Used once, when the world is made; a node that is told another grid does not start.
-    #[serde(default)]
-    pub grid: GridConfig,
-    /// Animals of the demo world, in each region. Used once, when the world is made.
-    #[serde(default)]
-    pub animals: u32,
-    /// The world was made before: this node never founds it, whatever its data folder looks like.
-    #[serde(default)]
-    pub exists: bool,
-}
-
-/// The ground of a new world.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "snake_case")]
-pub enum GroundConfig {
-    /// The demo map.
-    #[default]
-    Map,
-    /// A square without obstacles.
-    Open {
-        /// Its side in metres.
-        side_m: f32,
-    },
 }
 
 /// Timings of raft, in milliseconds.
@@ -412,10 +372,6 @@ fn check_origin(origin: &str) -> Result<(), String> {
 
 fn both_roles() -> Vec<String> {
     vec!["shard".into(), "edge".into()]
-}
-
-fn default_seed() -> u64 {
-    1
 }
 
 impl NodeConfig {

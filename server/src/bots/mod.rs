@@ -12,7 +12,7 @@ mod ways;
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -46,6 +46,8 @@ pub enum Behaviour {
     Wander,
     /// Walk from vein to vein and gather ore.
     Gather,
+    /// Populate a demo: every fourth player, up to eight, strolls where it entered, and the others look for ore.
+    Populate,
     /// Walk in the pattern used by the crowd benchmark.
     Crowd,
     /// Walk back and forth across the nearest region border.
@@ -154,6 +156,7 @@ impl Bots {
             stop: stopped.clone(),
             longest_gap: LongestGap::default(),
             ways: Arc::clone(&ways),
+            home: OnceLock::new(),
         });
         let players: Vec<_> = players.collect();
         let running = tokio::spawn(async move {

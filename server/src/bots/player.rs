@@ -1,7 +1,7 @@
 //! One headless player: signs in, walks, gathers, comes back when it was thrown out, and never forgets.
 
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::demo_protocol::{GATHER, Gathered, INVENTORY, Items, ORE};
+use super::demo_protocol::{GATHER, Gathered, INVENTORY, Items, ORE, has_ore};
 use super::report::{LongestGap, Shared};
 use super::token;
 use super::truth::Truth;
@@ -46,6 +46,8 @@ const SILENCE: Duration = Duration::from_secs(5);
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
 /// Veins within this are worth stopping for, in metres.
 const REACH_M: f32 = 1.5;
+/// Share of full speed at which a player strolls.
+const STROLL: f32 = 0.4;
 
 type Client = PlayerClient<tokio::net::TcpStream>;
 
@@ -61,6 +63,8 @@ pub(super) struct Player {
     pub(super) longest_gap: LongestGap,
     /// The map, for those who cross borders; asked for once for all players.
     pub(super) ways: Arc<OnceCell<Option<Ways>>>,
+    /// Where it first stood, if it strolls there.
+    pub(super) home: OnceLock<[f32; 2]>,
 }
 
 /// Why a connection was left.
@@ -258,9 +262,11 @@ impl Player {
         let now = self.clock.monotonic();
         let own = client.view.own();
         let here = [own.x, own.z];
+        let strolls = self.behaviour == Behaviour::Populate && self.number % 4 == 1 && self.number < 32;
         let vein = match self.behaviour {
-            Behaviour::Gather => nearest_vein(client, here),
-            Behaviour::Wander | Behaviour::Crowd | Behaviour::Cross => None,
+            Behaviour::Gather => nearest_vein(client, here, |_| true),
+            Behaviour::Populate if !strolls => nearest_vein(client, here, has_ore),
+            Behaviour::Populate | Behaviour::Wander | Behaviour::Crowd | Behaviour::Cross => None,
         };
         match vein {
             Some((_, distance_m)) if distance_m < REACH_M && walk.may_gather() => {
@@ -275,13 +281,14 @@ impl Player {
                             walk.cross(rng, here, region);
                         }
                     }
-                    Behaviour::Wander | Behaviour::Gather | Behaviour::Crowd => {
+                    Behaviour::Populate if strolls => walk.stroll(rng, here, *self.home.get_or_init(|| here)),
+                    Behaviour::Wander | Behaviour::Gather | Behaviour::Populate | Behaviour::Crowd => {
                         let goal =
                             self.shared.goals.lock().unwrap_or_else(PoisonError::into_inner).get(self.number).copied();
                         walk.step(rng, here, goal.or(vein.filter(|(_, d)| *d >= REACH_M).map(|(at, _)| at)));
                     }
                 }
-                let [x, z] = walk.direction();
+                let [x, z] = walk.direction().map(|part| if strolls { part * STROLL } else { part });
                 let what = What::Move(Move { x, z, yaw: walk.yaw() });
                 let seq = client.input(what, EVERY.as_millis() as u32)?;
                 truth.sent(seq, now);
@@ -304,8 +311,8 @@ fn ask(client: &mut Client, truth: &mut Truth, now: Duration, code: u32, body: B
     Ok(seq)
 }
 
-fn nearest_vein(client: &Client, here: [f32; 2]) -> Option<([f32; 2], f32)> {
-    let veins = client.view.others().filter(|(_, other)| other.kind == ORE);
+fn nearest_vein(client: &Client, here: [f32; 2], wanted: fn(&[u8]) -> bool) -> Option<([f32; 2], f32)> {
+    let veins = client.view.others().filter(|(_, other)| other.kind == ORE && wanted(&other.look));
     veins
         .map(|(_, other)| {
             let [x, _, z] = other.position();

@@ -20,6 +20,9 @@ const ASIDE_STEPS: [u32; 2] = [8, 40];
 /// Obstacles between two borders after which another direction is tried: that is the end of the world, or a lake.
 const OBSTACLES_MAX: u32 = 5;
 
+/// A strolling player turns back beyond this distance from home, in metres.
+const STROLL_WITHIN_M: f32 = 4.0;
+
 /// This near a place counts as having reached it, in metres.
 const REACHED_M: f32 = 0.7;
 /// Steps that one waits at the end of the way for the region to change, and after which any way is given up.
@@ -110,6 +113,12 @@ impl Walk {
         }
         self.steps_left -= 1;
         self.heading += rng.random_range(-0.1..0.1);
+    }
+
+    /// A step of a player who stays near `home`.
+    pub(super) fn stroll(&mut self, rng: &mut SmallRng, here: [f32; 2], home: [f32; 2]) {
+        let is_far = (here[0] - home[0]).hypot(here[1] - home[1]) > STROLL_WITHIN_M;
+        self.step(rng, here, is_far.then_some(home));
     }
 
     /// A step of somebody who goes back and forth over the nearest border, and knows the map. False when there is no way.
@@ -212,6 +221,19 @@ mod tests {
             crossed
         });
         players.collect()
+    }
+
+    #[test]
+    fn a_strolling_player_stays_on_the_village_square() {
+        let ground = Frontier::new().unwrap().ground(&Parameters::map().encode_to_vec()).unwrap();
+        let (mut rng, home) = (SmallRng::seed_from_u64(2), [130.0, 86.0]);
+        let (mut walk, mut here, mut near) = (Walk::new(&mut rng, 1), home, 0);
+        for _ in 0..6000 {
+            walk.stroll(&mut rng, here, home);
+            here = ground.walk(here, walk.direction().map(|v| v * 0.2));
+            near += u32::from((here[0] - home[0]).hypot(here[1] - home[1]) < 10.0);
+        }
+        assert!(near > 5400, "{near} of 6000 steps");
     }
 
     #[test]

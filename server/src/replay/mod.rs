@@ -27,7 +27,7 @@ use self::filter::Filter;
 use self::output::{Header, Json, Output, Text};
 use self::report::{Hash, Summary};
 use self::source::{Source, Start};
-use crate::config::{GridConfig, GroundConfig, WorldConfig};
+use crate::config::WorldConfig;
 use crate::seams::{Production, SystemClock};
 use crate::served::{AnyServed, Serve};
 
@@ -137,19 +137,8 @@ fn run<G: Game>(args: &ReplayArgs, serve: Serve<G>, output: &mut dyn Output) -> 
     let clock = SystemClock::start();
     let mut source = Source::open(&args.data, args.region)?;
     let world = source.group.world();
-    // What a world is made from stands in its log; only the rules are asked for.
-    // What its regions are made from stands in each one's genesis.
-    let grid = GridConfig::default();
-    let config = WorldConfig {
-        id: world.0,
-        name: "replay".into(),
-        seed: 0,
-        ground: GroundConfig::default(),
-        map: args.map.clone(),
-        grid,
-        animals: 0,
-        exists: true,
-    };
+    // Only the rules are needed: each region's genesis has the parameters that it was created with.
+    let config = WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(world.0, "replay") };
     let game = serve(&config)?.game;
     let filter = Filter { entity: args.entity.clone(), item: args.item };
     let wanted = Wanted { from: args.from, to: args.to, summary: args.summary, filter };

@@ -31,8 +31,9 @@ use serde::{Deserialize, Serialize};
 use super::claim::{Claim, no_node_runs, ports_are_free};
 pub use super::plan::{Asked, ClusterPlan, OwnMap};
 use crate::config::{
-    AdminConfig, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig, NodeConfig,
-    REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WorldConfig,
+    AdminConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig,
+    NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor,
+    WorldConfig,
 };
 
 const FORMAT: u32 = 1;
@@ -70,6 +71,9 @@ pub struct ClusterFile {
     /// Animals of each region.
     #[serde(default)]
     pub animals: u32,
+    /// The edition of the demo. Folders without it are older than the village edition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edition: Option<DemoEdition>,
     /// Node k listens on this plus 100, 200 and 300, plus k.
     pub base_port: u16,
 }
@@ -178,6 +182,7 @@ impl ClusterFile {
             map: plan.map.clone(),
             grid: plan.grid,
             animals: plan.animals,
+            edition: None,
             base_port: plan.base_port,
         }
     }
@@ -290,8 +295,9 @@ impl Claimed {
                 (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), ..found }, plan)
             }
             None => {
+                let edition = Some(asked.edition.unwrap_or_default());
                 let plan = asked.afresh()?;
-                (ClusterFile::new(&plan, entropy), plan)
+                (ClusterFile { edition, ..ClusterFile::new(&plan, entropy) }, plan)
             }
         };
         let nodes = cluster.node_configs(plan.tls)?;
@@ -410,14 +416,12 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         members,
         realm: Some(realm),
         world: WorldConfig {
-            id: id.0,
-            name: name.to_owned(),
-            seed: 1,
             ground: cluster.ground,
             map: cluster.map.as_ref().map(|map| map.file.clone()),
             grid: cluster.grid,
             animals: cluster.animals,
-            exists: false,
+            edition: cluster.edition.unwrap_or_default(),
+            ..WorldConfig::new(id.0, name)
         },
         raft: RaftConfig::default(),
         storage: StorageConfig::default(),

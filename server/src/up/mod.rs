@@ -32,9 +32,9 @@ use self::first_start::{FirstStart, NotReadyYet};
 use self::layout::{Asked, Claimed, Layout, OwnMap};
 use self::ready::{ReadyFile, ReadyNode};
 use self::rules_log::RulesLog;
-use crate::bots::{BotOptions, Bots};
+use crate::bots::{Behaviour, BotOptions, Bots};
 use crate::cluster::Cluster;
-use crate::config::{GridConfig, GroundConfig, WorldConfig};
+use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
 use crate::node::note;
 use crate::seams::SystemEntropy;
 
@@ -47,7 +47,7 @@ const RESTART_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
     If the data folder already contains a cluster, it keeps its map, ports and TLS setting unless you give new \
-    ones. The nodes, worlds, grid, terrain and animals cannot be changed after the first run.")]
+    ones. The nodes, worlds, grid, terrain, animals and edition cannot be changed after the first run.")]
 pub struct UpArgs {
     /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]
@@ -65,7 +65,10 @@ pub struct UpArgs {
     /// Number of grazing animals per region, at most 10,000. [default: 0]
     #[arg(long, value_name = "N")]
     pub animals: Option<u32>,
-    /// Number of bot players, spread across all worlds.
+    /// Edition of the demo game. [default: village]
+    #[arg(long)]
+    pub edition: Option<DemoEdition>,
+    /// Number of bot players, spread across all worlds. A few stay where new players start.
     #[arg(long, default_value_t = 0)]
     pub bots: usize,
     /// Write addresses and process ids to this file when every region has an owner.
@@ -126,14 +129,10 @@ impl UpArgs {
             return None;
         }
         Some(WorldConfig {
-            id: 1,
-            name: "map".to_owned(),
-            seed: 1,
-            ground: GroundConfig::Map,
             map: self.absolute_map(),
             grid: self.grid.unwrap_or_default(),
             animals: self.animals.unwrap_or_default(),
-            exists: false,
+            ..WorldConfig::new(1, "map")
         })
     }
 
@@ -148,6 +147,7 @@ impl UpArgs {
             changes_map: self.upgrade,
             grid: self.grid,
             animals: self.animals,
+            edition: self.edition,
             base_port: self.base_port,
             tls: self.tls,
         }
@@ -420,7 +420,8 @@ fn start_bots(view: &ReadyFile, count: usize) -> anyhow::Result<Vec<Bots>> {
         view.worlds.iter().enumerate().map(|(at, world)| (world, count / worlds + usize::from(at < count % worlds)));
     let start = |(world, count): (&String, usize)| {
         let targets = view.of_world(world).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
-        Bots::start(BotOptions { count, targets, authority: Some(view.authority.clone()), ..BotOptions::default() })
+        let (authority, behaviour) = (Some(view.authority.clone()), Behaviour::Populate);
+        Bots::start(BotOptions { count, targets, authority, behaviour, ..BotOptions::default() })
     };
     shares.filter(|(_, count)| *count > 0).map(start).collect()
 }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::layout::{ClusterFile, LayoutError};
 use serde::{Deserialize, Serialize};
 
-use crate::config::{FOUNDERS_MAX, GridConfig, GroundConfig};
+use crate::config::{DemoEdition, FOUNDERS_MAX, GridConfig, GroundConfig};
 
 /// Nodes of all worlds together: their ports lie a hundred apart by kind.
 const NODES_MAX: u32 = 99;
@@ -57,6 +57,8 @@ pub struct Asked {
     pub grid: Option<GridConfig>,
     /// Animals of each region.
     pub animals: Option<u32>,
+    /// The edition of the demo.
+    pub edition: Option<DemoEdition>,
     /// Node k listens on this plus 100 (gRPC), 200 (HTTP) and 300 (WebSocket), plus k.
     pub base_port: Option<u16>,
     /// Serve players by TLS with a certificate of the development authority's making.
@@ -86,6 +88,7 @@ pub struct ClusterPlan {
     pub tls: bool,
 }
 
+/// Benchmarks start their clusters this way. They keep to the classic edition, so that their figures stay comparable.
 impl From<&ClusterPlan> for Asked {
     fn from(plan: &ClusterPlan) -> Self {
         Self {
@@ -97,6 +100,7 @@ impl From<&ClusterPlan> for Asked {
             changes_map: false,
             grid: Some(plan.grid),
             animals: Some(plan.animals),
+            edition: Some(DemoEdition::Classic),
             base_port: Some(plan.base_port),
             tls: Some(plan.tls),
         }
@@ -135,6 +139,7 @@ impl Asked {
         }
         same(data, "grid", self.grid, found.grid)?;
         same(data, "animals", self.animals, found.animals)?;
+        same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,

@@ -40,8 +40,7 @@ fn the_demo_world_is_served_on_the_map() {
     let map = folder.path().join("town.tmx");
     std::fs::write(&map, town()).unwrap();
     let (grid, ground) = (GridConfig { columns: 2, rows: 1 }, GroundConfig::Map);
-    let world =
-        WorldConfig { id: 1, name: "town".into(), seed: 1, ground, map: Some(map), grid, animals: 0, exists: false };
+    let world = WorldConfig { ground, map: Some(map), grid, ..WorldConfig::new(1, "town") };
     let served = demo::serve(&world).unwrap();
     let json: serde_json::Value = serde_json::from_str(&served.map_json).unwrap();
     let expected = serde_json::json!({

@@ -6,3 +6,4 @@
 mod animals;
 mod restore_midway;
 mod rules;
+mod village;

@@ -13,15 +13,15 @@ use marchland_region_core::testing::{Script, WORLD};
 use marchland_region_core::{CharacterId, Effects, Ground, GroupId, LogIndex, Region, RegionId};
 use prost::Message;
 
-struct Play {
-    script: Script,
-    region: Region<Frontier>,
+pub(crate) struct Play {
+    pub(crate) script: Script,
+    pub(crate) region: Region<Frontier>,
     applied: usize,
 }
 
 impl Play {
     /// A small meadow with ore everywhere, and one player.
-    fn on(parameters: Vec<u8>) -> Self {
+    pub(crate) fn on(parameters: Vec<u8>) -> Self {
         let game = Frontier::new().unwrap();
         let mut script = Script::new(&game, parameters);
         script.enter(1, "Ada");
@@ -30,7 +30,7 @@ impl Play {
         play
     }
 
-    fn pass(&mut self, ms: u64) -> Effects<Frontier> {
+    pub(crate) fn pass(&mut self, ms: u64) -> Effects<Frontier> {
         self.script.tick_after(ms);
         let mut last = None;
         for entry in &self.script.log()[self.applied..] {
@@ -42,7 +42,7 @@ impl Play {
     }
 
     /// Acts, and acknowledges all answers so far.
-    fn act(&mut self, code: u32, body: &impl Message) -> (u32, Vec<u8>) {
+    pub(crate) fn act(&mut self, code: u32, body: &impl Message) -> (u32, Vec<u8>) {
         self.script.acknowledge(1, u64::MAX);
         self.script.act(1, code, body.encode_to_vec());
         let effects = self.pass(50);

@@ -1,0 +1,102 @@
+//! The `[world]` section: which world a node runs, and what a new one is made from.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+
+use super::GridConfig;
+
+/// The world that this cluster runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct WorldConfig {
+    /// Its number, from 1.
+    pub id: u32,
+    /// Its name.
+    pub name: String,
+    /// Seed of the state's random streams. Used only when the world is created.
+    #[serde(default = "default_seed")]
+    pub seed: u64,
+    /// A map, once for each region, or an open square. Used only when the world is created.
+    #[serde(default)]
+    pub ground: GroundConfig,
+    /// A Tiled map that replaces the demo map. It is read at every start, and only an upgrade can change its content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub map: Option<PathBuf>,
+    /// The regions of a new world. A node that is later configured with another grid does not start.
+    #[serde(default)]
+    pub grid: GridConfig,
+    /// Grazing animals in each region of the demo. Used only when the world is created.
+    #[serde(default)]
+    pub animals: u32,
+    /// The edition of the demo. Used only when the world is created.
+    #[serde(default, skip_serializing_if = "DemoEdition::is_default")]
+    pub edition: DemoEdition,
+    /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
+    #[serde(default)]
+    pub exists: bool,
+}
+
+const fn default_seed() -> u64 {
+    1
+}
+
+impl WorldConfig {
+    /// A world with the default of every optional key.
+    #[must_use]
+    pub fn new(id: u32, name: &str) -> Self {
+        Self {
+            id,
+            name: name.to_owned(),
+            seed: default_seed(),
+            ground: GroundConfig::default(),
+            map: None,
+            grid: GridConfig::default(),
+            animals: 0,
+            edition: DemoEdition::default(),
+            exists: false,
+        }
+    }
+}
+
+/// The ground of a new world.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case")]
+pub enum GroundConfig {
+    /// The demo map.
+    #[default]
+    Map,
+    /// A square without obstacles.
+    Open {
+        /// Its side in metres.
+        side_m: f32,
+    },
+}
+
+/// An edition of the demo game.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum DemoEdition {
+    /// Players start in a village with villagers, animals and things to gather.
+    #[default]
+    Village,
+    /// Players start all over a map that has only ore. Benchmarks use it.
+    Classic,
+}
+
+impl DemoEdition {
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl fmt::Display for DemoEdition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Village => "village",
+            Self::Classic => "classic",
+        })
+    }
+}
