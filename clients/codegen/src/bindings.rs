@@ -40,10 +40,10 @@ impl Bindings {
         &self.0.name
     }
 
-    /// A script with the `class_name` `class`. Its inner classes avoid the names in `globals`.
+    /// A script with the `class_name` `class`.
     #[must_use]
-    pub fn gdscript(&self, class: &str, globals: &BTreeSet<String>) -> String {
-        crate::godot::game::script(&self.0, class, globals)
+    pub fn gdscript(&self, class: &str) -> String {
+        crate::godot::game::script(&self.0, class)
     }
 
     /// A module that exports the client class `class`.

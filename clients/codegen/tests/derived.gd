@@ -11,7 +11,7 @@ var _failures := 0
 
 
 func _initialize() -> void:
-	var script: GDScript = load("res://sample.gd")
+	var script: GDScript = load("res://demo/sample.gd")
 	var classes := script.get_script_constant_map()
 	var answers := FileAccess.open("answers.txt", FileAccess.WRITE)
 	for line in FileAccess.get_file_as_string("cases.txt").split("\n", false):
@@ -52,6 +52,11 @@ func _play() -> void:
 	var state := SampleGame.State.new()
 	state.walking = SampleGame.StateWalking.new()
 	_check(state.idle == null and state.which == SampleGame.State.Which.WALKING, "one variant")
+	var item: Frontier.Item = Frontier.Item.new()
+	var items: Array[Frontier.Item] = Frontier.Items.new().items
+	items.append(item)
+	var kind: Frontier.Kind = Frontier.Kind.ORE
+	_check(kind == 2 and Frontier.Inventory.new().encode().is_empty(), "names that the game took")
 	var entity := MarchlandEntity.new()
 	_check(SampleGame.components_of(entity).purse == null, "an empty look")
 	entity.change_look(_components(9))

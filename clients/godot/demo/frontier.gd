@@ -1,6 +1,8 @@
 # Generated from games/frontier/schema/frontier.proto: change that instead of this file.
 # `cargo run -p marchland-codegen` rewrites it.
-# gdlint: disable=max-file-lines,max-public-methods,function-arguments-number
+# gdlint: disable=max-file-lines,max-public-methods,function-arguments-number,constant-name
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name Frontier
 extends RefCounted
 ## The messages of frontier.proto.
@@ -47,77 +49,93 @@ const PICK_UP := 3
 const SAY := 4
 const INVENTORY := 5
 
+# Unlike an inner class, a constant may have the name of one of the project's classes.
+const Gather := _Gather
+const Drop := _Drop
+const PickUp := _PickUp
+const Say := _Say
+const Inventory := _Inventory
+const Nothing := _Nothing
+const Gathered := _Gathered
+const Items := _Items
+const Item := _Item
+const Look := _Look
+const Said := _Said
+const GatherAnswer := _GatherAnswer
+const PickUpAnswer := _PickUpAnswer
+const InventoryAnswer := _InventoryAnswer
+
 
 ## The answer to [method gather].
-class GatherAnswer:
+class _GatherAnswer:
 	extends MarchlandReply
 	## What the game answers; [code]null[/code] if the action was not done.
-	var gathered: Gathered:
+	var gathered: _Gathered:
 		get:
-			return Gathered.decode(body) if is_ok() else null
+			return _Gathered.decode(body) if is_ok() else null
 
 
 ## Takes ore from the nearest vein within reach.
-static func gather(client: MarchlandClient) -> GatherAnswer:
-	var reply := GatherAnswer.new()
-	await client.act(GATHER, Gather.new().encode(), reply)
+static func gather(client: MarchlandClient) -> _GatherAnswer:
+	var reply := _GatherAnswer.new()
+	await client.act(GATHER, _Gather.new().encode(), reply)
 	return reply
 
 
 ## Lays an item down.
 static func drop(client: MarchlandClient, item: int) -> MarchlandReply:
-	var message := Drop.new()
+	var message := _Drop.new()
 	message.item = item
 	return await client.act(DROP, message.encode())
 
 
 ## The answer to [method pick_up].
-class PickUpAnswer:
+class _PickUpAnswer:
 	extends MarchlandReply
 	## What the game answers; [code]null[/code] if the action was not done.
-	var gathered: Gathered:
+	var gathered: _Gathered:
 		get:
-			return Gathered.decode(body) if is_ok() else null
+			return _Gathered.decode(body) if is_ok() else null
 
 
 ## Picks up the nearest item within reach.
-static func pick_up(client: MarchlandClient) -> PickUpAnswer:
-	var reply := PickUpAnswer.new()
-	await client.act(PICK_UP, PickUp.new().encode(), reply)
+static func pick_up(client: MarchlandClient) -> _PickUpAnswer:
+	var reply := _PickUpAnswer.new()
+	await client.act(PICK_UP, _PickUp.new().encode(), reply)
 	return reply
 
 
 ## Says something to those near.
 static func say(client: MarchlandClient, text: String) -> MarchlandReply:
-	var message := Say.new()
+	var message := _Say.new()
 	message.text = text
 	return await client.act(SAY, message.encode())
 
 
 ## The answer to [method inventory].
-class InventoryAnswer:
+class _InventoryAnswer:
 	extends MarchlandReply
 	## What the game answers; [code]null[/code] if the action was not done.
-	var items: Items:
+	var items: _Items:
 		get:
-			return Items.decode(body) if is_ok() else null
+			return _Items.decode(body) if is_ok() else null
 
 
 ## Asks what one holds.
-static func inventory(client: MarchlandClient) -> InventoryAnswer:
-	var reply := InventoryAnswer.new()
-	await client.act(INVENTORY, Inventory.new().encode(), reply)
+static func inventory(client: MarchlandClient) -> _InventoryAnswer:
+	var reply := _InventoryAnswer.new()
+	await client.act(INVENTORY, _Inventory.new().encode(), reply)
 	return reply
 
 
 ## Take ore from the nearest vein within reach.
-class Gather:
+class _Gather:
 	extends RefCounted
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Gather:
+	static func decode(bytes: PackedByteArray) -> _Gather:
 		var reader := MarchlandReader.new(bytes)
-		var read := Gather.new()
+		var read := _Gather.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -133,14 +151,14 @@ class Gather:
 
 
 ## Put an item on the ground.
-class Drop:
+class _Drop:
 	extends RefCounted
 	var item := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Drop:
+	static func decode(bytes: PackedByteArray) -> _Drop:
 		var reader := MarchlandReader.new(bytes)
-		var read := Drop.new()
+		var read := _Drop.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -163,13 +181,13 @@ class Drop:
 
 
 ## Take the nearest item on the ground within reach.
-class PickUp:
+class _PickUp:
 	extends RefCounted
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> PickUp:
+	static func decode(bytes: PackedByteArray) -> _PickUp:
 		var reader := MarchlandReader.new(bytes)
-		var read := PickUp.new()
+		var read := _PickUp.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -185,14 +203,14 @@ class PickUp:
 
 
 ## Say something to those near.
-class Say:
+class _Say:
 	extends RefCounted
 	var text := ""
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Say:
+	static func decode(bytes: PackedByteArray) -> _Say:
 		var reader := MarchlandReader.new(bytes)
-		var read := Say.new()
+		var read := _Say.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -215,13 +233,13 @@ class Say:
 
 
 ## Ask for the own inventory. The reply is Items.
-class Inventory:
+class _Inventory:
 	extends RefCounted
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Inventory:
+	static func decode(bytes: PackedByteArray) -> _Inventory:
 		var reader := MarchlandReader.new(bytes)
-		var read := Inventory.new()
+		var read := _Inventory.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -237,13 +255,13 @@ class Inventory:
 
 
 ## The answer to what either works or does not.
-class Nothing:
+class _Nothing:
 	extends RefCounted
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Nothing:
+	static func decode(bytes: PackedByteArray) -> _Nothing:
 		var reader := MarchlandReader.new(bytes)
-		var read := Nothing.new()
+		var read := _Nothing.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -259,15 +277,15 @@ class Nothing:
 
 
 ## An ore item that came into the inventory.
-class Gathered:
+class _Gathered:
 	extends RefCounted
 	var item := 0
 	var kind := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Gathered:
+	static func decode(bytes: PackedByteArray) -> _Gathered:
 		var reader := MarchlandReader.new(bytes)
-		var read := Gathered.new()
+		var read := _Gathered.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -294,14 +312,14 @@ class Gathered:
 				reader.skip(key, key >> 3 <= 2)
 
 
-class Items:
+class _Items:
 	extends RefCounted
-	var items: Array[Item] = []
+	var items: Array[_Item] = []
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Items:
+	static func decode(bytes: PackedByteArray) -> _Items:
 		var reader := MarchlandReader.new(bytes)
-		var read := Items.new()
+		var read := _Items.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -319,7 +337,7 @@ class Items:
 			var key := reader.read_key()
 			if key == 10:
 				var outer := reader.enter()
-				var element := Item.new()
+				var element := _Item.new()
 				element.merge_from(reader)
 				items.append(element)
 				reader.leave(outer)
@@ -327,15 +345,15 @@ class Items:
 				reader.skip(key, key >> 3 == 1)
 
 
-class Item:
+class _Item:
 	extends RefCounted
 	var id := 0
 	var kind := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Item:
+	static func decode(bytes: PackedByteArray) -> _Item:
 		var reader := MarchlandReader.new(bytes)
-		var read := Item.new()
+		var read := _Item.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -363,7 +381,7 @@ class Item:
 
 
 ## What an entity looks like.
-class Look:
+class _Look:
 	extends RefCounted
 	## A colour; for ore and items, the kind of item: 0 to 3 are ores, 4 berries, 5 mushrooms, 6
 	## firewood.
@@ -373,9 +391,9 @@ class Look:
 	var form := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Look:
+	static func decode(bytes: PackedByteArray) -> _Look:
 		var reader := MarchlandReader.new(bytes)
-		var read := Look.new()
+		var read := _Look.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -408,15 +426,15 @@ class Look:
 
 
 ## Somebody near said something.
-class Said:
+class _Said:
 	extends RefCounted
 	var name := ""
 	var text := ""
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> Said:
+	static func decode(bytes: PackedByteArray) -> _Said:
 		var reader := MarchlandReader.new(bytes)
-		var read := Said.new()
+		var read := _Said.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 

@@ -2,8 +2,6 @@
 //!
 //! It writes only files whose content changes, and never replaces a file that it did not generate.
 
-mod godot_project;
-
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -101,7 +99,7 @@ fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<us
     let class = class_name(bindings.name());
     let [gdscript, typescript] = args.paths(folder, bindings.name());
     ensure!(gdscript.is_none() || gdscript != typescript, "--gdscript and --typescript name the same file");
-    let gdscript = gdscript.map(|path| (bindings.gdscript(&class, &godot_project::global_names(&path)), path));
+    let gdscript = gdscript.map(|path| (bindings.gdscript(&class), path));
     let typescript = typescript.map(|path| (bindings.typescript(&class), path));
 
     let mut stale = Vec::new();
@@ -178,16 +176,18 @@ mod tests {
     }
 
     #[test]
-    fn classes_avoid_the_global_names_of_the_godot_project() {
+    fn messages_keep_their_names_next_to_the_projects_own_classes() {
         let folder = game(&[
             ("godot/project.godot", "[autoload]\n\nBag=\"*res://bag.gd\"\n\n[other]\nPurse=1\n"),
             ("godot/scenes/well.gd", "@tool class_name Well extends Node2D\n# class_name Purse\n"),
         ]);
         let script = folder.path().join("godot/net/game.gd");
         let args = GenerateArgs { gdscript: Some(script.clone()), ..GenerateArgs::default() };
-        for (component, class) in [("Well", "WellMessage"), ("Bag", "BagMessage"), ("Purse", "Purse")] {
+        for component in ["Well", "Bag", "Purse"] {
             update(&args, folder.path(), &schema(component)).unwrap();
-            assert!(fs::read_to_string(&script).unwrap().contains(&format!("\nclass {class}:")), "{component}");
+            let text = fs::read_to_string(&script).unwrap();
+            assert!(text.contains(&format!("\nconst {component} := _{component}\n")), "{component}");
+            assert!(!text.contains(&format!("\nclass {component}:")), "{component}");
         }
     }
 

@@ -8,10 +8,11 @@ use anyhow::{Context, Result, ensure};
 use prost_reflect::{EnumDescriptor, MethodDescriptor};
 
 use super::class::Class;
-use super::names::{constant, free_function, snake};
+use super::names::{constant, free_function, inner, snake};
 use super::{comment, signature};
 
-/// Writes the function for `call`, and a class for its answer unless that is an empty message.
+/// Writes the function for `call`, and a class for its answer unless that is an empty message. Returns the
+/// name of that class.
 pub(super) fn write(
     out: &mut String,
     call: &MethodDescriptor,
@@ -19,7 +20,7 @@ pub(super) fn write(
     actions: Option<&EnumDescriptor>,
     [input, output]: [&Class; 2],
     classes: &[Class],
-) -> Result<()> {
+) -> Result<Option<String>> {
     let name = snake(call.name());
     let number = name.to_uppercase();
     let known = actions.is_some_and(|actions| actions.values().any(|value| constant("Action", value.name()) == number));
@@ -29,9 +30,9 @@ pub(super) fn write(
     arguments.extend(input.fields.iter().map(|field| format!("{}: {}", field.name, field.ty())));
     let function = free_function(&name);
     let has_body = !output.fields.is_empty();
-    let answer = if has_body { format!("{}Answer", call.name()) } else { "MarchlandReply".to_owned() };
+    let answer = if has_body { inner(&format!("{}Answer", call.name())) } else { "MarchlandReply".to_owned() };
     let is_free = classes.iter().all(|class| class.name != answer);
-    ensure!(is_free, "{}: {answer} is what its answer is called here, and also a message", call.full_name());
+    ensure!(is_free, "{}: {}Answer names both its answer and a message", call.full_name(), call.name());
     if has_body {
         let member = snake(&output.name);
         let _ = write!(
@@ -63,5 +64,5 @@ pub(super) fn write(
     } else {
         let _ = writeln!(out, "\treturn await {client}.act({number}, {body}.encode())");
     }
-    Ok(())
+    Ok(has_body.then_some(answer))
 }

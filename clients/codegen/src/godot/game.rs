@@ -1,14 +1,14 @@
 //! A game's derived schema as one script: a function for each route, a signal for each event and own component, and a
 //! class for each type.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use marchland_rules::schema::{self, Definition, Kind, RouteSchema, Scalar, Schema, Type};
 
 use super::class::{Class, Field, Label, Value};
-use super::names::{free_field, free_function, free_type, free_value, snake};
-use super::{comment, signature};
+use super::names::{free_field, free_function, free_type, free_value, inner, public, snake};
+use super::{IGNORED_WARNINGS, aliases, comment, signature};
 use crate::bindings::{CHARACTER, HEADER, Scope, one_line};
 
 /// The script's own members, and the variables in its functions, which must not hide a member.
@@ -18,7 +18,7 @@ const REPLY_MEMBERS: &str = "arrived code body is_unknown is_complete is_ok reas
 
 struct Script<'a> {
     schema: &'a Schema,
-    /// The GDScript name of each type.
+    /// How the script refers to each type: `_Class` or `Script.Enum`.
     names: BTreeMap<&'a str, String>,
     types: Scope,
     members: Scope,
@@ -26,11 +26,14 @@ struct Script<'a> {
     classes: BTreeMap<String, Class>,
 }
 
-pub(crate) fn script(schema: &Schema, class: &str, globals: &BTreeSet<String>) -> String {
-    let mut types = Scope::with(globals.iter().map(String::as_str).chain([class, "Which"]));
+pub(crate) fn script(schema: &Schema, class: &str) -> String {
+    let mut types = Scope::with([class, "Which"]);
     let [kinds, components] = ["EntityKind", "Components"].map(|name| types.claim(name.to_owned(), "Type"));
-    let names =
-        schema.types.definitions.keys().map(|name| (name.as_str(), types.claim(free_type(&pascal(name)), "Message")));
+    let components = inner(&components);
+    let names = schema.types.definitions.iter().map(|(name, definition)| {
+        let claimed = types.claim(free_type(&pascal(name)), "Message");
+        (name.as_str(), if definition.kind == Kind::Enum { format!("{class}.{claimed}") } else { inner(&claimed) })
+    });
     let names = names.collect();
     let mut script =
         Script { schema, names, types, members: Scope::with(MEMBERS.split(' ')), classes: BTreeMap::new() };
@@ -41,23 +44,27 @@ pub(crate) fn script(schema: &Schema, class: &str, globals: &BTreeSet<String>) -
 
     let mut out = format!(
         "# {HEADER}\n# gdlint: disable=max-file-lines,max-line-length,max-public-methods,function-arguments-number\n\
-         class_name {class}\nextends RefCounted\n## The game's routes, events and components.\n##\n\
+         # gdlint: disable=constant-name\n{IGNORED_WARNINGS}class_name {class}\nextends RefCounted\n## The game's routes, events and components.\n##\n\
          ## Routes are static functions. For the signals and [member own], create an instance and keep it.\n"
     );
     let functions: Vec<_> =
         schema.routes.iter().map(|route| script.members.claim(free_function(&lower(&route.name)), "_action")).collect();
     let handlers = script.signals(&mut out, &components);
     script.enums(&mut out, &kinds);
-    script.instance(&mut out, &components, &handlers);
+    let mut body = String::new();
+    script.instance(&mut body, &components, &handlers);
     let mut replies = BTreeMap::new();
     for (route, function) in schema.routes.iter().zip(functions) {
         let message = &script.names[route.reply.as_str()];
         let reply = (!script.classes[message].fields.is_empty()).then(|| {
-            let name = || script.types.claim(format!("{message}Reply"), "Type");
+            let name = || inner(&script.types.claim(format!("{}Reply", public(message)), "Type"));
             replies.entry(message.clone()).or_insert_with(name).clone()
         });
-        script.route(&mut out, route, &function, reply.as_deref());
+        script.route(&mut body, route, &function, reply.as_deref());
     }
+    let messages = script.names.values().filter(|name| script.classes.contains_key(*name));
+    aliases(&mut out, messages.chain([&components]).chain(replies.values()).map(String::as_str));
+    out.push_str(&body);
     for (message, name) in &replies {
         reply(&mut out, name, &script.classes[message]);
     }
@@ -74,6 +81,12 @@ struct Handlers {
 }
 
 impl Script<'_> {
+    /// The member of the script under which games find a type.
+    fn public_name(&self, ty: &str) -> &str {
+        let name = &self.names[ty];
+        name.split_once('.').map_or_else(|| public(name), |(_, enumeration)| enumeration)
+    }
+
     fn add_class(&mut self, name: String, definition: &Definition) {
         let is_oneof = definition.kind == Kind::Oneof;
         let mut scope = Scope::with(if is_oneof { &["which", "chosen"][..] } else { &[] }.iter().copied());
@@ -108,10 +121,10 @@ impl Script<'_> {
     /// Adds the class for the entries of a map, and returns its name.
     fn add_entry(&mut self, key: &Type, value: &Type) -> String {
         let word = |ty: &Type| match ty {
-            Type::Named(name) => self.names[name.as_str()].clone(),
+            Type::Named(name) => self.public_name(name).to_owned(),
             scalar => pascal(serde_json::json!(scalar).as_str().unwrap_or_default()),
         };
-        let name = self.types.claim(format!("_{}To{}", word(key), word(value)), "Entry");
+        let name = inner(&self.types.claim(format!("{}To{}", word(key), word(value)), "Entry"));
         let field = |name: &str, number, ty| Field {
             name: name.to_owned(),
             number,
@@ -214,7 +227,7 @@ impl Script<'_> {
         {
             out.push('\n');
             comment(out, "", &one_line(&definition.doc));
-            let _ = writeln!(out, "enum {} {{", self.names[name.as_str()]);
+            let _ = writeln!(out, "enum {} {{", self.public_name(name));
             for (variant, constant) in definition.fields.iter().zip(constants(definition)) {
                 comment(out, "\t", &one_line(&variant.doc));
                 let _ = writeln!(out, "\t{constant} = {},", variant.number);

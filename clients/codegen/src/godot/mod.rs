@@ -6,6 +6,7 @@
 //! - Input that prost refuses gives `null`. No input stops a script.
 //! - It passes `gdlint` and `gdformat`, and Godot has nothing to warn of. Names that Godot or its language has taken are
 //!   changed: a message `Input` becomes `InputMessage`, a field `self` becomes `self_value`.
+//! - It compiles next to any `class_name` or autoload of the game. See [`names::inner`].
 
 #[cfg(feature = "proto")]
 mod calls;
@@ -25,7 +26,21 @@ const COLUMNS: usize = 100;
 /// Columns of a comment's text: with its indentation a line stays below the 100 that GDScript's style allows.
 const COMMENT_COLUMNS: usize = 95;
 
-/// A documentation comment: paragraphs are parted by empty lines. Nothing for an empty text.
+/// Warnings about style that a project may have turned into errors. Godot 4.4 must know each name.
+const IGNORED_WARNINGS: &str = "@warning_ignore_start(\"inferred_declaration\", \"return_value_discarded\")\n\
+    @warning_ignore_start(\"shadowed_global_identifier\")\n";
+
+/// Gives each [inner](names::inner) class its public name.
+fn aliases<'a>(out: &mut String, classes: impl IntoIterator<Item = &'a str>) {
+    for (at, class) in classes.into_iter().enumerate() {
+        if at == 0 {
+            out.push_str("\n# Unlike an inner class, a constant may have the name of one of the project's classes.\n");
+        }
+        let _ = writeln!(out, "const {} := {class}", names::public(class));
+    }
+}
+
+/// A documentation comment, with empty lines between paragraphs. Writes nothing for an empty text.
 fn comment(out: &mut String, indent: &str, text: &str) {
     if text.is_empty() {
         return;

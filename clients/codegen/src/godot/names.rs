@@ -37,7 +37,22 @@ pub(super) fn constant(enumeration: &str, value: &str) -> String {
 }
 
 pub(super) fn free_type(name: &str) -> String {
-    if TAKEN.contains(name) { format!("{name}Message") } else { name.to_owned() }
+    let is_taken = TAKEN.contains(name) || name.starts_with("Marchland");
+    if is_taken { format!("{name}Message") } else { name.to_owned() }
+}
+
+/// The name of the inner class behind the public constant `name`.
+///
+/// Godot refuses an inner class that is named like a global class or an autoload, and in a type annotation it prefers
+/// the global name to a script's own. Generated code therefore refers to its classes by these names, and to its enums
+/// as `Script.Enum`.
+pub(super) fn inner(name: &str) -> String {
+    format!("_{name}")
+}
+
+/// The reverse of [`inner`].
+pub(super) fn public(class: &str) -> &str {
+    class.strip_prefix('_').unwrap_or(class)
 }
 
 pub(super) fn free_field(name: &str) -> String {

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, ensure};
 use prost_reflect::{EnumDescriptor, Kind, MessageDescriptor, Syntax};
 
 use super::class::{Class, Field, Label, Value};
-use super::names::{constant, free_field, free_type, free_value, snake};
-use super::{COLUMNS, calls, comment};
+use super::names::{constant, free_field, free_type, free_value, inner, public, snake};
+use super::{COLUMNS, IGNORED_WARNINGS, aliases, calls, comment};
 use crate::schema::{Comments, Namespace};
 use crate::tables::CodeLine;
 
@@ -27,8 +27,7 @@ const ACTIONS: &str = "Action";
 pub struct Script<'a> {
     /// `class_name` of the script.
     pub class: &'a str,
-    /// Whether every message gets the ending `Message`. Inner classes must not be called like a class of the game
-    /// that they are part of: an addon, which is part of many, cannot know those.
+    /// Whether every message gets the ending `Message`.
     pub message_endings: bool,
     /// The command that writes the script, for its first line.
     pub command: &'a str,
@@ -41,7 +40,7 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
         ensure!(message.parent_file().syntax() == Syntax::Proto3, "{} is not proto3", namespace.path);
         let joined = free_type(&joined(message.full_name(), message.package_name()));
         let ending = if script.message_endings && !joined.ends_with("Message") { "Message" } else { "" };
-        types.insert(message.full_name().to_owned(), format!("{joined}{ending}"));
+        types.insert(message.full_name().to_owned(), inner(&format!("{joined}{ending}")));
     }
     let enums: Vec<_> = namespace
         .enums
@@ -49,14 +48,14 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
         .map(|values| (free_type(&joined(values.full_name(), values.package_name())), values))
         .collect();
     let mut seen = BTreeSet::from([script.class]);
-    for name in types.values().chain(enums.iter().map(|(name, _)| name)) {
+    for name in types.values().map(|class| public(class)).chain(enums.iter().map(|(name, _)| name.as_str())) {
         ensure!(seen.insert(name), "{}: two things would be called {name}", namespace.path);
     }
 
     let mut out = format!(
         "# Generated from {}: change that instead of this file.\n# `{}` rewrites it.\n\
-         # gdlint: disable=max-file-lines,max-public-methods,function-arguments-number\n\
-         class_name {}\nextends RefCounted\n",
+         # gdlint: disable=max-file-lines,max-public-methods,function-arguments-number,constant-name\n\
+         {IGNORED_WARNINGS}class_name {}\nextends RefCounted\n",
         namespace.path, script.command, script.class
     );
     let about = format!(
@@ -81,14 +80,19 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
     }
     let classes = namespace.messages.iter().map(|message| class(message, &types, &namespace.comments));
     let classes: Vec<_> = classes.collect::<Result<_>>()?;
+    let mut functions = String::new();
+    let mut answers = Vec::new();
     for call in &namespace.calls {
         let find = |message: &MessageDescriptor| {
             let found = namespace.messages.iter().position(|known| known == message).map(|at| &classes[at]);
             found.with_context(|| format!("{}: {} is in another file", call.full_name(), message.full_name()))
         };
         let ends = [find(&call.input())?, find(&call.output())?];
-        calls::write(&mut out, call, namespace.comments.of(call.path()), actions.as_ref(), ends, &classes)?;
+        let doc = namespace.comments.of(call.path());
+        answers.extend(calls::write(&mut functions, call, doc, actions.as_ref(), ends, &classes)?);
     }
+    aliases(&mut out, classes.iter().map(|class| &class.name).chain(&answers).map(String::as_str));
+    out.push_str(&functions);
     for class in &classes {
         class.emit(&mut out);
     }
@@ -100,7 +104,7 @@ pub fn messages(namespace: &Namespace, script: Script<'_>) -> Result<String> {
 pub fn codes(codes: &[CodeLine], command: &str) -> String {
     let mut out = format!(
         "# Generated from proto/src/codes.rs: change that instead of this file.\n# `{command}` rewrites it.\n\
-         # gdlint: disable=max-line-length\nclass_name MarchlandCode\nextends RefCounted\n"
+         # gdlint: disable=max-line-length\n{IGNORED_WARNINGS}class_name MarchlandCode\nextends RefCounted\n"
     );
     comment(&mut out, "", "Why the server refused something. [method meaning] says it in English.");
     out.push('\n');

@@ -13,7 +13,7 @@ use marchland::engine::Game;
 use marchland::schema::Schema;
 use marchland::{App, Message, Pcg};
 use marchland_codegen::bindings::Bindings;
-use marchland_codegen::workspace_root;
+use marchland_codegen::{game, workspace_root};
 
 use crate::codec::{hex, node, unhex};
 use crate::sample_game::{self, Containers, Scalars, Script, State};
@@ -79,6 +79,26 @@ fn folder_with(files: &[&str]) -> tempfile::TempDir {
     folder
 }
 
+/// Gives the project in `folder` a class or an autoload for each public type that the scripts declare. Returns the
+/// autoloads as a section of `project.godot`.
+fn take_every_name(folder: &Path) -> String {
+    let pattern = "^\\s*((class|enum) [A-Z]\\w*|const [A-Z]\\w* := _)";
+    let found = Command::new("grep").args(["-rhoE", pattern, "addons", "demo"]).current_dir(folder).output().unwrap();
+    let found = String::from_utf8(found.stdout).unwrap();
+    let names: BTreeSet<_> = found.lines().filter_map(|line| line.split_whitespace().nth(1)).collect();
+    assert!(["Item", "Kind", "State", "Which", "ServerMessage"].iter().all(|name| names.contains(name)), "{names:?}");
+    let mut autoloads = "[autoload]\n".to_owned();
+    fs::write(folder.join("autoload.gd"), "extends Node\n").unwrap();
+    for name in names {
+        if ["Inventory", "Event", "Purse"].contains(&name) {
+            autoloads.extend([name, "=\"*res://autoload.gd\"\n"]);
+        } else {
+            fs::write(folder.join(format!("own_{name}.gd")), format!("class_name {name}\nextends Node\n")).unwrap();
+        }
+    }
+    autoloads
+}
+
 #[test]
 fn javascript_agrees_with_the_derived_codecs() {
     let json = sample_game::schema();
@@ -99,28 +119,39 @@ fn gdscript_agrees_with_the_derived_codecs_and_is_clean() {
     let folder = folder_with(&[
         "clients/godot/addons",
         "clients/godot/test/scripted_edge.gd",
+        "clients/godot/test/scripts.gd",
         "clients/codegen/tests/derived.gd",
     ]);
     let folder = folder.path();
-    let script = Bindings::parse(&json).unwrap().gdscript("SampleGame", &BTreeSet::new());
+    // `scripts.gd` loads the folders `addons` and `demo`.
+    fs::create_dir(folder.join("demo")).unwrap();
+    fs::copy(workspace_root().join("clients/godot/demo/frontier.gd"), folder.join("demo/frontier.gd")).unwrap();
+    let odd = game(&workspace_root().join("clients/codegen/tests/odd.proto"), "Odd").unwrap();
+    let script = Bindings::parse(&json).unwrap().gdscript("SampleGame");
     let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
-    for (name, text) in [
-        ("sample.gd", script),
-        ("schema.json", json),
-        ("cases.txt", lines(&cases)),
-        ("project.godot", format!("config_version=5\n{strict}")),
-    ] {
+    for (name, text) in
+        [("demo/sample.gd", script), ("demo/odd.gd", odd), ("schema.json", json), ("cases.txt", lines(&cases))]
+    {
         fs::write(folder.join(name), text).unwrap();
     }
+    let autoloads = take_every_name(folder);
+    fs::write(folder.join("project.godot"), format!("config_version=5\n{autoloads}{strict}")).unwrap();
     if let Some(gdtoolkit) = tool("MARCHLAND_GDTOOLKIT") {
         for check in [&["gdtoolkit.formatter", "--diff"][..], &["gdtoolkit.linter"]] {
-            run(folder, Command::new("python3").env("PYTHONPATH", &gdtoolkit).arg("-m").args(check).arg("sample.gd"));
+            let arguments = ["-m"].iter().chain(check).chain(&["demo/sample.gd"]);
+            run(folder, Command::new("python3").env("PYTHONPATH", &gdtoolkit).args(arguments));
         }
     }
     // After a script error, Godot would run forever.
-    for arguments in [&["--import"][..], &["-s", "derived.gd"]] {
+    let godot = |arguments: &[&str]| {
         run(folder, Command::new("timeout").args(["120", &godot, "--headless", "--path", "."]).args(arguments));
-    }
+    };
+    godot(&["--import"]);
+    godot(&["-s", "derived.gd"]);
+    let rest = ["inferred_declaration", "return_value_discarded", "missing_await"];
+    let rest = rest.map(|warning| format!("gdscript/warnings/{warning}=2\n")).concat();
+    fs::write(folder.join("override.cfg"), format!("[debug]\n{rest}")).unwrap();
+    godot(&["-s", "scripts.gd"]);
     compare(&schema, &cases, &fs::read_to_string(folder.join("answers.txt")).unwrap());
 }
 
@@ -144,7 +175,7 @@ fn typescript_compiles_and_runs_with_the_packed_client() {
 #[test]
 fn the_templates_script_is_up_to_date() {
     let schema = App::new("meadow").plugin(meadow::game).build().unwrap().schema().unwrap();
-    let script = Bindings::parse(&schema).unwrap().gdscript("MeadowGame", &BTreeSet::new());
+    let script = Bindings::parse(&schema).unwrap().gdscript("MeadowGame");
     let path = workspace_root().join("games/meadow/godot/meadow.gd");
     if std::env::var_os("MARCHLAND_WRITE_VECTORS").is_some() {
         fs::write(&path, &script).unwrap();

@@ -1,6 +1,8 @@
 # Generated from proto/src/codes.rs: change that instead of this file.
 # `cargo run -p marchland-codegen` rewrites it.
 # gdlint: disable=max-line-length
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandCode
 extends RefCounted
 ## Why the server refused something. [method meaning] says it in English.

@@ -1,6 +1,8 @@
 # Generated from proto/schema/client.proto: change that instead of this file.
 # `cargo run -p marchland-codegen` rewrites it.
-# gdlint: disable=max-file-lines,max-public-methods,function-arguments-number
+# gdlint: disable=max-file-lines,max-public-methods,function-arguments-number,constant-name
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandMessages
 extends RefCounted
 ## The messages of client.proto.
@@ -9,18 +11,42 @@ extends RefCounted
 ## [code]null[/code] for bytes that are no such message. Of the members of a oneof, the one that
 ## is not [code]null[/code] is set.
 
+# Unlike an inner class, a constant may have the name of one of the project's classes.
+const ClientMessage := _ClientMessage
+const HelloMessage := _HelloMessage
+const SignInMessage := _SignInMessage
+const ResumeMessage := _ResumeMessage
+const CommandsMessage := _CommandsMessage
+const InputMessage := _InputMessage
+const MoveMessage := _MoveMessage
+const ActionMessage := _ActionMessage
+const PingMessage := _PingMessage
+const GoodbyeMessage := _GoodbyeMessage
+const ServerMessage := _ServerMessage
+const WaitingMessage := _WaitingMessage
+const WallsMessage := _WallsMessage
+const WelcomeMessage := _WelcomeMessage
+const FrameMessage := _FrameMessage
+const SelfStateMessage := _SelfStateMessage
+const EnterMessage := _EnterMessage
+const LookMessage := _LookMessage
+const ReplyMessage := _ReplyMessage
+const AreaEventMessage := _AreaEventMessage
+const PongMessage := _PongMessage
+const RefusedMessage := _RefusedMessage
 
-class ClientMessage:
+
+class _ClientMessage:
 	extends RefCounted
-	var hello: HelloMessage
-	var commands: CommandsMessage
-	var ping: PingMessage
-	var goodbye: GoodbyeMessage
+	var hello: _HelloMessage
+	var commands: _CommandsMessage
+	var ping: _PingMessage
+	var goodbye: _GoodbyeMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> ClientMessage:
+	static func decode(bytes: PackedByteArray) -> _ClientMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := ClientMessage.new()
+		var read := _ClientMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -48,7 +74,7 @@ class ClientMessage:
 			if key == 10:
 				var outer := reader.enter()
 				if hello == null:
-					hello = HelloMessage.new()
+					hello = _HelloMessage.new()
 				hello.merge_from(reader)
 				reader.leave(outer)
 				commands = null
@@ -57,7 +83,7 @@ class ClientMessage:
 			elif key == 18:
 				var outer := reader.enter()
 				if commands == null:
-					commands = CommandsMessage.new()
+					commands = _CommandsMessage.new()
 				commands.merge_from(reader)
 				reader.leave(outer)
 				hello = null
@@ -66,7 +92,7 @@ class ClientMessage:
 			elif key == 26:
 				var outer := reader.enter()
 				if ping == null:
-					ping = PingMessage.new()
+					ping = _PingMessage.new()
 				ping.merge_from(reader)
 				reader.leave(outer)
 				hello = null
@@ -75,7 +101,7 @@ class ClientMessage:
 			elif key == 34:
 				var outer := reader.enter()
 				if goodbye == null:
-					goodbye = GoodbyeMessage.new()
+					goodbye = _GoodbyeMessage.new()
 				goodbye.merge_from(reader)
 				reader.leave(outer)
 				hello = null
@@ -86,12 +112,12 @@ class ClientMessage:
 
 
 ## First message of a connection, within five seconds.
-class HelloMessage:
+class _HelloMessage:
 	extends RefCounted
 	## 1
 	var protocol_version := 0
-	var sign_in: SignInMessage
-	var resume: ResumeMessage
+	var sign_in: _SignInMessage
+	var resume: _ResumeMessage
 	## free text for logs, at most 64 bytes
 	var client_name := ""
 	## the client knows Waiting, and stays in the queue for as long as it takes
@@ -100,9 +126,9 @@ class HelloMessage:
 	var wants_walls := false
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> HelloMessage:
+	static func decode(bytes: PackedByteArray) -> _HelloMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := HelloMessage.new()
+		var read := _HelloMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -138,14 +164,14 @@ class HelloMessage:
 			elif key == 18:
 				var outer := reader.enter()
 				if sign_in == null:
-					sign_in = SignInMessage.new()
+					sign_in = _SignInMessage.new()
 				sign_in.merge_from(reader)
 				reader.leave(outer)
 				resume = null
 			elif key == 26:
 				var outer := reader.enter()
 				if resume == null:
-					resume = ResumeMessage.new()
+					resume = _ResumeMessage.new()
 				resume.merge_from(reader)
 				reader.leave(outer)
 				sign_in = null
@@ -159,7 +185,7 @@ class HelloMessage:
 				reader.skip(key, key >> 3 <= 6)
 
 
-class SignInMessage:
+class _SignInMessage:
 	extends RefCounted
 	## proves the account; names its world
 	var token := ""
@@ -167,9 +193,9 @@ class SignInMessage:
 	var character_name := ""
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> SignInMessage:
+	static func decode(bytes: PackedByteArray) -> _SignInMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := SignInMessage.new()
+		var read := _SignInMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -197,7 +223,7 @@ class SignInMessage:
 
 
 ## Back to a session, over any edge, without signing in again.
-class ResumeMessage:
+class _ResumeMessage:
 	extends RefCounted
 	var character_id := 0
 	var session_epoch := 0
@@ -209,9 +235,9 @@ class ResumeMessage:
 	var last_reply_seq := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> ResumeMessage:
+	static func decode(bytes: PackedByteArray) -> _ResumeMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := ResumeMessage.new()
+		var read := _ResumeMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -253,17 +279,17 @@ class ResumeMessage:
 				reader.skip(key, key >> 3 <= 5)
 
 
-class CommandsMessage:
+class _CommandsMessage:
 	extends RefCounted
 	## consecutive sequence numbers, at most 64
-	var inputs: Array[InputMessage] = []
+	var inputs: Array[_InputMessage] = []
 	## newest Reply or Event received; the server forgets those
 	var acked_reply_seq := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> CommandsMessage:
+	static func decode(bytes: PackedByteArray) -> _CommandsMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := CommandsMessage.new()
+		var read := _CommandsMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -284,7 +310,7 @@ class CommandsMessage:
 			var key := reader.read_key()
 			if key == 10:
 				var outer := reader.enter()
-				var element := InputMessage.new()
+				var element := _InputMessage.new()
 				element.merge_from(reader)
 				inputs.append(element)
 				reader.leave(outer)
@@ -294,7 +320,7 @@ class CommandsMessage:
 				reader.skip(key, key >> 3 <= 2)
 
 
-class InputMessage:
+class _InputMessage:
 	extends RefCounted
 	## 1, 2, 3, … without gaps
 	var seq := 0
@@ -302,13 +328,13 @@ class InputMessage:
 	var client_tick := 0
 	## movement time that this input covers, 0 to 250
 	var duration_ms := 0
-	var move: MoveMessage
-	var action: ActionMessage
+	var move: _MoveMessage
+	var action: _ActionMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> InputMessage:
+	static func decode(bytes: PackedByteArray) -> _InputMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := InputMessage.new()
+		var read := _InputMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -345,14 +371,14 @@ class InputMessage:
 			elif key == 34:
 				var outer := reader.enter()
 				if move == null:
-					move = MoveMessage.new()
+					move = _MoveMessage.new()
 				move.merge_from(reader)
 				reader.leave(outer)
 				action = null
 			elif key == 42:
 				var outer := reader.enter()
 				if action == null:
-					action = ActionMessage.new()
+					action = _ActionMessage.new()
 				action.merge_from(reader)
 				reader.leave(outer)
 				move = null
@@ -361,7 +387,7 @@ class InputMessage:
 
 
 ## Walk. The vector's length is the share of full speed, at most 1.
-class MoveMessage:
+class _MoveMessage:
 	extends RefCounted
 	## east
 	var x := 0.0
@@ -371,9 +397,9 @@ class MoveMessage:
 	var yaw := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> MoveMessage:
+	static func decode(bytes: PackedByteArray) -> _MoveMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := MoveMessage.new()
+		var read := _MoveMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -406,16 +432,16 @@ class MoveMessage:
 
 
 ## Whatever the game defines.
-class ActionMessage:
+class _ActionMessage:
 	extends RefCounted
 	var code := 0
 	## at most 1024 bytes
 	var body := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> ActionMessage:
+	static func decode(bytes: PackedByteArray) -> _ActionMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := ActionMessage.new()
+		var read := _ActionMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -442,14 +468,14 @@ class ActionMessage:
 				reader.skip(key, key >> 3 <= 2)
 
 
-class PingMessage:
+class _PingMessage:
 	extends RefCounted
 	var client_ms := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> PingMessage:
+	static func decode(bytes: PackedByteArray) -> _PingMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := PingMessage.new()
+		var read := _PingMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -472,13 +498,13 @@ class PingMessage:
 
 
 ## Ends the session: the character leaves the world.
-class GoodbyeMessage:
+class _GoodbyeMessage:
 	extends RefCounted
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> GoodbyeMessage:
+	static func decode(bytes: PackedByteArray) -> _GoodbyeMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := GoodbyeMessage.new()
+		var read := _GoodbyeMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -493,21 +519,21 @@ class GoodbyeMessage:
 			reader.skip(key, false)
 
 
-class ServerMessage:
+class _ServerMessage:
 	extends RefCounted
-	var welcome: WelcomeMessage
-	var frame: FrameMessage
-	var pong: PongMessage
-	var refused: RefusedMessage
+	var welcome: _WelcomeMessage
+	var frame: _FrameMessage
+	var pong: _PongMessage
+	var refused: _RefusedMessage
 	## to clients that can
-	var waiting: WaitingMessage
+	var waiting: _WaitingMessage
 	## to clients that asked
-	var walls: WallsMessage
+	var walls: _WallsMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> ServerMessage:
+	static func decode(bytes: PackedByteArray) -> _ServerMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := ServerMessage.new()
+		var read := _ServerMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -541,7 +567,7 @@ class ServerMessage:
 			if key == 10:
 				var outer := reader.enter()
 				if welcome == null:
-					welcome = WelcomeMessage.new()
+					welcome = _WelcomeMessage.new()
 				welcome.merge_from(reader)
 				reader.leave(outer)
 				frame = null
@@ -552,7 +578,7 @@ class ServerMessage:
 			elif key == 18:
 				var outer := reader.enter()
 				if frame == null:
-					frame = FrameMessage.new()
+					frame = _FrameMessage.new()
 				frame.merge_from(reader)
 				reader.leave(outer)
 				welcome = null
@@ -563,7 +589,7 @@ class ServerMessage:
 			elif key == 26:
 				var outer := reader.enter()
 				if pong == null:
-					pong = PongMessage.new()
+					pong = _PongMessage.new()
 				pong.merge_from(reader)
 				reader.leave(outer)
 				welcome = null
@@ -574,7 +600,7 @@ class ServerMessage:
 			elif key == 34:
 				var outer := reader.enter()
 				if refused == null:
-					refused = RefusedMessage.new()
+					refused = _RefusedMessage.new()
 				refused.merge_from(reader)
 				reader.leave(outer)
 				welcome = null
@@ -585,7 +611,7 @@ class ServerMessage:
 			elif key == 42:
 				var outer := reader.enter()
 				if waiting == null:
-					waiting = WaitingMessage.new()
+					waiting = _WaitingMessage.new()
 				waiting.merge_from(reader)
 				reader.leave(outer)
 				welcome = null
@@ -596,7 +622,7 @@ class ServerMessage:
 			elif key == 50:
 				var outer := reader.enter()
 				if walls == null:
-					walls = WallsMessage.new()
+					walls = _WallsMessage.new()
 				walls.merge_from(reader)
 				reader.leave(outer)
 				welcome = null
@@ -609,7 +635,7 @@ class ServerMessage:
 
 
 ## Many sign in at once: this one is in the queue. Comes about every second until Welcome.
-class WaitingMessage:
+class _WaitingMessage:
 	extends RefCounted
 	## who come before it at this edge
 	var ahead := 0
@@ -617,9 +643,9 @@ class WaitingMessage:
 	var wait_ms := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> WaitingMessage:
+	static func decode(bytes: PackedByteArray) -> _WaitingMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := WaitingMessage.new()
+		var read := _WaitingMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -648,7 +674,7 @@ class WaitingMessage:
 
 ## The tiles that block movement. Sent before Welcome, and again when an upgrade changes the
 ## world's content.
-class WallsMessage:
+class _WallsMessage:
 	extends RefCounted
 	## the content that they belong to
 	var content_hash := 0
@@ -665,9 +691,9 @@ class WallsMessage:
 	var solid := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> WallsMessage:
+	static func decode(bytes: PackedByteArray) -> _WallsMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := WallsMessage.new()
+		var read := _WallsMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -719,7 +745,7 @@ class WallsMessage:
 				reader.skip(key, key >> 3 <= 7)
 
 
-class WelcomeMessage:
+class _WelcomeMessage:
 	extends RefCounted
 	var protocol_version := 0
 	var rules_version := 0
@@ -743,9 +769,9 @@ class WelcomeMessage:
 	var edges: Array[String] = []
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> WelcomeMessage:
+	static func decode(bytes: PackedByteArray) -> _WelcomeMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := WelcomeMessage.new()
+		var read := _WelcomeMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -833,7 +859,7 @@ class WelcomeMessage:
 
 
 ## One tick of the client's own region, as far as it may see it.
-class FrameMessage:
+class _FrameMessage:
 	extends RefCounted
 	var region := 0
 	var tick := 0
@@ -844,28 +870,28 @@ class FrameMessage:
 	## every input up to here is committed
 	var applied_seq := 0
 	## absent when nothing of it changed since the frame before
-	var self_value: SelfStateMessage
+	var self_value: _SelfStateMessage
 	## comes into view; sets the alias
-	var enters: Array[EnterMessage] = []
+	var enters: Array[_EnterMessage] = []
 	## aliases that go out of view
 	var leaves := PackedByteArray()
 	## movement of aliases in view: see README.md
 	var motion := PackedByteArray()
 	## changed appearance of aliases in view
-	var looks: Array[LookMessage] = []
+	var looks: Array[_LookMessage] = []
 	## numbered with events, in order
-	var replies: Array[ReplyMessage] = []
+	var replies: Array[_ReplyMessage] = []
 	## forget every alias first: this frame is complete
 	var full := false
 	## best effort
-	var area_events: Array[AreaEventMessage] = []
+	var area_events: Array[_AreaEventMessage] = []
 	## counts the frames of this connection: 1, 2, 3, … without gaps
 	var frame_seq := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> FrameMessage:
+	static func decode(bytes: PackedByteArray) -> _FrameMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := FrameMessage.new()
+		var read := _FrameMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -933,12 +959,12 @@ class FrameMessage:
 			elif key == 50:
 				var outer := reader.enter()
 				if self_value == null:
-					self_value = SelfStateMessage.new()
+					self_value = _SelfStateMessage.new()
 				self_value.merge_from(reader)
 				reader.leave(outer)
 			elif key == 58:
 				var outer := reader.enter()
-				var element := EnterMessage.new()
+				var element := _EnterMessage.new()
 				element.merge_from(reader)
 				enters.append(element)
 				reader.leave(outer)
@@ -948,13 +974,13 @@ class FrameMessage:
 				motion = reader.read_bytes()
 			elif key == 82:
 				var outer := reader.enter()
-				var element := LookMessage.new()
+				var element := _LookMessage.new()
 				element.merge_from(reader)
 				looks.append(element)
 				reader.leave(outer)
 			elif key == 90:
 				var outer := reader.enter()
-				var element := ReplyMessage.new()
+				var element := _ReplyMessage.new()
 				element.merge_from(reader)
 				replies.append(element)
 				reader.leave(outer)
@@ -962,7 +988,7 @@ class FrameMessage:
 				full = reader.read_bool()
 			elif key == 106:
 				var outer := reader.enter()
-				var element := AreaEventMessage.new()
+				var element := _AreaEventMessage.new()
 				element.merge_from(reader)
 				area_events.append(element)
 				reader.leave(outer)
@@ -973,7 +999,7 @@ class FrameMessage:
 
 
 ## The client's own movement, all of it: enough to predict and to reconcile.
-class SelfStateMessage:
+class _SelfStateMessage:
 	extends RefCounted
 	var x := 0.0
 	## height
@@ -992,9 +1018,9 @@ class SelfStateMessage:
 	var move_left_ms := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> SelfStateMessage:
+	static func decode(bytes: PackedByteArray) -> _SelfStateMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := SelfStateMessage.new()
+		var read := _SelfStateMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1066,7 +1092,7 @@ class SelfStateMessage:
 				reader.skip(key, key >> 3 <= 11)
 
 
-class EnterMessage:
+class _EnterMessage:
 	extends RefCounted
 	## 0 to 127
 	var alias := 0
@@ -1083,9 +1109,9 @@ class EnterMessage:
 	var yaw := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> EnterMessage:
+	static func decode(bytes: PackedByteArray) -> _EnterMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := EnterMessage.new()
+		var read := _EnterMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1147,15 +1173,15 @@ class EnterMessage:
 				reader.skip(key, key >> 3 <= 9)
 
 
-class LookMessage:
+class _LookMessage:
 	extends RefCounted
 	var alias := 0
 	var look := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> LookMessage:
+	static func decode(bytes: PackedByteArray) -> _LookMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := LookMessage.new()
+		var read := _LookMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1183,7 +1209,7 @@ class LookMessage:
 
 
 ## An answer to one input (command_seq > 0) or an event for this character alone (command_seq 0).
-class ReplyMessage:
+class _ReplyMessage:
 	extends RefCounted
 	var reply_seq := 0
 	var command_seq := 0
@@ -1193,9 +1219,9 @@ class ReplyMessage:
 	var body := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> ReplyMessage:
+	static func decode(bytes: PackedByteArray) -> _ReplyMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := ReplyMessage.new()
+		var read := _ReplyMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1232,7 +1258,7 @@ class ReplyMessage:
 				reader.skip(key, key >> 3 <= 4)
 
 
-class AreaEventMessage:
+class _AreaEventMessage:
 	extends RefCounted
 	var kind := 0
 	var x := 0
@@ -1240,9 +1266,9 @@ class AreaEventMessage:
 	var body := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> AreaEventMessage:
+	static func decode(bytes: PackedByteArray) -> _AreaEventMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := AreaEventMessage.new()
+		var read := _AreaEventMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1279,7 +1305,7 @@ class AreaEventMessage:
 				reader.skip(key, key >> 3 <= 4)
 
 
-class PongMessage:
+class _PongMessage:
 	extends RefCounted
 	var client_ms := 0
 	## the edge's clock
@@ -1288,9 +1314,9 @@ class PongMessage:
 	var stands_still_ms := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> PongMessage:
+	static func decode(bytes: PackedByteArray) -> _PongMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := PongMessage.new()
+		var read := _PongMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
@@ -1323,7 +1349,7 @@ class PongMessage:
 
 
 ## The last message before the server closes.
-class RefusedMessage:
+class _RefusedMessage:
 	extends RefCounted
 	## stable; README.md lists them
 	var code := 0
@@ -1335,9 +1361,9 @@ class RefusedMessage:
 	var cause := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> RefusedMessage:
+	static func decode(bytes: PackedByteArray) -> _RefusedMessage:
 		var reader := MarchlandReader.new(bytes)
-		var read := RefusedMessage.new()
+		var read := _RefusedMessage.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 

@@ -1,4 +1,6 @@
 # gdlint: disable=max-public-methods
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandReader
 extends RefCounted
 ## Reads protobuf, for the generated messages.
