@@ -17,8 +17,9 @@ var _server := TCPServer.new()
 var _socket: WebSocketPeer
 
 
-func _init() -> void:
-	_server.listen(0, "127.0.0.1")
+func _init(port := 0) -> void:
+	process_mode = Node.PROCESS_MODE_ALWAYS
+	_server.listen(port, "127.0.0.1")
 	address = "ws://127.0.0.1:%d" % _server.get_local_port()
 
 
@@ -85,6 +86,14 @@ func refuse(code: int, reason: String, cause := 0) -> void:
 	told.refused.code = code
 	told.refused.reason = reason
 	told.refused.cause = cause
+	send(told)
+
+
+func report_queue(ahead: int) -> void:
+	var told := MarchlandMessages.ServerMessage.new()
+	told.waiting = MarchlandMessages.WaitingMessage.new()
+	told.waiting.ahead = ahead
+	told.waiting.wait_ms = ahead * 500
 	send(told)
 
 

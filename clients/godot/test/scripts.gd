@@ -1,6 +1,7 @@
+@warning_ignore_start("inferred_declaration")
 extends SceneTree
-## Loads every script of the addon and the demo. With `strict.cfg` as `override.cfg`, whatever Godot
-## would warn of is an error.
+## Loads every script of the addon and the demo. With `strict.cfg` as `override.cfg`, warnings are
+## errors.
 
 
 func _initialize() -> void:

@@ -1,21 +1,9 @@
-extends SceneTree
-## What the client does about edges that fail, refuse and say odd things.
-
-var _edge: ScriptedEdge
-var _client: MarchlandClient
-var _tokens := 0
-var _endings: Array[int] = []
-var _reasons: Array[String] = []
-var _losses := 0
-var _failures := 0
+extends EdgeSuite
+## How the client handles edges that fail, refuse it or send malformed messages.
 
 
 func _initialize() -> void:
-	_run()
-
-
-func _run() -> void:
-	for test: Callable in [
+	var tests: Array[Callable] = [
 		_a_refusal_arrives,
 		_a_refused_token_comes_with_what_is_wrong_with_it,
 		_a_refusal_that_is_lost_is_read_from_the_close,
@@ -33,59 +21,8 @@ func _run() -> void:
 		_many_actions_keep_to_the_servers_limits,
 		_without_edges_it_says_so,
 		_an_edge_that_nobody_serves_is_given_up,
-	]:
-		await _begin()
-		await test.call()
-		_client.queue_free()
-		_edge.queue_free()
-		print("ok      ", test.get_method().trim_prefix("_").replace("_", " "))
-	print("session: %s" % ("failed" if _failures > 0 else "ok"))
-	quit(1 if _failures > 0 else 0)
-
-
-func _begin() -> void:
-	await process_frame
-	_edge = ScriptedEdge.new()
-	root.add_child(_edge)
-	_client = MarchlandClient.new()
-	_client.edges = [_edge.address]
-	_client.session_ended.connect(_on_session_ended)
-	_client.connection_lost.connect(func() -> void: _losses += 1)
-	root.add_child(_client)
-	_tokens = 0
-	_losses = 0
-	_endings.clear()
-	_reasons.clear()
-
-
-func _on_session_ended(code: int, reason: String) -> void:
-	_endings.append(code)
-	_reasons.append(reason)
-
-
-func _check(condition: bool, what: String) -> void:
-	if not condition:
-		_failures += 1
-		print("FAILED  ", what)
-
-
-func _token() -> String:
-	_tokens += 1
-	return "token %d" % _tokens
-
-
-func _enter() -> void:
-	_check(await _client.enter(_token, "Ada") == OK, "the client enters")
-
-
-## Waits for something that must happen within so many seconds.
-func _until(seconds: float, what: String, is_so: Callable) -> void:
-	var end := Time.get_ticks_msec() + seconds * 1000.0
-	while not is_so.call():
-		if Time.get_ticks_msec() > end:
-			_check(false, "%s, within %.1f s" % [what, seconds])
-			return
-		await process_frame
+	]
+	_run("session", tests)
 
 
 func _a_refusal_arrives() -> void:
@@ -299,18 +236,6 @@ func _a_spawner_that_comes_later_shows_it_too(scene: PackedScene) -> void:
 	var node := late.node_of(_client.world.entities[9])
 	_check(node != null and node.is_inside_tree(), "a spawner that comes later shows it too")
 	parent.queue_free()
-
-
-func _with_entity(frame: MarchlandMessages.FrameMessage) -> void:
-	var enter := MarchlandMessages.EnterMessage.new()
-	enter.entity = 9
-	enter.kind = 4
-	enter.x = 128
-	enter.y = 64
-	enter.z = 192
-	enter.yaw = 64
-	frame.full = true
-	frame.enters.append(enter)
 
 
 func _whoever_is_behind_walks_slower_until_the_world_has_caught_up() -> void:

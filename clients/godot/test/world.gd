@@ -13,6 +13,8 @@ func _initialize() -> void:
 		_an_alias_is_given_anew_in_one_frame,
 		_others_move_evenly_though_frames_are_late,
 		_nobody_moves_during_a_pause,
+		_a_teleported_entity_jumps,
+		_a_fast_entity_and_a_late_update_glide,
 		_a_correction_glides_and_a_jump_does_not,
 		_the_server_uses_up_what_was_predicted,
 	]:
@@ -158,6 +160,46 @@ func _nobody_moves_during_a_pause() -> void:
 	_check(_world.entities[11].position.x == 0.0, "it has not moved yet")
 	_world.advance(11200.0)
 	_check(_world.entities[11].position.x == 0.25, "now it has")
+
+
+## The positions at which an entity is drawn while it is at [param xs] in consecutive ticks.
+func _drawn_along(xs: Array[float]) -> Array[float]:
+	_world = MarchlandWorld.new()
+	var first := _frame(10000)
+	_enter(first, 1, 11)
+	_world.apply(first, 10000.0)
+	var drawn: Array[float] = []
+	for tick in xs.size() + 4:
+		var now := 10050 + tick * 50
+		var motion := PackedByteArray()
+		if tick < xs.size() and xs[tick] != (xs[tick - 1] if tick > 0 else 0.0):
+			motion = PackedByteArray([2, 1, 1, 0, 0, 0, 0, 0, 0, 0])
+			motion.encode_u16(3, roundi(xs[tick] * 64))
+		_world.apply(_frame(now, motion), now)
+		for passed in range(0, 50, 5):
+			_world.advance(now + passed)
+			drawn.append(_world.entities[11].position.x)
+	return drawn
+
+
+func _count_between(drawn: Array[float], low: float, high: float) -> int:
+	return drawn.filter(func(x: float) -> bool: return x > low and x < high).size()
+
+
+func _a_teleported_entity_jumps() -> void:
+	for distance: float in [2.0, 10.0, 300.0]:
+		var standing := _drawn_along([0.0, 0.0, distance])
+		_check(_count_between(standing, 0.0, distance) == 0, "it slides %d m" % distance)
+		_check(standing[-1] == distance, "it arrives after %d m" % distance)
+		var walking := _drawn_along([0.25, 0.5, 0.5 + distance, 0.75 + distance])
+		_check(_count_between(walking, 0.5, 0.5 + distance) == 0, "it slides in mid-walk")
+	_check(_count_between(_drawn_along([20.0, 40.0]), 20.0, 40.0) == 0, "it slides the second time")
+
+
+func _a_fast_entity_and_a_late_update_glide() -> void:
+	_check(_count_between(_drawn_along([2.0, 4.0, 6.0]), 2.0, 6.0) > 15, "an arrow jumps")
+	var late := _drawn_along([0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 2.25])
+	_check(_count_between(late, 0.25, 2.25) > 5, "a walker whose updates were late jumps")
 
 
 func _told(x: float, move_seq := 0, move_left_ms := 0) -> MarchlandMessages.SelfStateMessage:

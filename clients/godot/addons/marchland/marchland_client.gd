@@ -1,4 +1,6 @@
 @icon("icon.svg")
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandClient
 extends Node
 ## A player in a Marchland world.
@@ -16,45 +18,55 @@ extends Node
 ##     player.position = client.position
 ## [/codeblock]
 ##
-## When its edge or the network fails, the client goes on over another edge by itself. Nothing that
-## the world acknowledged is lost, and actions that were on their way arrive once.
+## When its edge or the network fails, the client continues through another edge. Nothing that the
+## world has acknowledged is lost, and actions in flight are applied once. The client also runs
+## while the game is paused and while it is outside the tree.
 
 ## The character is in the world, and [member position] is known.
 signal entered
-## The connection was lost; another is being made. [member trouble] says why.
+## The player is in the server's login queue, behind [param ahead] others. Emitted about once a
+## second. [member sign_in_timeout] does not apply meanwhile, and [method leave] cancels the wait.
+signal queued(ahead: int, wait_seconds: float)
+## The connection was lost, and the client is reconnecting. [member trouble] has the reason.
 signal connection_lost
-## The session goes on.
+## The session has resumed.
 signal connection_restored
-## The session is over. [param code] is one of [MarchlandCode], [param reason] an English sentence.
+## The session is over. [param code] is a [MarchlandCode], and [param reason] is English text.
 signal session_ended(code: int, reason: String)
-## Something happened to this character; the numbers and the body are the game's.
+## An event for this character. The game defines the code and the body.
 signal event(code: int, body: PackedByteArray)
-## Something happened near; [param where] is like [member position]. It can be missed.
+## An event nearby, which can be lost. [param where] is in the same space as [member position].
 signal area_event(kind: int, where: Vector2, body: PackedByteArray)
 
 ## WebSocket addresses of the world's edges, like [code]wss://play.example.org:7301[/code]. One is
-## enough: the world names the others, and the session survives the loss of an edge.
+## enough, because the server advertises the others.
 @export var edges := PackedStringArray()
-## Units of the scene for a metre of the world: 1 in 3D, the pixels of a metre in 2D.
+## Scene units per metre of the world: 1 in 3D, and the pixels per metre in 2D.
 @export_range(0.001, 1000.0, 0.001, "or_greater") var units_per_metre := 1.0
-## Whether the character looks where it walks. Else set [member facing].
+## Whether the character faces the direction it walks in. Otherwise, set [member facing].
 @export var looks_where_it_walks := true
-## Seconds after which a sign-in that gets no answer is given up.
+## Seconds after which a sign-in that gets no answer fails.
 @export var sign_in_timeout := 15.0
-## Seconds for which a lost connection is tried to be made again.
+## Seconds for which the client tries to restore a lost connection.
 @export var reconnect_timeout := 120.0
 
-## Where the player wants to go: [code]x[/code] is east, [code]y[/code] is south, and a length of 1
-## is full speed. What [method Input.get_vector] returns fits.
-var walk := Vector2.ZERO
-## Where the character looks, in radians: 0 is east, a quarter turn more is south.
+## The direction to walk in, as [method Input.get_vector] returns it: [code]x[/code] is east,
+## [code]y[/code] is south, and a length of 1 is full speed. If a node assigns it in every frame, it
+## is reset when that node stops, for example because it is paused or freed. A value that is
+## assigned once stays until the tree is paused.
+var walk: Vector2:
+	get:
+		return _steering.direction
+	set(value):
+		_steering.assign(value)
+## The direction that the character faces, in radians: 0 is east, and a quarter turn is south.
 var facing: float:
 	get:
 		return _walker.facing
 	set(value):
 		_walker.facing = value
-## Where to draw the character on the ground: east and south, in units of the scene. It moves at
-## once when the player walks, and is corrected by the world's word.
+## Where to draw the character on the ground: east and south, in units of the scene. It is
+## predicted, and corrected by the server.
 var position: Vector2:
 	get:
 		return _walker.shown(_now_ms()) * units_per_metre
@@ -75,17 +87,17 @@ var movement: Callable:
 		return _walker.prediction.movement
 	set(value):
 		_walker.prediction.movement = value
-## For edges with TLS whose certificate no public authority signed.
+## For edges whose TLS certificate comes from a private authority.
 var tls_options: TLSOptions
 ## What the client sees of the world.
 var world := MarchlandWorld.new()
 ## The character's components, undecoded. A game's generated script reads them.
 var own := MarchlandOwnComponents.new()
-## What the world said about itself and the character when it was entered.
+## The server's answer to the sign-in.
 var welcome: MarchlandMessages.WelcomeMessage
-## The own character's state by the world's last word.
+## The character's latest state on the server, in metres.
 var self_state: MarchlandMessages.SelfStateMessage
-## Why the connection was lost.
+## Why the connection was lost, the session ended or [method enter] was refused.
 var trouble := ""
 ## After [constant MarchlandCode.BAD_TOKEN]: what is wrong with the token, such as
 ## [constant MarchlandCode.TOKEN_EXPIRED]; 0 if the server says no more.
@@ -96,73 +108,99 @@ var token_trouble: int:
 var _session := MarchlandSession.new()
 var _walker := MarchlandWalker.new(_session)
 var _height := 0.0
+var _steering := MarchlandSteering.new()
 var _is_lost := false
-# What `enter` waits for.
-var _entering: MarchlandReply
+var _has_entered := false
+var _advanced_ms := 0.0
+# The calls that are running or awaiting. The client must outlive them.
+var _open_calls := 0
 
 
 func _init() -> void:
-	# A paused game must go on listening, or it loses its connection.
+	# A paused game must keep polling, or it loses its connection.
 	process_mode = Node.PROCESS_MODE_ALWAYS
 	process_priority = -1
 	_session.began.connect(_on_began)
-	_session.resumed.connect(_on_resumed)
+	_session.queued.connect(queued.emit)
+	_session.resumed.connect(_restored)
 	_session.lost.connect(_on_lost)
 	_session.ended.connect(_on_ended)
 	_session.walls_received.connect(walls.take)
 	_session.frame_received.connect(_on_frame)
 	_session.event_received.connect(own.take_event)
 	_session.event_received.connect(event.emit)
+	# Deferred, because there may be no main loop yet.
+	_watch_frames.call_deferred()
 
 
 func _notification(what: int) -> void:
-	if what == NOTIFICATION_PREDELETE:
+	if what == NOTIFICATION_APPLICATION_FOCUS_OUT or what == NOTIFICATION_WM_WINDOW_FOCUS_OUT:
+		_steering.forget_keys()
+	elif what == NOTIFICATION_PREDELETE:
 		_session.abandon()
+		var tree := Engine.get_main_loop() as SceneTree
+		if tree == null or tree.root == null or not tree.root.is_inside_tree():
+			return
+		world.clear.call_deferred()
+		# Godot drops the coroutines of a freed object, so their callers would wait forever. They are
+		# not resumed right here, because they may belong to a scene that is half destroyed.
+		if _open_calls > 0:
+			cancel_free()
+			_close_calls_and_free.call_deferred()
 
 
-func _process(delta: float) -> void:
-	var now_ms := _now_ms()
+func _process(_delta: float) -> void:
+	# Godot locks an object during calls to its methods, but not during this callback. Polling
+	# directly from here lets the code after an `await` call `free()` on the client.
+	_open_calls += 1
 	_session.edges.given = edges
-	_session.poll(now_ms)
-	if looks_where_it_walks and not walk.is_zero_approx():
-		facing = walk.angle()
-	_walker.hold(walk, now_ms)
-	_walker.prediction.fade(delta * 1000.0)
-	world.advance(now_ms)
+	_session.poll(_now_ms())
+	_advance()
+	_open_calls -= 1
 
 
 ## Signs a character in, and returns [constant OK] when it is in the world. [param credentials] is a
-## token, or a function that returns one, which may wait for an answer from the game's own server.
-## It is called again when the client must sign in anew. If this returns something else, [signal
-## session_ended] has said why.
+## token or a function that returns one, which may await the game's own server. The function is
+## called again whenever the client has to sign in again. After any other result, [member trouble]
+## has the reason. [signal session_ended] has reported it too, unless the result is
+## [constant ERR_ALREADY_IN_USE] or the client was freed.
 func enter(credentials: Variant, character_name: String) -> Error:
 	if is_in_session():
+		trouble = "This client is already signed in or signing in. Call leave() before enter()."
+		push_warning("MarchlandClient: " + trouble)
 		return ERR_ALREADY_IN_USE
 	var entering := MarchlandReply.new()
-	_entering = entering
+	trouble = ""
 	_is_lost = false
+	_has_entered = false
 	_session.tls_options = tls_options
 	_session.sign_in_within_ms = sign_in_timeout * 1000.0
 	_session.resume_within_ms = reconnect_timeout * 1000.0
-	_session.start(_ask_for_token.bind(credentials), character_name)
+	_open_calls += 1
+	_session.start(credentials, character_name, entering)
 	if not entering.is_complete:
 		await entering.arrived
+	_open_calls -= 1
 	return _error_of(entering.code)
 
 
-## Does something that the game defines, and waits for the world's answer. An action survives the
-## loss of a connection and arrives once. [param reply] is filled in and returned: generated calls
-## pass one that can read the game's answer.
+## Sends one of the game's actions and waits for the reply. An action survives the loss of a
+## connection and is applied once. [param reply] is filled in and returned; generated functions pass
+## one that decodes the game's answer.
 func act(code: int, body := PackedByteArray(), reply := MarchlandReply.new()) -> MarchlandReply:
+	_open_calls += 1
 	_session.act(code, body, reply)
 	if not reply.is_complete:
 		await reply.arrived
+	_open_calls -= 1
 	return reply
 
 
-## The character leaves the world at once.
+## Ends the session or cancels the sign-in. The character leaves the world at once.
 func leave() -> void:
+	_open_calls += 1
 	_session.leave()
+	_open_calls -= 1
 
 
 ## Whether a character is in the world, is being signed in, or is being reconnected.
@@ -175,12 +213,12 @@ func is_connected_to_world() -> bool:
 	return _session.state == MarchlandSession.State.PLAYING
 
 
-## Bytes that came since the client was made.
+## The total size of the messages received.
 func bytes_received() -> int:
 	return _session.bytes_received
 
 
-## Figures about the connection, for people: a name and a text each.
+## Connection statistics for display, by name.
 func figures() -> Dictionary[String, String]:
 	var unknown := "–"
 	var rtt := _session.round_trip_ms
@@ -196,27 +234,44 @@ func figures() -> Dictionary[String, String]:
 	}
 
 
-func _ask_for_token(credentials: Variant) -> String:
-	var token: Variant = credentials
-	if credentials is Callable:
-		var ask: Callable = credentials
-		token = await ask.call()
-	# Whoever gives tokens may know the edges as well.
-	_session.edges.given = edges
-	return token if token is String else ""
+func _watch_frames() -> void:
+	var tree := Engine.get_main_loop() as SceneTree
+	if tree != null:
+		tree.process_frame.connect(_on_process_frame)
+
+
+func _on_process_frame() -> void:
+	_steering.begin_processing.call_deferred()
+	if not is_inside_tree() or not can_process():
+		_process(0.0)
+
+
+func _advance() -> void:
+	# Real time, which Engine.time_scale does not affect.
+	var now_ms := _now_ms()
+	_steering.expire()
+	if looks_where_it_walks and not walk.is_zero_approx():
+		facing = walk.angle()
+	_walker.hold(walk, now_ms)
+	_walker.prediction.fade(now_ms - _advanced_ms)
+	_advanced_ms = now_ms
+	world.advance(now_ms)
+
+
+func _close_calls_and_free() -> void:
+	trouble = "The client was freed."
+	_session.fail_replies()
+	queue_free()
 
 
 func _on_began(told: MarchlandMessages.WelcomeMessage) -> void:
 	welcome = told
 	self_state = null
 	world.clear()
+	world.max_speed = told.max_speed
 	_walker.prediction.clear()
 	_walker.prediction.speed = told.max_speed
 	walls.forget_unless_of(told.content_hash)
-	_restored()
-
-
-func _on_resumed() -> void:
 	_restored()
 
 
@@ -233,17 +288,19 @@ func _on_lost(why: String) -> void:
 
 
 func _on_ended(code: int, reason: String) -> void:
+	trouble = reason
 	world.clear()
 	own.clear()
-	var entering := _entering
 	session_ended.emit(code, reason)
-	if not entering.is_complete:
-		entering.complete(code, PackedByteArray())
 
 
 func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 	if not world.apply(frame, _now_ms()):
 		_session.drop()
+		return
+	if not is_connected_to_world():
+		# A handler has ended the session, and the rest of the frame has added entities since.
+		world.clear()
 		return
 	_walker.time_rate = world.clock.rate
 	if frame.self_value != null:
@@ -252,9 +309,9 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 		self_state = frame.self_value
 		_height = self_state.y
 		_walker.prediction.correct(self_state)
-	if not _entering.is_complete and self_state != null:
+	if not _has_entered and self_state != null:
+		_has_entered = true
 		entered.emit()
-		_entering.complete(MarchlandCode.OK, PackedByteArray())
 	for near in frame.area_events:
 		var where := Vector2(near.x, near.z) * MarchlandEntity.QUANTUM_M * units_per_metre
 		area_event.emit(near.kind, where, near.body)

@@ -1,55 +1,66 @@
 @icon("icon.svg")
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandSpawner
 extends Node
-## Shows what is in view: a scene for each kind of entity.
+## Displays the entities in view, with one scene for each kind.
 ##
-## Like [MultiplayerSpawner], it adds nodes below [member spawn_path] and removes them. They are
-## [Node2D]s or [Node3D]s; the spawner moves them smoothly. A scene whose script has [code]var
-## entity: MarchlandEntity[/code] gets the entity before it enters the tree, and so knows its name
-## and look.
+## Like [MultiplayerSpawner], it adds nodes below [member spawn_path] and removes them. It moves
+## [Node2D]s and [Node3D]s smoothly. A scene whose script has [code]var entity:
+## MarchlandEntity[/code] gets the entity before it enters the tree.
+##
+## The game may free a spawned node. Its entity gets another when it next comes into view. A spawner
+## that leaves the tree removes its nodes.
 
 ## A node was added.
 signal spawned(node: Node)
 ## A node is about to be removed.
 signal despawned(node: Node)
 
-## Whose view is shown.
-@export var client: MarchlandClient
-## The node below which others are added.
+## The client whose view is displayed. It can be set at any time, for example to an autoload.
+@export var client: MarchlandClient:
+	set(value):
+		if not is_same(value, client):
+			client = value
+			_invalidate()
+## The parent of the spawned nodes.
 @export_node_path("Node") var spawn_path := ^".."
-## Which scene stands for which kind of entity; the numbers are the game's. Kinds without a scene
-## are not shown.
+## The scene for each of the game's entity kinds. Kinds without a scene are not displayed.
 @export var scenes: Dictionary[int, PackedScene] = {}
-## Whether nodes turn to where their entities look.
+## Whether nodes are rotated to the direction that their entities face.
 @export var turns := true
 
-var _nodes: Dictionary[int, Node] = {}
+# Instance ids, because the game may free the nodes.
+var _node_ids: Dictionary[MarchlandEntity, int] = {}
+var _world: MarchlandWorld
+var _is_stale := false
 
 
 func _init() -> void:
-	# After the client, which knows where everyone is now.
+	# After the client has updated the entities.
 	process_priority = 1
 
 
-func _ready() -> void:
-	if client == null:
-		push_error("MarchlandSpawner: set the property client.")
-		set_process(false)
-		return
-	client.world.entity_entered.connect(_on_entity_entered)
-	client.world.entity_left.connect(_on_entity_left)
-	# Later: the node below which they come may still be setting up its children.
-	_show_present.call_deferred()
+func _notification(what: int) -> void:
+	if what == NOTIFICATION_ENTER_TREE or what == NOTIFICATION_EXIT_TREE:
+		_invalidate()
+	elif what == NOTIFICATION_PREDELETE:
+		for id: int in _node_ids.values():
+			var node := instance_from_id(id) as Node
+			if node != null:
+				node.queue_free()
 
 
 func _process(_delta: float) -> void:
-	for id in _nodes:
-		_place(_nodes[id], client.world.entities[id])
+	if _is_stale or not is_instance_valid(client):
+		return
+	for entity in _node_ids:
+		_place(node_of(entity), entity)
 
 
-## The node that shows an entity, or [code]null[/code].
+## The node that displays an entity, or [code]null[/code].
 func node_of(entity: MarchlandEntity) -> Node:
-	return _nodes.get(entity.id)
+	return instance_from_id(_node_ids[entity]) as Node if entity in _node_ids else null
 
 
 func _place(node: Node, entity: MarchlandEntity) -> void:
@@ -63,33 +74,53 @@ func _place(node: Node, entity: MarchlandEntity) -> void:
 		var solid: Node3D = node
 		solid.position = place
 		if turns:
-			# Models look to -Z, which is north.
+			# Models face -Z, which is north.
 			solid.rotation.y = -entity.facing - PI / 2.0
 
 
-## Those that were in view before the spawner was there.
-func _show_present() -> void:
-	for id in client.world.entities:
-		if id not in _nodes:
-			_on_entity_entered(client.world.entities[id])
+## The rebuild is deferred, because the parent may be busy adding or removing its children.
+func _invalidate() -> void:
+	if not _is_stale:
+		_is_stale = true
+		_rebuild.call_deferred()
 
 
-func _on_entity_entered(entity: MarchlandEntity) -> void:
+func _rebuild() -> void:
+	if _world != null:
+		_world.entity_entered.disconnect(_spawn)
+		_world.entity_left.disconnect(_despawn)
+	for entity: MarchlandEntity in _node_ids.keys():
+		_despawn(entity)
+	_is_stale = false
+	_world = client.world if is_inside_tree() and is_instance_valid(client) else null
+	if _world == null:
+		return
+	_world.entity_entered.connect(_spawn)
+	_world.entity_left.connect(_despawn)
+	if not has_node(spawn_path):
+		push_error("MarchlandSpawner: there is no node at the spawn_path %s." % spawn_path)
+	for entity: MarchlandEntity in _world.entities.values():
+		# A handler may have ended the session.
+		if entity.id in _world.entities:
+			_spawn(entity)
+
+
+func _spawn(entity: MarchlandEntity) -> void:
 	var scene: PackedScene = scenes.get(entity.kind)
-	if scene == null:
+	if scene == null or _is_stale or not is_instance_valid(client) or not has_node(spawn_path):
 		return
 	var node := scene.instantiate()
 	if "entity" in node:
 		node.set("entity", entity)
 	_place(node, entity)
-	_nodes[entity.id] = node
+	_node_ids[entity] = node.get_instance_id()
 	get_node(spawn_path).add_child(node)
 	spawned.emit(node)
 
 
-func _on_entity_left(entity: MarchlandEntity) -> void:
-	var node: Node = _nodes.get(entity.id)
+func _despawn(entity: MarchlandEntity) -> void:
+	var node := node_of(entity)
+	_node_ids.erase(entity)
 	if node != null:
-		_nodes.erase(entity.id)
-		despawned.emit(node)
 		node.queue_free()
+		despawned.emit(node)

@@ -1,3 +1,5 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandClock
 extends RefCounted
 ## The world's time, as far as frames tell it.

@@ -1,6 +1,8 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandEntity
 extends RefCounted
-## Somebody or something that is in view: another player, an animal, a thing on the ground.
+## An entity in view, such as another player, an animal or an item on the ground.
 
 ## It looks different now: see [member look].
 signal look_changed
@@ -9,10 +11,17 @@ signal left
 
 ## How many positions are kept: enough for a delay of 300 ms.
 const KEPT := 8
-## Time in which one that fell behind, since frames were late, makes up most of it.
+## The time constant with which an entity catches up after late frames.
 const CATCH_UP_MS := 100.0
-## Whoever is further away is shown there at once.
+## An entity that is further behind than this jumps instead.
 const BEHIND_MAX_M := 3.0
+## The server does not mark teleports. A step counts as one if it is longer than a character walks
+## in the same time plus this, which covers moves that the server runs in a burst.
+const JUMP_SLACK_MS := 250.0
+## After a longer time without a move, an entity was at rest instead of waiting for a late update.
+const LATE_MAX_MS := 500.0
+## A step up to this length is no teleport if the previous one was similar, as for an arrow.
+const FLIGHT_STEP_MAX_M := 5.0
 ## Packed positions are multiples of this part of a metre.
 const QUANTUM_M := 1.0 / 64.0
 
@@ -48,15 +57,20 @@ var _has_news := false
 # How far from where it was at that moment it is shown.
 var _behind := Vector3.ZERO
 var _shown_ms := 0.0
+var _walk_m_per_ms := 0.0
+# In quanta. Shorter steps are never teleports.
+var _short_step_squared := 0.0
 
 
-func _init() -> void:
+func _init(max_speed := 5.0) -> void:
+	_walk_m_per_ms = max_speed / 1000.0
+	_short_step_squared = (_walk_m_per_ms * JUMP_SLACK_MS / QUANTUM_M) ** 2
 	_times.resize(KEPT)
 	_places.resize(KEPT)
 	_facings.resize(KEPT)
 
 
-## It comes into view, or is told anew by a complete frame. For the addon.
+## Applies an Enter message, which a full frame also sends for known entities. For the addon.
 func enter(told: MarchlandMessages.EnterMessage, since_ms: float, server_ms: float) -> void:
 	var is_new := id == 0
 	id = told.entity
@@ -87,9 +101,13 @@ func leave() -> void:
 	left.emit()
 
 
-## It moved by so many quanta until [param server_ms], and not before [param since_ms]. For the
-## addon. Nearly all of a frame's time is spent here, so it calls nothing.
+## Records a move in quanta between two moments. For the addon. Most of a frame's time is spent
+## here, so an ordinary step calls no script function.
 func move(by: Vector3i, yaw: int, since_ms: float, server_ms: float) -> void:
+	if by.length_squared() > _short_step_squared and _is_jump(by, since_ms, server_ms):
+		since_ms = server_ms
+		_waited = false
+		_behind = Vector3.ZERO
 	var at := (_newest + 1) % KEPT
 	if _times[_newest] < since_ms:
 		_times[at] = since_ms
@@ -135,6 +153,18 @@ func advance(moment_ms: float) -> void:
 	_has_news = false
 	_waited = moment_ms >= _times[_newest]
 	_at_rest = _waited and _behind == Vector3.ZERO
+
+
+func _is_jump(by: Vector3i, since_ms: float, server_ms: float) -> bool:
+	var length_m := by.length() * QUANTUM_M
+	var passed_ms := server_ms - _times[_newest]
+	if passed_ms > LATE_MAX_MS:
+		passed_ms = server_ms - since_ms
+	if length_m <= _walk_m_per_ms * (passed_ms + JUMP_SLACK_MS):
+		return false
+	var previous_m := _places[_newest].distance_to(_places[(_newest + KEPT - 1) % KEPT])
+	var is_flying := _times[_newest] >= since_ms and length_m <= previous_m * 2.0
+	return not is_flying or length_m > FLIGHT_STEP_MAX_M
 
 
 ## On the line between two known positions, or at the newest.

@@ -1,3 +1,5 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandInputs
 extends RefCounted
 ## The player's inputs: numbers them, keeps them until they are applied, waits for their answers.

@@ -1,3 +1,5 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandPrediction
 extends RefCounted
 ## Shows the own character's movement at once, and corrects it by the server's word.

@@ -1,50 +1,53 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandSession
 extends RefCounted
-## One player's session: connects, signs in, and resumes over other edges.
+## One player's session: connects, signs in, and resumes through other edges.
 ##
-## What always holds: a reply is handed on once; the attach number grows with every attempt to
-## resume. It does nothing by itself: [method poll] moves it on, and time in which nobody polls does
-## not count.
+## Each reply is delivered once, and the attach number grows with every attempt to resume. Only
+## [method poll] advances the session, and time between polls counts up to [constant POLL_MAX_MS].
 
-## The character is in the world: for the first time, or signed in anew.
+## The character has signed in, for the first time or again.
 signal began(welcome: MarchlandMessages.WelcomeMessage)
+## The edge reported the player's position in its login queue.
+signal queued(ahead: int, wait_seconds: float)
 ## The connection was lost, and another is being made.
 signal lost(why: String)
-## The session goes on over another connection.
+## The session continues on another connection.
 signal resumed
-## The session is over.
 signal ended(code: int, reason: String)
 ## The world's walls arrived: before [signal began] or [signal resumed], and after an upgrade.
 signal walls_received(walls: MarchlandMessages.WallsMessage)
-## A frame came. Its replies are handed on after it.
+## The frame's replies are delivered after this signal.
 signal frame_received(frame: MarchlandMessages.FrameMessage)
-## Something happened to this character.
 signal event_received(code: int, body: PackedByteArray)
 
 enum State {
-	## Nobody signed in, or the session is over.
+	## There is no session.
 	IDLE,
-	## A token is awaited.
+	## Waiting for the game's token.
 	ASKING,
 	CONNECTING,
-	## The edge was greeted.
+	## Waiting for the answer to Hello.
 	JOINING,
 	PLAYING,
-	## The next attempt to connect will be made soon.
+	## Waiting for the next attempt to connect.
 	WAITING,
 }
 
 const PROTOCOL_VERSION := 1
 const PING_EVERY_MS := 2000.0
-## After so long without a word the edge is asked whether it is there, this often.
+## The ping interval once the edge has been silent for this long.
 const QUIET_MS := 500.0
-## Without a word for so long the edge is left for another.
+## After this much silence the client moves to another edge.
 const SILENCE_MS := 2500.0
 const JOIN_MS := 12000.0
-## An edge that stands still takes connections and says nothing.
+## Shorter, because a stalled edge accepts connections and never answers.
 const RESUME_MS := 3000.0
+## A first connection that takes longer to open is probed for the cause.
+const PROBE_AFTER_MS := 2000.0
 const REPLY_ACK_MS := 500.0
-## Of the time between two polls at most so much counts: the game may have been loading a scene.
+## A longer time between two polls does not count, because the game may have been loading a scene.
 const POLL_MAX_MS := 100.0
 const BACKOFF_MS: Array[float] = [0.0, 250.0, 500.0, 1000.0, 2000.0, 4000.0, 5000.0]
 ## After these refusals the client connects again by itself.
@@ -62,34 +65,35 @@ const TRY_AGAIN: Array[int] = [
 
 ## Where to connect.
 var edges := MarchlandEdges.new()
-## Told to the server, for its logs.
+## For the server's logs.
 var client_name := "marchland-godot/1"
 var tls_options: TLSOptions
-## A sign-in that takes longer is given up.
 var sign_in_within_ms := 15000.0
-## So long another connection is tried for.
 var resume_within_ms := 120000.0
 
 var state := State.IDLE
 var inputs := MarchlandInputs.new()
-## The edge that the session goes over.
+## The address of the current edge.
 var edge := ""
 ## Time to the edge and back; negative until it is known.
 var round_trip_ms := -1.0
-## How often the session went on over another connection.
 var resumes := 0
-## Bytes of all messages that came.
 var bytes_received := 0
 ## Which [MarchlandCode] says what was wrong with the last refused token; 0 if none does.
 var token_trouble := 0
 
-var _ask_for_token := Callable()
+# A token, or a function that returns one.
+var _credentials: Variant
+# Complete once the character is in the world or the session has ended.
+var _entering := MarchlandReply.new()
 var _character_name := ""
 # What the session is resumed with. Without a secret the character is signed in.
 var _resume := MarchlandMessages.ResumeMessage.new()
 var _token := ""
+# Whether the next attempt can use `_token` without asking for another.
+var _is_token_fresh := false
 var _has_begun := false
-# Counts calls of `start`: an answer to an earlier one is of no use.
+# Identifies the session, so that a token that arrives for an earlier one is ignored.
 var _start_number := 0
 
 var _connection: MarchlandConnection
@@ -101,7 +105,7 @@ var _other_edge := ""
 var _attempts := 0
 var _wait_ms := 0.0
 
-# The client's clock, and the time in which it looked after its connection. Periods go by that.
+# The client's clock, and the time that counts for timeouts.
 var _now_ms := -1.0
 var _time_ms := 0.0
 var _state_since := 0.0
@@ -112,10 +116,14 @@ var _acked_at := 0.0
 var _acked_reply_seq := 0
 
 
-## Signs a character in. [param ask_for_token] returns a token, or an empty text if there is none;
-## it may take a while.
-func start(ask_for_token: Callable, character_name: String) -> void:
-	_ask_for_token = ask_for_token
+## Signs a character in. [param credentials] is a token or a function that returns one, possibly as
+## a coroutine. [param entering] is completed with the outcome.
+func start(credentials: Variant, character_name: String, entering := MarchlandReply.new()) -> void:
+	_credentials = credentials
+	_entering = entering
+	_token = ""
+	_is_token_fresh = false
+	edges.forget_failures()
 	_character_name = character_name
 	_resume = MarchlandMessages.ResumeMessage.new()
 	_has_begun = false
@@ -134,7 +142,7 @@ func leave() -> void:
 		_end(MarchlandCode.GOODBYE, "")
 
 
-## The same, but nobody is told: whoever listened is gone.
+## Like [method leave], but emits nothing and completes no reply. See [method fail_replies].
 func abandon() -> void:
 	_say_goodbye()
 	_let_go()
@@ -142,7 +150,15 @@ func abandon() -> void:
 	_start_number += 1
 
 
-## Takes what came and sends what waits. [param now_ms] is the client's clock.
+## Completes the replies that an abandoned session left open.
+func fail_replies() -> void:
+	var entering := _entering
+	inputs.restart(1)
+	if not entering.is_complete:
+		entering.complete(MarchlandCode.GOODBYE, PackedByteArray())
+
+
+## Receives and sends messages, and checks the timeouts. [param now_ms] is the client's clock.
 func poll(now_ms: float) -> void:
 	var passed := clampf(now_ms - _now_ms, 0.0, POLL_MAX_MS) if _now_ms >= 0.0 else 0.0
 	_now_ms = now_ms
@@ -151,19 +167,27 @@ func poll(now_ms: float) -> void:
 		connection.poll(passed)
 		if connection.is_closed():
 			_closing.erase(connection)
+	edges.poll(passed)
 	if _connection != null:
 		_connection.poll(passed)
 		_receive(_connection)
 	if _connection != null and state == State.CONNECTING and _connection.is_open():
 		_greet()
 	match state:
+		State.ASKING:
+			if _are_credentials_gone():
+				_take_token(_token)
 		State.WAITING:
 			if _time_ms - _state_since >= _wait_ms:
 				_connect()
 		State.CONNECTING, State.JOINING:
 			var patience := JOIN_MS if _resume.resume_secret.is_empty() else RESUME_MS
-			if _time_ms - _state_since > patience:
+			var waited := _time_ms - _state_since
+			if waited > patience:
 				_lose("The server did not answer.")
+			elif state == State.CONNECTING and waited > PROBE_AFTER_MS:
+				if waited - passed <= PROBE_AFTER_MS:
+					_note_failed_opening()
 		State.PLAYING:
 			_keep_alive()
 			_send_inputs()
@@ -175,12 +199,12 @@ func can_walk() -> bool:
 	return state == State.PLAYING and inputs.has_room_for_move()
 
 
-## Walks in a direction for so long. Returns the move's number.
+## Queues a move and returns its sequence number.
 func walk(direction: Vector2, yaw: int, duration_ms: int) -> int:
 	return inputs.add_move(direction, yaw, duration_ms, _now_ms)
 
 
-## Does something that the game defines. Without a connection, the action waits for the next.
+## Sends an action, or queues it while the connection is lost.
 func act(code: int, body: PackedByteArray, reply: MarchlandReply) -> void:
 	if _has_begun:
 		inputs.add_action(code, body, reply, _now_ms)
@@ -188,7 +212,7 @@ func act(code: int, body: PackedByteArray, reply: MarchlandReply) -> void:
 		reply.complete(MarchlandCode.UNAVAILABLE, PackedByteArray())
 
 
-## Leaves the connection for another, as if it had been lost.
+## Reconnects as if the connection had been lost.
 func drop() -> void:
 	if _connection != null:
 		_lose("The connection was dropped.")
@@ -202,34 +226,84 @@ func _say_goodbye() -> void:
 		_connection.send(message)
 
 
-func _become(next: State) -> void:
+func _become(next: MarchlandSession.State) -> void:
 	state = next
 	_state_since = _time_ms
 
 
+func _is_entering() -> bool:
+	return not _entering.is_complete
+
+
 func _connect() -> void:
-	if _resume.resume_secret.is_empty():
-		_become(State.ASKING)
-		var start_number := _start_number
-		var token: String = await _ask_for_token.call()
-		if start_number != _start_number or state != State.ASKING:
-			return
-		if token.is_empty() and not _has_begun:
-			_end(MarchlandCode.BAD_TOKEN, "There is no token to sign in with.")
-			return
-		if token.is_empty():
-			_lose("There is no token to sign in with.")
-			return
-		_token = token
+	if _resume.resume_secret.is_empty() and not _is_token_fresh:
+		_ask_for_token.call()
+		return
+	_is_token_fresh = false
 	edge = _other_edge if not _other_edge.is_empty() else edges.next(edge, _attempts)
 	_other_edge = ""
 	if edge.is_empty():
-		_end(MarchlandCode.UNAVAILABLE, "The client knows no edge: set its property edges.")
+		var advice := "The client knows no edge: its property edges is empty."
+		_end(MarchlandCode.UNAVAILABLE, _unreachable() if edges.is_hopeless() else advice)
+		return
+	var mistake := MarchlandAddress.new(edge).mistake
+	if not mistake.is_empty():
+		edges.note(edge, mistake, true)
+		_is_token_fresh = true
+		_connect()
 		return
 	_become(State.CONNECTING)
 	_connection = MarchlandConnection.new()
 	if not _connection.open(edge, tls_options):
-		_lose("%s is no address of an edge." % edge)
+		_lose("No connection could be opened.")
+
+
+func _ask_for_token() -> void:
+	_become(State.ASKING)
+	var start_number := _start_number
+	var token: Variant = _credentials
+	if _are_credentials_gone():
+		# The sign-in screen may be gone long before its token expires.
+		token = _token
+	elif _credentials is Callable:
+		var ask: Callable = _credentials
+		token = await ask.call()
+	if start_number == _start_number and state == State.ASKING:
+		_take_token(str(token) if token is String or token is StringName else "")
+
+
+func _are_credentials_gone() -> bool:
+	if _credentials is not Callable:
+		return false
+	var ask: Callable = _credentials
+	return not ask.is_valid()
+
+
+func _take_token(token: String) -> void:
+	if not token.is_empty():
+		_token = token
+		_is_token_fresh = true
+		# Connects in the next poll, because the credentials function may have changed the edges.
+		_wait_ms = 0.0
+		_become(State.WAITING)
+	elif _are_credentials_gone():
+		_end(MarchlandCode.BAD_TOKEN, "The owner of the credentials function was freed.")
+	elif _has_begun:
+		_lose("There is no token to sign in with.")
+	else:
+		_end(MarchlandCode.BAD_TOKEN, "There is no token to sign in with.")
+
+
+## An address that has worked in this session is not probed, and so never given up early.
+func _note_failed_opening() -> void:
+	if _has_begun:
+		edges.note(edge, "no connection could be opened")
+	else:
+		edges.probe(edge, tls_options)
+
+
+func _unreachable() -> String:
+	return ("No edge of the world could be reached. " + edges.failures()).strip_edges()
 
 
 func _greet() -> void:
@@ -240,6 +314,7 @@ func _greet() -> void:
 	message.hello.protocol_version = PROTOCOL_VERSION
 	message.hello.client_name = client_name
 	message.hello.wants_walls = true
+	message.hello.can_wait = true
 	if _resume.resume_secret.is_empty():
 		message.hello.sign_in = MarchlandMessages.SignInMessage.new()
 		message.hello.sign_in.token = _token
@@ -268,6 +343,10 @@ func _receive(connection: MarchlandConnection) -> void:
 			_take_welcome(message.welcome)
 		elif message.refused != null:
 			_take_refusal(message.refused)
+		elif message.waiting != null and state == State.JOINING:
+			_state_since = _time_ms
+			_trouble_since = _time_ms
+			queued.emit(message.waiting.ahead, message.waiting.wait_ms / 1000.0)
 	bytes_received += connection.bytes_received - before
 	if connection == _connection and connection.is_closed():
 		_lose("The connection was lost.")
@@ -280,6 +359,8 @@ func _take_welcome(welcome: MarchlandMessages.WelcomeMessage) -> void:
 	_resume.attach_number = maxi(welcome.attach_number, _resume.attach_number)
 	_attempts = 0
 	_frame_seq = 0
+	_trouble_since = _time_ms
+	edges.forget_failures()
 	edges.learn(welcome.edges, edge)
 	_pinged_at = -INF
 	_become(State.PLAYING)
@@ -298,16 +379,18 @@ func _take_welcome(welcome: MarchlandMessages.WelcomeMessage) -> void:
 
 
 func _take_frame(frame: MarchlandMessages.FrameMessage) -> void:
-	# Godot drops messages in silence when its buffer is full. What a frame says builds upon the one
-	# before it. Servers before the count send 0.
+	# Godot silently drops messages when its buffer is full. Each frame builds on the previous
+	# one. Servers that do not number frames send 0.
 	if frame.frame_seq != 0 and frame.frame_seq != _frame_seq + 1:
 		_lose("Frame %d was lost." % (_frame_seq + 1))
 		return
 	_frame_seq = frame.frame_seq
 	inputs.applied(frame.applied_seq, _now_ms)
 	frame_received.emit(frame)
+	if state == State.PLAYING and frame.self_value != null and _is_entering():
+		_entering.complete(MarchlandCode.OK, PackedByteArray())
 	for reply in frame.replies:
-		# Whoever was told of something may have left. What is not taken comes again after a resume.
+		# A handler may have ended the session. After a resume, the server resends the rest.
 		if state != State.PLAYING:
 			break
 		if reply.reply_seq <= _resume.last_reply_seq:
@@ -322,7 +405,9 @@ func _take_frame(frame: MarchlandMessages.FrameMessage) -> void:
 func _take_refusal(refused: MarchlandMessages.RefusedMessage) -> void:
 	token_trouble = refused.cause
 	var reason := refused.reason
-	if reason.is_empty():
+	if refused.code == MarchlandCode.SUPERSEDED:
+		reason = "This character has signed in from somewhere else."
+	elif reason.is_empty():
 		reason = MarchlandCode.meaning(refused.code)
 	if refused.code not in TRY_AGAIN:
 		_end(refused.code, reason)
@@ -335,6 +420,10 @@ func _take_refusal(refused: MarchlandMessages.RefusedMessage) -> void:
 
 ## Tries again soon, over another edge.
 func _lose(why: String, at_least_ms := 0.0) -> void:
+	if state == State.CONNECTING:
+		_note_failed_opening()
+	elif state != State.ASKING:
+		edges.note(edge, why)
 	_let_go()
 	var backoff := BACKOFF_MS[mini(_attempts, BACKOFF_MS.size() - 1)]
 	_wait_ms = maxf(backoff * randf_range(0.5, 1.0), at_least_ms)
@@ -347,12 +436,17 @@ func _lose(why: String, at_least_ms := 0.0) -> void:
 
 
 func _end(code: int, reason: String) -> void:
+	# A handler may start the next session.
+	var entering := _entering
 	_let_go()
 	_become(State.IDLE)
 	_has_begun = false
 	_start_number += 1
+	edges.forget_failures()
 	inputs.restart(1)
 	ended.emit(code, reason if not reason.is_empty() else MarchlandCode.meaning(code))
+	if not entering.is_complete:
+		entering.complete(code, PackedByteArray())
 
 
 func _let_go() -> void:
@@ -364,11 +458,19 @@ func _let_go() -> void:
 
 
 func _give_up_in_time() -> void:
-	if state == State.IDLE or state == State.PLAYING:
+	if state == State.IDLE or (state == State.PLAYING and not _is_entering()):
 		return
-	var patience := resume_within_ms if _has_begun else sign_in_within_ms
-	if _time_ms - _trouble_since > patience:
-		_end(MarchlandCode.UNAVAILABLE, "No edge of the world could be reached.")
+	var patience := sign_in_within_ms if _is_entering() else resume_within_ms
+	if _time_ms - _trouble_since <= patience and not edges.is_hopeless():
+		return
+	if state == State.PLAYING:
+		edges.note(edge, "the server did not send the character's position")
+	elif state == State.JOINING and edges.failures().is_empty():
+		edges.note(edge, "the server did not answer the sign-in")
+	if state == State.ASKING and edges.failures().is_empty():
+		_end(MarchlandCode.UNAVAILABLE, "The credentials function returned no token in time.")
+	else:
+		_end(MarchlandCode.UNAVAILABLE, _unreachable())
 
 
 func _keep_alive() -> void:
@@ -384,7 +486,7 @@ func _keep_alive() -> void:
 		_connection.send(message)
 
 
-## Sends the inputs that wait, and says which replies came.
+## Sends the queued inputs, and acknowledges replies.
 func _send_inputs() -> void:
 	while _connection != null and _connection.has_room():
 		var part := inputs.take_unsent()

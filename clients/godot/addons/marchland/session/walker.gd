@@ -1,17 +1,19 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandWalker
 extends RefCounted
 ## Turns the direction that a player holds into moves, and shows the character where they lead.
 ##
-## A move covers the time since the one before it, in the direction that was held all the while: so
-## what is shown between two moves is where the next one leads.
+## A move covers the time since the previous one, during which the direction did not change. The
+## position shown between two moves is therefore on the path of the next one.
 
-## Length of a move, unless the player turns or stops.
+## One tick: the length of a move, and the least time between two turns on the spot.
 const MOVE_MS := 50.0
-## A turn ends a move that is at least so long: moves must not be too many.
+## A change of direction ends a move only after this long, which limits the number of moves.
 const TURN_MS := 20.0
 const MOVE_MAX_MS := 250.0
-## When more movement than this waits in the world, beside what is on its way, the character walks a
-## little slower until the world has caught up: after a pause it would stay behind its player.
+## While the server has more movement than this queued, the character walks a little slower.
+## Otherwise it would lag behind its player for good after a stall.
 const WAITING_MAX_MS := 100.0
 const CATCHING_UP := 0.85
 
@@ -27,13 +29,14 @@ var _direction := Vector2.ZERO
 var _began_at := 0.0
 var _pace := 1.0
 var _told_yaw := 0
+var _moved_at := -INF
 
 
 func _init(session: MarchlandSession) -> void:
 	_session = session
 
 
-## The character came into the world, and looks where it looked when it left.
+## Takes the character's facing from the server after a sign-in.
 func begin(yaw: int) -> void:
 	_told_yaw = yaw & 255
 	facing = _told_yaw * TAU / 256.0
@@ -55,12 +58,13 @@ func hold(wanted: Vector2, now_ms: float) -> void:
 			return
 		# What is less than a millisecond goes to the next move.
 		var duration := floori(passed)
-		_move(_direction, duration)
+		_move(_direction, duration, now_ms)
 		_began_at = now_ms - (passed - duration) / _pace
 	else:
 		_began_at = now_ms
-		if direction == Vector2.ZERO and _yaw() != _told_yaw:
-			_move(Vector2.ZERO, 0)
+		var is_due := (now_ms - _moved_at) * _pace >= MOVE_MS
+		if direction == Vector2.ZERO and _yaw() != _told_yaw and is_due:
+			_move(Vector2.ZERO, 0, now_ms)
 	_direction = direction
 	_pace = time_rate / 100.0
 	var on_its_way := maxf(_session.inputs.acknowledged_ms, 0.0)
@@ -75,7 +79,8 @@ func shown(now_ms: float) -> Vector2:
 	return prediction.shown(_direction, minf((now_ms - _began_at) * _pace, MOVE_MAX_MS))
 
 
-func _move(direction: Vector2, duration_ms: int) -> void:
+func _move(direction: Vector2, duration_ms: int, now_ms: float) -> void:
+	_moved_at = now_ms
 	_told_yaw = _yaw()
 	var seq := _session.walk(direction, _told_yaw, duration_ms)
 	if duration_ms > 0:

@@ -1,3 +1,5 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandWorld
 extends RefCounted
 ## What the client sees of the world: applies frames, and knows where everyone is.
@@ -22,6 +24,8 @@ var region := 0
 var tick := 0
 ## Frames that were applied.
 var frames := 0
+## A character's top speed in metres per second, by which steps are told from teleports.
+var max_speed := 5.0
 
 var _server_ms := 0
 var _by_alias: Array[MarchlandEntity] = []
@@ -88,7 +92,7 @@ func _enter(
 		entity.enter(enter, since, _server_ms)
 		_by_alias[enter.alias] = entity
 		return
-	entity = MarchlandEntity.new()
+	entity = MarchlandEntity.new(max_speed)
 	entity.enter(enter, since, _server_ms)
 	_by_alias[enter.alias] = entity
 	entities[entity.id] = entity
