@@ -20,6 +20,14 @@ class Pilot:
 			client.walk = Vector2.RIGHT
 
 
+## An autoload that steers, and does not call [code]super[/code].
+class SteeringClient:
+	extends MarchlandClient
+
+	func _process(_delta: float) -> void:
+		walk = Vector2.RIGHT
+
+
 ## A scene's script, with callbacks for the client.
 class Screen:
 	extends Node
@@ -48,6 +56,7 @@ func _initialize() -> void:
 		_the_time_scale_has_no_effect,
 		_turning_on_the_spot_keeps_to_the_tick_rate,
 		_the_client_works_outside_the_tree,
+		_a_subclass_can_have_its_own_process,
 		_awaits_return_when_the_client_is_freed,
 		_a_scene_that_is_freed_with_its_client_is_not_resumed,
 		_the_client_can_be_freed_from_its_own_callbacks,
@@ -202,6 +211,15 @@ func _the_client_works_outside_the_tree() -> void:
 	_client.process_mode = Node.PROCESS_MODE_DISABLED
 	await _expect_walking("it walks while its node is disabled")
 	_check(_edge.connections == 1, "all on one connection")
+
+
+func _a_subclass_can_have_its_own_process() -> void:
+	_client.free()
+	_client = SteeringClient.new()
+	_client.edges = [_edge.address]
+	root.add_child(_client)
+	await _enter_and_acknowledge()
+	await _expect_walking("it walks")
 
 
 func _awaits_return_when_the_client_is_freed() -> void:

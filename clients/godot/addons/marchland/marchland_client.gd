@@ -42,7 +42,11 @@ signal area_event(kind: int, where: Vector2, body: PackedByteArray)
 ## enough, because the server advertises the others.
 @export var edges := PackedStringArray()
 ## Scene units per metre of the world: 1 in 3D, and the pixels per metre in 2D.
-@export_range(0.001, 1000.0, 0.001, "or_greater") var units_per_metre := 1.0
+@export_range(0.001, 1000.0, 0.001, "or_greater") var units_per_metre := 1.0:
+	get:
+		return placement.units_per_metre if placement != null else units_per_metre
+## Lines positions up with a scene that was exported as the map. Overrides [member units_per_metre].
+@export var placement: MarchlandPlacement
 ## Whether the character faces the direction it walks in. Otherwise, set [member facing].
 @export var looks_where_it_walks := true
 ## Seconds after which a sign-in that gets no answer fails.
@@ -69,7 +73,7 @@ var facing: float:
 ## predicted, and corrected by the server.
 var position: Vector2:
 	get:
-		return _walker.shown(_now_ms()) * units_per_metre
+		return to_scene(_walker.shown(_now_ms()))
 ## The same for 3D scenes: east, up and south.
 var position_3d: Vector3:
 	get:
@@ -112,6 +116,7 @@ var _steering := MarchlandSteering.new()
 var _is_lost := false
 var _has_entered := false
 var _advanced_ms := 0.0
+var _processed_frame := -1
 # The calls that are running or awaiting. The client must outlive them.
 var _open_calls := 0
 
@@ -150,13 +155,8 @@ func _notification(what: int) -> void:
 
 
 func _process(_delta: float) -> void:
-	# Godot locks an object during calls to its methods, but not during this callback. Polling
-	# directly from here lets the code after an `await` call `free()` on the client.
-	_open_calls += 1
-	_session.edges.given = edges
-	_session.poll(_now_ms())
-	_advance()
-	_open_calls -= 1
+	_processed_frame = Engine.get_process_frames()
+	MarchlandClient._poll(self)
 
 
 ## Signs a character in, and returns [constant OK] when it is in the world. [param credentials] is a
@@ -213,6 +213,16 @@ func is_connected_to_world() -> bool:
 	return _session.state == MarchlandSession.State.PLAYING
 
 
+## Converts a position on the server's ground, in metres, to the space of [member position].
+func to_scene(metres: Vector2) -> Vector2:
+	return metres * units_per_metre + (placement.origin if placement != null else Vector2.ZERO)
+
+
+## The reverse of [method to_scene].
+func to_world(scene_position: Vector2) -> Vector2:
+	return (scene_position - to_scene(Vector2.ZERO)) / units_per_metre
+
+
 ## The total size of the messages received.
 func bytes_received() -> int:
 	return _session.bytes_received
@@ -237,13 +247,26 @@ func figures() -> Dictionary[String, String]:
 func _watch_frames() -> void:
 	var tree := Engine.get_main_loop() as SceneTree
 	if tree != null:
-		tree.process_frame.connect(_on_process_frame)
+		# Unlike a method, a lambda does not lock the client. See `_poll`.
+		tree.process_frame.connect(func() -> void: MarchlandClient._before_processing(self))
 
 
-func _on_process_frame() -> void:
-	_steering.begin_processing.call_deferred()
-	if not is_inside_tree() or not can_process():
-		_process(0.0)
+static func _before_processing(client: MarchlandClient) -> void:
+	client._steering.begin_processing.call_deferred()
+	# The node may be outside the tree or disabled, or a subclass may have replaced `_process`.
+	var was_skipped := Engine.get_process_frames() - client._processed_frame > 1
+	if was_skipped and (client.is_processing() or not client.is_inside_tree()):
+		_poll(client)
+
+
+## Static, because Godot locks an object during calls to its methods, and the code that resumes
+## after an [code]await[/code] may want to free the client.
+static func _poll(client: MarchlandClient) -> void:
+	client._open_calls += 1
+	client._session.edges.given = client.edges
+	client._session.poll(_now_ms())
+	client._advance()
+	client._open_calls -= 1
 
 
 func _advance() -> void:
@@ -313,7 +336,7 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 		_has_entered = true
 		entered.emit()
 	for near in frame.area_events:
-		var where := Vector2(near.x, near.z) * MarchlandEntity.QUANTUM_M * units_per_metre
+		var where := to_scene(Vector2(near.x, near.z) * MarchlandEntity.QUANTUM_M)
 		area_event.emit(near.kind, where, near.body)
 
 

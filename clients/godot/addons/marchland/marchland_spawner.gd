@@ -64,15 +64,15 @@ func node_of(entity: MarchlandEntity) -> Node:
 
 
 func _place(node: Node, entity: MarchlandEntity) -> void:
-	var place := entity.position * client.units_per_metre
+	var place := client.to_scene(Vector2(entity.position.x, entity.position.z))
 	if node is Node2D:
 		var flat: Node2D = node
-		flat.position = Vector2(place.x, place.z)
+		flat.position = place
 		if turns:
 			flat.rotation = entity.facing
 	elif node is Node3D:
 		var solid: Node3D = node
-		solid.position = place
+		solid.position = Vector3(place.x, entity.position.y * client.units_per_metre, place.y)
 		if turns:
 			# Models face -Z, which is north.
 			solid.rotation.y = -entity.facing - PI / 2.0

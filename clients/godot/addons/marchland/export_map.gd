@@ -1,0 +1,30 @@
+@warning_ignore_start("inferred_declaration", "return_value_discarded")
+@warning_ignore_start("shadowed_global_identifier")
+extends SceneTree
+## Exports a scene as a map from the command line:
+## [code]godot --headless -s addons/marchland/export_map.gd -- town.tscn town.tmx[/code].
+## Relative paths start in the project's folder.
+
+
+func _initialize() -> void:
+	var arguments := OS.get_cmdline_user_args()
+	if arguments.size() != 2:
+		_fail("Expected two arguments after --: the scene, and the .tmx file to write.")
+		return
+	var packed := load(arguments[0]) as PackedScene if ResourceLoader.exists(arguments[0]) else null
+	var scene := packed.instantiate() if packed != null else null
+	if scene == null:
+		_fail("Cannot load the scene %s." % arguments[0])
+		return
+	var result := MarchlandMapExport.save(scene, arguments[1])
+	scene.free()
+	if result.error != OK:
+		_fail(result.message)
+		return
+	print(result.message)
+	quit()
+
+
+func _fail(message: String) -> void:
+	printerr(message)
+	quit(1)
