@@ -1,6 +1,6 @@
 class_name TestTown
 extends RefCounted
-## Builds a scene with every kind of wall that the map export reads.
+## Builds a scene with every kind of wall that the map export reads. Writes crate.tscn.
 ##
 ## Positions are in cells of 32 pixels from [constant ORIGIN]. The scene starts north-west of 0, 0.
 
@@ -103,11 +103,13 @@ static func _fill(layer: TileMapLayer, area: Rect2i, tile: Vector2i) -> void:
 
 static func _crate() -> PackedScene:
 	var crate := StaticBody2D.new()
+	crate.name = "Crate"
 	_add_shape(crate, _box(0.5, 1.5), Vector2.ZERO)
 	var packed := PackedScene.new()
 	packed.pack(crate)
 	crate.free()
-	return packed
+	ResourceSaver.save(packed, "res://crate.tscn")
+	return load("res://crate.tscn")
 
 
 static func _box(width: float, height: float) -> RectangleShape2D:
@@ -151,7 +153,6 @@ static func _add_bodies(town: Node2D) -> void:
 	var yard: Node2D = add(town, Node2D.new())
 	yard.transform = Transform2D(PI / 2, Vector2(2, 2), 0.0, at(30, 7))
 	(add(yard, _crate().instantiate()) as Node2D).position = Vector2(8, 8)
-	yard.get_child(0).get_child(0).owner = town
 
 	_add_shape(body, _box(2, 2), at(8, 12)).disabled = true
 	_add_shape(add(town, Area2D.new()), _box(2, 2), at(12, 12))

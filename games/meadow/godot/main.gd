@@ -12,8 +12,7 @@ const COLOURS: Dictionary[int, Color] = {
 
 @export var player_name := "Grace"
 
-var _ground := Rect2()
-var _walls: Array[Rect2] = []
+var _has_token := false
 
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var game := MeadowGame.new(client)
@@ -26,13 +25,10 @@ func _ready() -> void:
 	client.session_ended.connect(func(_code: int, reason: String) -> void: _say(reason))
 	game.purse_changed.connect(_on_purse_changed)
 	game.said.connect(_on_said)
-	var map := await _fetch("map.json")
-	if map.is_empty():
-		_say("No world answers at %s. Start one: cargo run" % PAGES)
-		return
-	_read_map(map)
 	if await client.enter(_ask_for_token, player_name) == OK:
 		MeadowGame.chat_say(client, "Hello!")
+	elif not _has_token:
+		_say("No world answers at %s. Start one: cargo run" % PAGES)
 
 
 func _process(_delta: float) -> void:
@@ -44,11 +40,8 @@ func _process(_delta: float) -> void:
 
 
 func _draw() -> void:
-	draw_rect(_ground, Color.DARK_SEA_GREEN)
-	for wall in _walls:
-		draw_rect(wall, Color.DARK_OLIVE_GREEN)
 	for entity: MarchlandEntity in client.world.entities.values():
-		var place := Vector2(entity.position.x, entity.position.z) * client.units_per_metre
+		var place := client.to_scene(Vector2(entity.position.x, entity.position.z))
 		var colour: Color = COLOURS.get(entity.kind, Color.TOMATO)
 		draw_circle(place, 8.0, colour)
 		var well := MeadowGame.components_of(entity).well
@@ -77,21 +70,10 @@ func _say(text: String) -> void:
 	status.text = text + "\nArrow keys walk. Space draws gold from a well."
 
 
-func _read_map(map: Dictionary) -> void:
-	var width: int = map["width"]
-	var height: int = map["height"]
-	var tile_m: float = map["tile_m"]
-	var tile := Vector2.ONE * tile_m * client.units_per_metre
-	_ground = Rect2(Vector2.ZERO, Vector2(width, height) * tile)
-	for row in height:
-		for column in width:
-			if map["solid"][row * width + column]:
-				_walls.append(Rect2(Vector2(column, row) * tile, tile))
-
-
 ## For development. Real players get their tokens from your own site.
 func _ask_for_token() -> String:
 	var page := await _fetch("token?name=" + player_name.uri_encode())
+	_has_token = "token" in page
 	return page.get("token", "")
 
 

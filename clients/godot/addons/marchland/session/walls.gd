@@ -1,3 +1,4 @@
+@warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandWalls
 extends RefCounted
 ## The server's walls, and its rule for walking along them.
