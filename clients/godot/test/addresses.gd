@@ -94,6 +94,7 @@ func _malformed_addresses() -> void:
 
 func _the_wrong_port_or_scheme() -> void:
 	await _expect_early_failure("ws://" + _serve(404), "HTTP port")
+	await _expect_early_failure("wss://" + _serve(200), "HTTP port")
 	await _expect_early_failure("wss://" + _serve(101), "write ws://")
 	await _expect_early_failure("ws://" + _serve(101, _certificate("localhost")), "write wss://")
 

@@ -6,7 +6,7 @@ const ERROR_MAX_M := 0.05
 const STEP_MAX_MS := 30000
 ## Each leg is a direction, and the cell position at which walls stop it. A character is 0.6 wide.
 const LEGS: Array[Array] = [
-	[Vector2(1, 0), Vector2(3.7, 0.5)],
+	[Vector2(0.8, -0.6), Vector2(3.7, -3.7)],
 	[Vector2(0.6, 0.8), Vector2(3.7, 5.7)],
 	[Vector2(-0.8, 0.6), Vector2(-0.7, 5.7)],
 ]
@@ -58,7 +58,9 @@ func _enter(name: String) -> MarchlandClient:
 	client.placement = load("res://town_placement.tres")
 	root.add_child(client)
 	_check(await client.enter(_cluster.token.bind(name), name) == OK, name + " enters")
-	_check(client.position.distance_to(TestTown.at(0.5, 0.5)) < 0.1, "at the spawn marker")
+	# The demo's rules scatter new characters around the marker.
+	var off := client.position.distance_to(TestTown.at(0.5, 0.5)) / TestTown.CELL
+	_check(off < 1.5, "%.1f cells from the spawn marker" % off)
 	return client
 
 

@@ -148,6 +148,7 @@ func abandon() -> void:
 	_let_go()
 	_become(State.IDLE)
 	_start_number += 1
+	edges.forget_failures()
 
 
 ## Completes the replies that an abandoned session left open.
