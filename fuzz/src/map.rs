@@ -20,6 +20,9 @@ const DATA: [&str; 6] = [
 ];
 const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
 const OBJECTS: &str = r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
+const JSON: &str = r#"{"width":2,"height":1,"tilewidth":8,"tileheight":8,"tilesets":[{"firstgid":1,"source":"t.tsx"}],
+"layers":[{"width":2,"height":1,"data":[1,1]},{"type":"objectgroup","name":"walls","objects":[{"width":3,"height":2,
+"ellipse":true},{"rotation":9,"polygon":[{"x":1,"y":2},{"x":2,"y":7},{"x":0,"y":3}]},{"gid":2,"x":0,"y":8}]}]}"#;
 
 fn map(infinite: u8, before: &str, data: &str) -> String {
     format!(
@@ -29,7 +32,8 @@ fn map(infinite: u8, before: &str, data: &str) -> String {
 }
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    let others = [map(1, OWN_TILES, CHUNKS), map(0, &[NAMED_TILES, OBJECTS].concat(), DATA[0]), TILES.into()];
+    let others =
+        [map(1, OWN_TILES, CHUNKS), map(0, &[NAMED_TILES, OBJECTS].concat(), DATA[0]), TILES.into(), JSON.into()];
     let texts = DATA.map(|data| map(0, OWN_TILES, data)).into_iter().chain(others);
     let utf16 = format!("\u{feff}{}", map(0, OWN_TILES, DATA[0])).encode_utf16().flat_map(u16::to_le_bytes).collect();
     let seeds: Vec<_> = texts.map(String::into_bytes).chain([utf16]).collect();

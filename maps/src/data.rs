@@ -9,7 +9,7 @@ use roxmltree::Node;
 use ruzstd::decoding::StreamingDecoder;
 
 use crate::fault::Lack;
-use crate::values::{number, text};
+use crate::values::{number, shortened, text};
 
 /// Window that every zstd decoder should allow (RFC 8878, 3.1.1.1.2).
 const WINDOW_BYTES: u64 = 8 << 20;
@@ -59,10 +59,6 @@ fn csv(text: &str, count: usize) -> Result<Vec<u32>, Lack> {
     values
         .map(|value| value.parse().map_err(|_| Lack::Data(format!("{:?} is not a tile number", shortened(value)))))
         .collect()
-}
-
-fn shortened(value: &str) -> String {
-    value.chars().take(20).collect()
 }
 
 /// Whole words of four bytes; part of one at the end is an error.

@@ -1,9 +1,9 @@
-//! What is wrong with a map, in the words of the designer who drew it: where, what, and how to mend it in Tiled.
+//! Errors in a map, in a designer's terms: where each is, what is wrong, and how to fix it in Tiled.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// Faults that are told; a file of rubbish has millions.
+/// Faults that are reported. A malformed file can have millions.
 const TOLD_MAX: usize = 100;
 
 /// A map that cannot be used, with everything that it lacks.
@@ -91,7 +91,7 @@ pub enum Lack {
     )]
     Elements(u32),
     /// Tiled's other format.
-    #[error("this is Tiled's JSON format; save the map as .tmx, and its tilesets as .tsx")]
+    #[error("this is Tiled's JSON format, which version 1 of the map reader does not read; use version 2")]
     Json,
     /// XML of another kind.
     #[error(
@@ -155,6 +155,12 @@ pub enum Lack {
     /// More tiles than are read.
     #[error("the layers have more than {0} million tiles in total; make the map smaller, or merge layers")]
     TooManyTiles(u64),
+    /// Collision shapes that would take too long to turn into tiles.
+    #[error("the collision shapes cover more than {0} million tiles in total; remove shapes that overlap")]
+    TooManyShapes(u64),
+    /// Many objects share a template or tile that has much text.
+    #[error("the objects inherit more than {0} MiB of properties in total; shorten those of their templates and tiles")]
+    TooMuchInherited(usize),
     /// Groups within groups within groups.
     #[error("layers are nested more than {0} groups deep; reduce the nesting")]
     Nested(u32),
@@ -167,7 +173,7 @@ pub enum Lack {
     /// A tile that no tileset has.
     #[error(
         "tile {tile} of {tileset} does not exist, but is drawn {times} times, first at column {column}, row {row}; \
-         replace it with another tile, or restore the tileset's old image"
+         save the tileset in Tiled again, or replace the tile"
     )]
     UnknownTile {
         /// Its number in the tileset, as Tiled shows it.

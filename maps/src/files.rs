@@ -54,12 +54,15 @@ pub(crate) fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
 /// What the bytes say: by their byte order mark, else as the XML declaration has it, else in UTF-8.
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Lack> {
     let (encoding, mark) = match (Encoding::for_bom(bytes), bytes) {
-        (_, [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] | [b'<', 0, 0, 0, ..] | [0, 0, 0, b'<', ..]) => {
+        (
+            _,
+            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] | [b'<' | b'{', 0, 0, 0, ..] | [0, 0, 0, b'<' | b'{', ..],
+        ) => {
             return Err(Lack::Utf32);
         }
         (Some(marked), _) => marked,
-        (None, [b'<', 0, ..]) => (UTF_16LE, 0),
-        (None, [0, b'<', ..]) => (UTF_16BE, 0),
+        (None, [b'<' | b'{', 0, ..]) => (UTF_16LE, 0),
+        (None, [0, b'<' | b'{', ..]) => (UTF_16BE, 0),
         _ => (declared(bytes)?, 0),
     };
     let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]);
@@ -85,11 +88,17 @@ fn declared(bytes: &[u8]) -> Result<&'static Encoding, Lack> {
 pub(crate) struct Source<'a> {
     pub(crate) path: &'a Path,
     pub(crate) root: Node<'a, 'a>,
+    /// False for XML that was translated from JSON.
+    pub(crate) has_lines: bool,
+}
+
+pub(crate) fn is_json(text: &str) -> bool {
+    text.trim_start().starts_with('{')
 }
 
 /// Parses XML.
 pub(crate) fn parse(text: &str) -> Result<Document<'_>, Lack> {
-    if text.trim_start().starts_with('{') {
+    if is_json(text) {
         return Err(Lack::Json);
     }
     // A short file could blow itself up with them. Files of older versions have a document type, but none in it.
@@ -105,18 +114,23 @@ pub(crate) fn parse(text: &str) -> Result<Document<'_>, Lack> {
 
 impl<'a> Source<'a> {
     /// A file whose root element is of the kind that belongs there.
-    pub(crate) fn new(path: &'a Path, document: &'a Document<'a>, expected: &'static str) -> Result<Self, Lack> {
+    pub(crate) fn new(
+        path: &'a Path,
+        document: &'a Document<'a>,
+        expected: &'static str,
+        has_lines: bool,
+    ) -> Result<Self, Lack> {
         let root = document.root_element();
         if root.has_tag_name(expected) {
-            return Ok(Self { path, root });
+            return Ok(Self { path, root, has_lines });
         }
         Err(Lack::Kind { expected, found: root.tag_name().name().to_owned() })
     }
 
     /// A fault at one of its elements.
     pub(crate) fn fault(&self, node: Node<'_, '_>, layer: Option<&str>, lack: Lack) -> Fault {
-        let line = node.document().text_pos_at(node.range().start).row;
-        Fault { file: self.path.to_owned(), line: Some(line), layer: layer.map(str::to_owned), lack }
+        let line = self.has_lines.then(|| node.document().text_pos_at(node.range().start).row);
+        Fault { file: self.path.to_owned(), line, layer: layer.map(str::to_owned), lack }
     }
 }
 

@@ -1,46 +1,33 @@
-//! Tile layers, laid over each other: what a walker finds there.
+//! Draws tile layers, and then shapes, into the map's cells.
 //!
-//! From the lowest layer to the highest, each tile that says whether it is solid decides for its place; the others
-//! leave it as it is. So a bridge can be drawn over water, and a flower over a wall. Where no layer has a tile is
-//! nothing to stand on.
+//! From the lowest layer to the highest, each marked tile decides whether its cell is solid, and the others leave it as
+//! it is. So a bridge can be drawn over water, and a flower over a wall. A cell without any tile is impassable.
 
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use roxmltree::Node;
 
+use crate::cells::{Cell, Cells};
 use crate::data;
-use crate::fault::{Faults, Lack};
+use crate::fault::Lack;
 use crate::files::Source;
 use crate::layers::Layer;
-use crate::tileset::{Tilesets, Unknown};
-use crate::values::{needed, number};
+use crate::marks::Mark;
+use crate::objects::Placed;
+use crate::reader::Reading;
+use crate::report::Warning;
+use crate::tileset::{Tile, Tilesets, Unknown};
+use crate::values::{needed, number, shortened};
 
 /// Tiles along a side of a [`TileGround`](marchland_region_core::TileGround).
 pub(crate) const SIDE_MAX: u64 = 4096;
 /// Tiles of all layers together, in millions: four layers of the largest size.
 const TILES_MAX_MILLIONS: u64 = 68;
-/// Tiles without a tileset that are told of one layer.
+/// Unknown tiles that are reported for one layer.
 const UNKNOWN_MAX: usize = 100;
-
-/// What is at one place.
-#[derive(Clone, Copy, Default, PartialEq)]
-pub(crate) struct Cell {
-    /// Whether any layer has a tile there.
-    drawn: bool,
-    solid: bool,
-    class: Option<u8>,
-}
-
-impl Cell {
-    pub(crate) fn is_solid(self) -> bool {
-        self.solid || !self.drawn
-    }
-
-    /// Class of the highest tile that has one.
-    pub(crate) fn class(self) -> Option<u8> {
-        self.class
-    }
-}
+/// How far from its cell the collision shapes of a large tile count, in cells.
+const STAMP_REACH: i64 = 256;
 
 /// A rectangle of tiles.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -82,37 +69,30 @@ struct Piece<'a> {
     area: Area,
 }
 
-/// The map's ground, row by row.
-pub(crate) struct Cells {
-    /// Column and row of the first one, as Tiled counts them.
-    pub(crate) at: [i64; 2],
-    pub(crate) size: [usize; 2],
-    pub(crate) cells: Vec<Cell>,
-}
-
 /// What layers are drawn on, and with.
-pub(crate) struct Drawing<'a, 'b> {
+pub(crate) struct Drawing<'a, 'b, 'r> {
     pub(crate) map: Source<'a>,
     pub(crate) tile_px: [f64; 2],
     pub(crate) tilesets: &'b Tilesets,
-    pub(crate) faults: &'b mut Faults,
+    pub(crate) reading: &'b mut Reading<'r>,
 }
 
-impl<'a> Drawing<'a, '_> {
-    /// Lays the layers over each other, the first one lowest. `None` if there is no ground; why is among the faults.
-    pub(crate) fn draw(mut self, layers: &[Layer<'a>]) -> Option<Cells> {
+impl<'a> Drawing<'a, '_, '_> {
+    /// Draws the tile layers, the first one lowest. `None` after a fault.
+    pub(crate) fn draw(&mut self, layers: &[Layer<'a>]) -> Option<Cells> {
         let infinite = self.map.root.attribute("infinite") == Some("1");
         let mut pieces = Vec::new();
         for (index, layer) in layers.iter().enumerate() {
             if let Err(lack) = self.pieces(index, layer, infinite, &mut pieces) {
-                self.faults.add(|| self.map.fault(layer.node, Some(&layer.name), lack));
+                self.reading.faults.add(|| self.map.fault(layer.node, Some(layer.name), lack));
             }
         }
         let whole = if infinite {
             pieces.iter().map(|piece| piece.area).reduce(Area::with).unwrap_or(Area { at: [0; 2], size: [0; 2] })
         } else {
             let sides = needed(self.map.root, "width").and_then(|width| Ok([width, needed(self.map.root, "height")?]));
-            let size = sides.map_err(|lack| self.faults.add(|| self.map.fault(self.map.root, None, lack))).ok()?;
+            let size =
+                sides.map_err(|lack| self.reading.faults.add(|| self.map.fault(self.map.root, None, lack))).ok()?;
             Area { at: [0; 2], size }
         };
         let all = pieces.iter().fold(0_u64, |all, piece| all.saturating_add(piece.area.tiles()));
@@ -124,25 +104,68 @@ impl<'a> Drawing<'a, '_> {
             _ => (all > TILES_MAX_MILLIONS * 1_000_000).then_some(Lack::TooManyTiles(TILES_MAX_MILLIONS)),
         };
         if let Some(lack) = lack {
-            self.faults.add(|| self.map.fault(self.map.root, None, lack));
+            self.reading.faults.add(|| self.map.fault(self.map.root, None, lack));
             return None;
         }
         let size = whole.size.map(|side| side as usize);
         let mut ground = Cells { at: whole.at, size, cells: vec![Cell::default(); size[0] * size[1]] };
-        let sound = self.faults.count();
-        for (index, layer) in layers.iter().enumerate() {
-            self.lay(&mut ground, layer, pieces.iter().filter(|piece| piece.layer == index));
+        let sound = self.reading.faults.count();
+        for pieces in pieces.chunk_by(|a, b| a.layer == b.layer) {
+            let layer = &layers[pieces[0].layer];
+            if let Err(lack) = self.lay(&mut ground, layer, pieces) {
+                self.reading.faults.add(|| self.map.fault(layer.node, Some(layer.name), lack));
+                break;
+            }
         }
-        let ground = if infinite { ground.cropped() } else { ground };
-        if self.faults.count() > sound {
-            return None;
+        (self.reading.faults.count() == sound).then(|| if infinite { ground.cropped() } else { ground })
+    }
+
+    /// Draws the objects that are walls, settles what was left open, and checks that there is somewhere to stand.
+    pub(crate) fn finish<'p>(
+        &mut self,
+        mut ground: Cells,
+        objects: impl Iterator<Item = &'p Placed<'p>>,
+        walks_on_empty: Option<bool>,
+    ) -> Option<Cells> {
+        let (Reading { faults, marks, raster, .. }, within) = (&mut *self.reading, ground.bounds());
+        for object in objects {
+            let Some((mark, outlines)) = object.walls(marks) else { continue };
+            for outline in outlines {
+                let outline = outline.map(|px| [px[0] / self.tile_px[0], px[1] / self.tile_px[1]]);
+                let covered = raster.cover(&outline, within, |at| ground.mark(at, mark));
+                covered
+                    .map_err(|lack| faults.add(|| self.map.fault(object.node, Some(object.layer.name), lack)))
+                    .ok()?;
+            }
+        }
+        let (certain, guessed) = (ground.count(&marks.markings, false), ground.count(&marks.markings, true));
+        if certain.is_empty() && guessed.is_empty() {
+            marks.warnings.add(Warning::NoWalls);
+        }
+        if !guessed.is_empty() {
+            for cell in ground.cells.iter_mut().filter(|cell| cell.wall.is_some_and(|cause| cause.is_guess())) {
+                cell.wall = cell.wall.filter(|_| certain.is_empty()).map(|cause| cause.certain());
+            }
+        }
+        for (marking, count) in guessed.into_iter().filter(|_| !certain.is_empty()) {
+            marks.warnings.add(Warning::GuessNotUsed { marking, count });
+        }
+        // A side view has no floor, and neither has a map whose floor is one large image.
+        let has_floor = ground.cells.iter().any(|cell| !cell.is_solid());
+        let has_image = self.map.root.descendants().any(|node| node.has_tag_name("imagelayer"));
+        let has_content = has_image || ground.cells.iter().any(|cell| !cell.is_empty());
+        if !marks.is_first_reader && walks_on_empty.unwrap_or(!has_floor && has_content) {
+            if walks_on_empty.is_none() {
+                marks.warnings.add(Warning::EmptyIsFloor);
+            }
+            ground.cells.iter_mut().for_each(|cell| cell.drawn = true);
         }
         let lack = match &ground.cells {
             cells if cells.iter().all(|cell| !cell.drawn) => Lack::NoTiles,
             cells if cells.iter().all(|cell| cell.is_solid()) => Lack::NoFreeTile,
             _ => return Some(ground),
         };
-        self.faults.add(|| self.map.fault(self.map.root, None, lack));
+        faults.add(|| self.map.fault(self.map.root, None, lack));
         None
     }
 
@@ -169,83 +192,89 @@ impl<'a> Drawing<'a, '_> {
         [0, 1].map(|axis: usize| layer.shift_px[axis] / self.tile_px[axis])
     }
 
-    fn lay<'p>(&mut self, ground: &mut Cells, layer: &Layer<'a>, pieces: impl Iterator<Item = &'p Piece<'a>>)
-    where
-        'a: 'p,
-    {
-        let between = self.shift(layer).iter().any(|tiles| (tiles - tiles.round()).abs() > 1e-3);
-        let mut unknown = BTreeMap::<u32, (Unknown, u64, [i64; 2])>::new();
-        let mut beside = None;
+    /// Draws one layer. An error means that the map is too large to continue with.
+    fn lay(&mut self, ground: &mut Cells, layer: &Layer<'a>, pieces: &[Piece<'a>]) -> Result<(), Lack> {
+        let (tilesets, is_first) = (self.tilesets, self.reading.marks.is_first_reader);
+        let is_between = self.shift(layer).iter().any(|tiles| (tiles - tiles.round()).abs() > 1e-3);
+        let mut unknown = BTreeMap::<u32, (Unknown<'_>, u64, [i64; 2])>::new();
+        let mut stamps = BTreeMap::<u32, Vec<[i64; 2]>>::new();
+        let (mut grown, mut first_wall) = (BTreeSet::new(), None);
         for Piece { data, tiles, area, .. } in pieces {
             let ids = match data::read(*data, *tiles, area.tiles() as usize) {
                 Ok(ids) => ids,
                 Err(lack) => {
-                    self.faults.add(|| self.map.fault(*tiles, Some(&layer.name), lack));
+                    self.reading.faults.add(|| self.map.fault(*tiles, Some(layer.name), lack));
                     continue;
                 }
             };
             // Neighbours are often alike.
-            let mut last = (0, Ok(None));
+            let (mut last, mut found, mut mark) = (0, Ok(None), None);
             for (index, id) in ids.into_iter().enumerate().filter(|(_, id)| *id != 0) {
-                if last.0 != id {
-                    last = (id, self.tilesets.tile(id));
+                if last != id {
+                    last = id;
+                    found = tilesets.tile(id).or_else(|missing| {
+                        let (tile, name) = missing.in_grown_image().filter(|_| !is_first).ok_or(missing)?;
+                        grown.insert(name);
+                        Ok(Some(tile))
+                    });
+                    mark = layer.mark_of(found.ok().flatten().and_then(|tile| tile.mark));
                 }
                 let [column, row] = [index as u64 % area.size[0], index as u64 / area.size[0]];
                 let at = [area.at[0].saturating_add_unsigned(column), area.at[1].saturating_add_unsigned(row)];
-                match &last.1 {
-                    Ok(None) => {}
-                    Ok(Some(tile)) => {
-                        let solid = layer.solid.or(tile.solid);
-                        if between && solid == Some(true) {
-                            beside.get_or_insert(at);
+                let tile = match found {
+                    Ok(None) => continue,
+                    Ok(Some(tile)) => tile,
+                    Err(missing) => {
+                        if unknown.len() < UNKNOWN_MAX || unknown.contains_key(&id) {
+                            unknown.entry(id).or_insert((missing, 0, at)).1 += 1;
                         }
-                        if let Some(cell) = ground.cell(at) {
-                            cell.drawn = true;
-                            cell.solid = solid.unwrap_or(cell.solid);
-                            cell.class = tile.class.or(cell.class);
-                        }
+                        continue;
                     }
-                    Err(none) if unknown.len() < UNKNOWN_MAX || unknown.contains_key(&id) => {
-                        unknown.entry(id).or_insert_with(|| (none.clone(), 0, at)).1 += 1;
-                    }
-                    Err(_) => {}
+                };
+                if let Some(cell) = ground.cell(at) {
+                    (cell.drawn, cell.class) = (true, tile.class.or(cell.class));
+                    mark.into_iter().for_each(|mark| cell.mark(mark));
+                }
+                let shapes = tile.shapes.as_ref().filter(|_| mark != Some(Mark::Floor));
+                if shapes.is_some() || matches!(mark, Some(Mark::Wall(cause)) if !cause.is_guess()) {
+                    first_wall.get_or_insert(at);
+                }
+                if let Some((_, mark)) = shapes {
+                    let stamp = match stamps.entry(id) {
+                        Entry::Occupied(known) => known.into_mut(),
+                        Entry::Vacant(new) => new.insert(self.stamp(tile, id)?),
+                    };
+                    self.reading.raster.spend(stamp.len() as u64)?;
+                    stamp.iter().for_each(|by| ground.mark([at[0] + by[0], at[1] + by[1]], *mark));
                 }
             }
         }
-        for (Unknown { tile, tileset }, times, [column, row]) in unknown.into_values() {
-            let lack = Lack::UnknownTile { tile, tileset, times, column, row };
-            self.faults.add(|| self.map.fault(layer.node, Some(&layer.name), lack));
+        for (missing, times, at) in unknown.into_values() {
+            self.reading.faults.add(|| self.map.fault(layer.node, Some(layer.name), missing.lack(times, at)));
         }
-        if let Some([column, row]) = beside {
-            self.faults.add(|| self.map.fault(layer.node, Some(&layer.name), Lack::BetweenTiles { column, row }));
-        }
-    }
-}
-
-impl Cells {
-    /// What is at a column and row; `None` outside.
-    fn cell(&mut self, at: [i64; 2]) -> Option<&mut Cell> {
-        let [column, row] = [0, 1].map(|axis: usize| usize::try_from(at[axis].checked_sub(self.at[axis])?).ok());
-        let (column, row) = (column?, row?);
-        if column < self.size[0] && row < self.size[1] { self.cells.get_mut(row * self.size[0] + column) } else { None }
-    }
-
-    /// Without the empty rows and columns around it: how large the chunks are that a map is stored in must not show.
-    fn cropped(self) -> Self {
-        let width = self.size[0];
-        let drawn = self.cells.iter().enumerate().filter(|(_, cell)| cell.drawn);
-        let (mut low, mut high) = (self.size, [0; 2]);
-        for (index, _) in drawn {
-            for (axis, at) in [index % width, index / width].into_iter().enumerate() {
-                low[axis] = low[axis].min(at);
-                high[axis] = high[axis].max(at + 1);
+        let Reading { faults, marks, .. } = self.reading;
+        grown.into_iter().for_each(|name| marks.warnings.add(Warning::GrownTileset { tileset: name.to_owned() }));
+        match first_wall.filter(|_| is_between) {
+            Some([column, row]) if is_first => {
+                faults.add(|| self.map.fault(layer.node, Some(layer.name), Lack::BetweenTiles { column, row }));
             }
+            Some(_) => marks.warnings.add(Warning::BetweenTiles { layer: shortened(layer.name) }),
+            None => {}
         }
-        if high == [0; 2] {
-            return self;
+        Ok(())
+    }
+
+    /// The cells that a tile's collision shapes cover, relative to the cell that it is drawn in.
+    fn stamp(&mut self, tile: &Tile, gid: u32) -> Result<Vec<[i64; 2]>, Lack> {
+        let (mut cells, reach) = (Vec::new(), STAMP_REACH);
+        for shape in tile.shapes.iter().flat_map(|(shapes, _)| shapes) {
+            let shape = shape.map(tile.in_cells(gid, self.tile_px));
+            self.reading.raster.cover(&shape, [[-reach; 2], [reach; 2]], |at| cells.push(at))?;
+            cells.retain(|at| at.iter().all(|by| (-reach..reach).contains(by)));
+            self.reading.raster.spend(cells.len() as u64 * size_of::<[i64; 2]>() as u64)?;
         }
-        let rows = (low[1]..high[1]).flat_map(|row| &self.cells[row * width + low[0]..row * width + high[0]]);
-        let at = [0, 1].map(|axis: usize| self.at[axis] + low[axis] as i64);
-        Self { at, size: [high[0] - low[0], high[1] - low[1]], cells: rows.copied().collect() }
+        cells.sort_unstable();
+        cells.dedup();
+        Ok(cells)
     }
 }

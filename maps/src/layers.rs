@@ -1,25 +1,27 @@
-//! The layers of a map, out of their groups.
+//! Flattens a map's groups into lists of layers.
 
 use roxmltree::Node;
 
-use crate::fault::{Faults, Lack};
+use crate::fault::Lack;
 use crate::files::Source;
-use crate::values::{finite, solid};
+use crate::marks::Mark;
+use crate::reader::Reading;
+use crate::values::finite;
 
-/// Groups within each other.
-const NESTED_MAX: u32 = 50;
+/// How deep groups may be nested.
+pub(crate) const NESTED_MAX: u32 = 50;
 
-/// A layer, with what it has from the groups that it is in.
+/// A layer, with what it inherits from its groups.
 pub(crate) struct Layer<'a> {
     pub(crate) node: Node<'a, 'a>,
-    pub(crate) name: String,
-    /// By how much it is shifted eastward and southward, in pixels.
+    pub(crate) name: &'a str,
+    /// Its offset to the east and south, in pixels.
     pub(crate) shift_px: [f64; 2],
-    /// Whether all of its tiles are solid, or none: what it says counts before what they say.
-    pub(crate) solid: Option<bool>,
+    /// Applies to everything on it.
+    pub(crate) mark: Option<Mark>,
 }
 
-/// Layers that hold something a walker could meet, in the order in which they are drawn. Images are not among them.
+/// The tile and object layers, in the order in which they are drawn.
 #[derive(Default)]
 pub(crate) struct Layers<'a> {
     pub(crate) tiles: Vec<Layer<'a>>,
@@ -27,34 +29,42 @@ pub(crate) struct Layers<'a> {
 }
 
 impl<'a> Layers<'a> {
-    pub(crate) fn of(map: Source<'a>, faults: &mut Faults) -> Self {
+    pub(crate) fn of(map: Source<'a>, reading: &mut Reading<'_>) -> Self {
         let mut layers = Self::default();
-        layers.gather(map, map.root, ([0.0; 2], None, 0), faults);
+        layers.gather(map, &Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None }, 0, reading);
         layers
     }
 
-    /// What is in a group that is shifted, solid and nested so far.
-    fn gather(
-        &mut self,
-        map: Source<'a>,
-        group: Node<'a, 'a>,
-        above: ([f64; 2], Option<bool>, u32),
-        faults: &mut Faults,
-    ) {
-        for node in
-            group.children().filter(|child| ["layer", "objectgroup", "group"].contains(&child.tag_name().name()))
-        {
-            let name = node.attribute("name").unwrap_or_default().to_owned();
-            let mut told = |lack| faults.add(|| map.fault(node, Some(&name), lack));
-            let shift = ["offsetx", "offsety"].map(|side| finite(node, side).map_err(&mut told).unwrap_or(0.0));
-            let shift_px = [above.0[0] + shift[0], above.0[1] + shift[1]];
-            let solid = solid(node, || "the layer".to_owned()).map_err(&mut told).unwrap_or(None).or(above.1);
-            match node.tag_name().name() {
-                "group" if above.2 == NESTED_MAX => told(Lack::Nested(NESTED_MAX)),
-                "group" => self.gather(map, node, (shift_px, solid, above.2 + 1), faults),
-                "layer" => self.tiles.push(Layer { node, name, shift_px, solid }),
-                _ => self.objects.push(Layer { node, name, shift_px, solid }),
+    fn gather(&mut self, map: Source<'a>, group: &Layer<'a>, depth: u32, reading: &mut Reading<'_>) {
+        for node in group.node.children() {
+            let Reading { faults, marks, .. } = reading;
+            let kind = node.tag_name().name();
+            if kind == "imagelayer" {
+                marks.ignore(node);
+            }
+            if !["layer", "objectgroup", "group"].contains(&kind) {
+                continue;
+            }
+            let name = node.attribute("name").unwrap_or_default();
+            let mut report = |lack| faults.add(|| map.fault(node, Some(name), lack));
+            let shift = ["offsetx", "offsety"].map(|side| finite(node, side).map_err(&mut report).unwrap_or(0.0));
+            let shift_px = [group.shift_px[0] + shift[0], group.shift_px[1] + shift[1]];
+            let own = marks.of(node, || "the layer".to_owned()).map_err(&mut report).unwrap_or(None);
+            let mark = Mark::first_certain([own, marks.of_layer_name(node), group.mark]);
+            let layer = Layer { node, name, shift_px, mark };
+            match kind {
+                "group" if depth == NESTED_MAX => report(Lack::Nested(NESTED_MAX)),
+                "group" => self.gather(map, &layer, depth + 1, reading),
+                "layer" => self.tiles.push(layer),
+                _ => self.objects.push(layer),
             }
         }
+    }
+}
+
+impl Layer<'_> {
+    /// The mark of a tile on this layer. The layer's own mark overrides the tile's, unless it is only a guess.
+    pub(crate) fn mark_of(&self, tile: Option<Mark>) -> Option<Mark> {
+        Mark::first_certain([self.mark, tile].map(|mark| mark.filter(|mark| *mark != Mark::Neutral)))
     }
 }

@@ -47,6 +47,18 @@ pub(crate) fn properties(node: Node<'_, '_>) -> BTreeMap<String, String> {
         .collect()
 }
 
+/// All custom properties, including the members of those that are a class.
+pub(crate) fn all_properties<'a>(node: Node<'a, '_>) -> impl Iterator<Item = (&'a str, String)> {
+    let list = node.children().filter(|child| child.has_tag_name("properties")).flat_map(|list| list.descendants());
+    let named = list.filter_map(|property| Some((property.attribute("name")?, property)));
+    named.map(|(name, property)| (name, property.attribute("value").map_or_else(|| text(property), str::to_owned)))
+}
+
+/// The start of a designer's text, for a message.
+pub(crate) fn shortened(text: &str) -> String {
+    text.chars().take(60).collect()
+}
+
 /// A custom property, whatever its type and however its name is capitalised: older versions of Tiled write all as text.
 pub(crate) fn property(node: Node<'_, '_>, name: &str) -> Option<String> {
     properties(node)

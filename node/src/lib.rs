@@ -29,6 +29,7 @@ mod incarnation;
 mod keeper;
 mod last_backup;
 mod logs;
+pub mod map_report;
 mod members;
 mod metrics;
 mod neighbours;

@@ -99,7 +99,7 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
         served.with_context(|| format!("configuration {}", args.config.display()))
     };
     if args.check {
-        serve(&config.world)?;
+        crate::map_report::printed(|| serve(&config.world))?;
         return check::run(&args.config, &config);
     }
     if args.rejoin {

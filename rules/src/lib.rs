@@ -34,6 +34,7 @@ pub use bytes::Bytes;
 pub use glam::{self, Vec2};
 pub use libm;
 pub use marchland_derive::{Component, Message, Resource};
+pub use marchland_maps::Reader as MapReader;
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
 pub use marchland_region_core::{Audience, Item, Pcg};

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::str::FromStr;
 
 use glam::Vec2;
-use marchland_maps::{MapError, Places, TiledMap};
+use marchland_maps::{Loaded, MapError, Places, Reader, Report, TiledMap};
 use marchland_region_core::{hash, mix};
 
 use crate::{Content, Result, refuse};
@@ -59,24 +59,25 @@ pub(crate) struct Map {
     pub(crate) path: &'static str,
     pub(crate) drawn: TiledMap,
     pub(crate) objects: Vec<MapObject>,
+    pub(crate) report: Report,
 }
 
 impl Map {
     /// `files` are the tilesets and templates that the map names.
-    pub(crate) fn load(map: Content, files: &[Content]) -> Result<Self, MapError> {
+    pub(crate) fn load(map: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
         let mut read = |path: &Path| {
             let file = files.iter().chain([&map]).find(|file| Path::new(file.path) == normalised(path));
             let missing = || io::Error::other("the game does not include it; add it with `app.map_file`");
             file.map(|file| file.bytes.to_vec()).ok_or_else(missing)
         };
-        let (drawn, ids) =
-            TiledMap::load_with_ids(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;
+        let Loaded { map: drawn, ids, report, .. } =
+            reader.load_with(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;
         let object = |(drawn, id): (&marchland_maps::MapObject, u32)| MapObject {
             id,
             position: drawn.at.into(),
             drawn: drawn.clone(),
         };
-        Ok(Self { path: map.path, objects: drawn.objects.iter().zip(ids).map(object).collect(), drawn })
+        Ok(Self { path: map.path, objects: drawn.objects.iter().zip(ids).map(object).collect(), drawn, report })
     }
 
     /// A hash of what rules can read. It does not depend on how the file was saved, such as its line endings.

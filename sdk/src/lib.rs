@@ -67,6 +67,7 @@ impl Run for App {
                 assert!(SERVED.set(served).is_ok(), "a process runs one app");
                 command::main(|_| {
                     let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
+                    game.map_report().inspect(|report| report.log());
                     Ok(Served { game: Arc::clone(game), parameters: parameters.clone(), map_json: map_json.clone() })
                 })
             }

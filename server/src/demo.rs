@@ -44,7 +44,7 @@ pub fn check(world: &WorldConfig) -> Result<(), String> {
 pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     check(world).map_err(anyhow::Error::msg)?;
     let game = match &world.map {
-        Some(path) => Frontier::on(FrontierMap::load(path)?),
+        Some(path) => Frontier::on(FrontierMap::load_by(world.reader().map_err(anyhow::Error::msg)?, path)?),
         None => Frontier::new().context("cannot load the demo world's content")?,
     };
     let parameters = match world.ground {

@@ -153,7 +153,11 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         data,
         worlds: Some(vec![world.name.clone()]),
         ground: Some(world.ground),
-        map: world.map.clone().map(|file| OwnMap { file, content: format!("{content_hash:#018x}") }),
+        map: world.map.clone().map(|file| OwnMap {
+            file,
+            content: format!("{content_hash:#018x}"),
+            reader: world.map_reader,
+        }),
         grid: Some(world.grid),
         animals: Some(world.animals),
         edition: Some(world.edition),

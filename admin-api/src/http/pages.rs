@@ -66,7 +66,8 @@ mod tests {
         let text = |name| PLAY.iter().find(|page| page.0 == name).map(|page| String::from_utf8_lossy(page.2));
         let page = text("play.html").expect("play.html");
         for (name, _, code) in PLAY.iter().filter(|page| page.1.starts_with("text/javascript")) {
-            for import in String::from_utf8_lossy(code)
+            let code = String::from_utf8_lossy(code);
+            for import in code
                 .lines()
                 .filter_map(|line| line.split_once("from './"))
                 .filter_map(|(_, rest)| rest.split('\'').next())

@@ -199,7 +199,9 @@ impl Game for Frontier {
         } else {
             let random = ctx.random(stream::ENTRANCE);
             let [x, z] = spawns[random.below(spawns.len() as u32) as usize];
-            [x + random.between(-1.0, 1.0), z + random.between(-1.0, 1.0)]
+            let aside = [random.between(-1.0, 1.0), random.between(-1.0, 1.0)];
+            // On a map with small tiles, a leap aside could end behind a wall. Classic logs must replay as they ran.
+            if ctx.ground().village { ctx.ground().walk([x, z], aside) } else { [x + aside[0], z + aside[1]] }
         };
         let look = Look { variant: (character.0 % CHARACTER_LOOKS) as u32, ..Look::default() };
         Spawn::new(kind::CHARACTER).at([x, 0.0, z]).look(look.encode_to_vec())

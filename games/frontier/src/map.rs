@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 pub use marchland_maps::MapError as ContentError;
-use marchland_maps::{Places, TiledMap};
+use marchland_maps::{Loaded, Places, Reader, TiledMap};
 use marchland_region_core::{TileGround, hash, mix};
 
 use crate::Edition;
@@ -41,11 +41,12 @@ impl FrontierMap {
     /// # Errors
     /// What it lacks. A test of this crate keeps that from being shipped.
     pub fn aurora() -> Result<Self, ContentError> {
-        let map = TiledMap::load_with("aurora.tmx", &PLACES, &mut |path: &Path| match path.to_str() {
-            Some("aurora.tmx") => Ok(AURORA.to_owned()),
-            Some("frontier.tsx") => Ok(TILESET.to_owned()),
-            _ => Err(io::ErrorKind::NotFound.into()),
-        })?;
+        let Loaded { map, .. } =
+            Reader::V1.load_with("aurora.tmx", &PLACES, &mut |path: &Path| match path.to_str() {
+                Some("aurora.tmx") => Ok(AURORA.to_owned()),
+                Some("frontier.tsx") => Ok(TILESET.to_owned()),
+                _ => Err(io::ErrorKind::NotFound.into()),
+            })?;
         // Worlds that exist were made with the hash of these very files.
         Ok(Self { is_built_in: true, ..Self::new(map, mix(hash(1, AURORA), hash(2, TILESET))) })
     }
@@ -56,12 +57,22 @@ impl FrontierMap {
         [("aurora.tmx", AURORA), ("frontier.tsx", TILESET)]
     }
 
-    /// A map from a file.
+    /// A map from a file, for a world that records no version of the map reader.
     ///
     /// # Errors
-    /// Everything that it lacks.
+    /// Everything that is wrong with it.
     pub fn load(path: &Path) -> Result<Self, ContentError> {
-        let map = Self::new(TiledMap::load(path, &PLACES)?, 0);
+        Self::load_by(Reader::Unrecorded, path)
+    }
+
+    /// A map from a file. Logs how it was read.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    pub fn load_by(reader: Reader, path: &Path) -> Result<Self, ContentError> {
+        let Loaded { map, report, .. } = reader.load(path, &PLACES)?;
+        report.log();
+        let map = Self::new(map, 0);
         Ok(Self { content_hash: content_hash(&map.ground, &map.ore, &map.spawns), ..map })
     }
 
@@ -158,10 +169,11 @@ mod tests {
         let text = std::str::from_utf8(AURORA).unwrap();
         let load = |text: &str| {
             std::fs::write(&path, text).unwrap();
-            FrontierMap::load(&path)
+            FrontierMap::load_by(Reader::V1, &path)
         };
         let same = load(text).unwrap();
         assert_eq!(same.ground(), FrontierMap::aurora().unwrap().ground());
+        assert_eq!(FrontierMap::load_by(Reader::LATEST, &path).unwrap().content_hash(), same.content_hash());
         assert_eq!(load(&text.replace('\n', "\r\n")).unwrap().content_hash(), same.content_hash());
         assert_ne!(load(&text.replacen("x=\"1512\"", "x=\"1511\"", 1)).unwrap().content_hash(), same.content_hash());
         for (from, to, word) in [

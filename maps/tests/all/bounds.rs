@@ -7,9 +7,10 @@ use std::io::Write as _;
 use base64::Engine as _;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
+use marchland_maps::Reader;
 use proptest::prelude::*;
 
-use crate::writer::{Format, Saved, Way, draw, load, load_text};
+use crate::writer::{Format, Saved, Way, draw, load_by, load_text, text_by};
 
 /// What the files and the ground of the largest map take, with what decoding one layer of it adds.
 const MOST_BYTES: usize = 512 << 20;
@@ -131,6 +132,33 @@ fn huge_maps_are_refused_for_what_they_declare_or_hold() {
 }
 
 #[test]
+fn many_layers_shapes_and_inherited_properties_take_linear_time_or_are_refused() {
+    let text = draw(&[&["."]]).text();
+    let with = |more: &str| text.replace("</map>", &format!("{more}</map>"));
+    let large = |more: &str| with(more).replacen("width=\"1\" height=\"1\"", "width=\"1024\" height=\"1024\"", 1);
+    let walls = |object: &str, count| format!("<objectgroup name=\"walls\">{}</objectgroup>", object.repeat(count));
+    let layer = "<layer name=\"a\" width=\"1\" height=\"1\"><data encoding=\"csv\">1</data></layer>";
+    let wordy = format!(
+        "<tileset firstgid=\"9\"><tile id=\"0\"><properties><property name=\"a\" value=\"{}\"/></properties></tile>\
+         </tileset><objectgroup>{}</objectgroup>",
+        "a".repeat(1 << 20),
+        "<object gid=\"9\"/>".repeat(10_000)
+    );
+    let groups = "{\"type\":\"group\",\"layers\":[".repeat(10_000) + &"]}".repeat(10_000);
+    for (text, word) in [
+        (with(&layer.repeat(60_000)), ""),
+        (large(&walls("<object x=\"64\" y=\"64\" width=\"32\" height=\"32\"/>", 30_000)), ""),
+        (large(&walls("<object x=\"64\" width=\"1e8\" height=\"1e8\"/>", 30_000)), "more than 68 million tiles"),
+        (with(&wordy), "inherit more than 64 MiB"),
+        (format!("{{\"layers\":[{groups}]}}"), "nested more than 50 groups deep"),
+    ] {
+        let read = bounded(word, || text_by(Reader::LATEST, &text));
+        let told = read.err().map_or_else(String::new, |error| error.to_string());
+        assert!(told.contains(word) && told.is_empty() == word.is_empty(), "{word}: {told}");
+    }
+}
+
+#[test]
 fn the_largest_map_is_read() {
     let text = draw(&[&["."]]).text().replace("width=\"1\" height=\"1\"", "width=\"4096\" height=\"4096\"");
     let row = "1,".repeat(4096);
@@ -158,7 +186,7 @@ proptest! {
                 bytes.truncate(cut.index(bytes.len()));
             }
         }
-        if let Err(error) = load(&files) {
+        if let Err(error) = load_by(Reader::Unrecorded, &files) {
             prop_assert!(!error.faults.is_empty());
         }
     }

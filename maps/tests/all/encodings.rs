@@ -1,8 +1,9 @@
 //! The same drawing is the same map, however it was saved.
 
+use marchland_maps::Reader;
 use proptest::prelude::*;
 
-use crate::writer::{BRIDGE, Drawn, FLOWER, Format, GRASS, Saved, WATER, Way, draw, load_text};
+use crate::writer::{BRIDGE, Drawn, FLOWER, Format, GRASS, Saved, WATER, Way, draw, load_by, load_text};
 
 const FLAGS: [u32; 4] = [0, 0x8000_0000, 0x4000_0000, 0xe000_0000];
 
@@ -40,6 +41,8 @@ proptest! {
         }
         for way in ways {
             prop_assert_eq!(drawn.load(way), Ok(plain.clone()), "{:?}", way);
+            let latest = load_by(Reader::LATEST, &drawn.files(way)).map(|loaded| loaded.map);
+            prop_assert_eq!(latest, Ok(plain.clone()), "{:?}", way);
         }
     }
 }

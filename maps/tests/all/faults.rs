@@ -126,7 +126,7 @@ fn the_example_of_the_page_is_a_map() {
     let map = load_text(example).unwrap();
     assert_eq!(rows(&map), ["..#.", "..#.", "...."]);
     // What it shows of a refusal is what is said.
-    for remedy in ["for example 2", "restore the tileset's old image", "a point on it with Insert Point"] {
+    for remedy in ["change its type to bool (a checkbox)", "walkable position"] {
         assert!(page.contains(&format!("{remedy}\n")), "{remedy}");
     }
 }

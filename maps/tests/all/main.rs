@@ -3,5 +3,7 @@
 mod bounds;
 mod encodings;
 mod faults;
+mod json;
 mod meaning;
+mod walls;
 mod writer;

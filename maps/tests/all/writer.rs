@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use base64::Engine as _;
 use flate2::Compression;
 use flate2::write::{GzEncoder, ZlibEncoder};
-use marchland_maps::{MapError, Places, TiledMap};
+use marchland_maps::{Loaded, MapError, Places, Reader, TiledMap};
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 /// Tiles of the tileset: grass, water, bridge, flower.
@@ -208,16 +208,24 @@ impl Drawn {
     }
 }
 
-/// Loads the map `maps/map.tmx` of these files.
+/// Loads the map `maps/map.tmx` of these files with the first reader.
 pub fn load(files: &BTreeMap<PathBuf, Vec<u8>>) -> Result<TiledMap, MapError> {
-    TiledMap::load_with("maps/map.tmx", &PLACES, &mut |path: &Path| {
+    load_by(Reader::V1, files).map(|loaded| loaded.map)
+}
+
+pub fn load_by(reader: Reader, files: &BTreeMap<PathBuf, Vec<u8>>) -> Result<Loaded, MapError> {
+    reader.load_with("maps/map.tmx", &PLACES, &mut |path: &Path| {
         files.get(path).cloned().ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
     })
 }
 
-/// Loads a map that is one file.
+/// Loads a map that is one file with the first reader.
 pub fn load_text(text: &str) -> Result<TiledMap, MapError> {
-    TiledMap::from_bytes("map.tmx", text.as_bytes(), &PLACES)
+    text_by(Reader::V1, text).map(|loaded| loaded.map)
+}
+
+pub fn text_by(reader: Reader, text: &str) -> Result<Loaded, MapError> {
+    load_by(reader, &BTreeMap::from([("maps/map.tmx".into(), text.into())]))
 }
 
 /// A map whose layers are drawn in characters, its first tile being free: `.` grass, `~` water, `=` bridge, `*`

@@ -26,7 +26,7 @@ pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::realm::{RealmAddress, RealmConfig};
-pub use self::world::{DemoEdition, GroundConfig, WorldConfig};
+pub use self::world::{DemoEdition, GroundConfig, Reader, WorldConfig};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -440,6 +440,7 @@ impl NodeConfig {
             self.world.map.is_none() || self.world.ground == GroundConfig::Map,
             "world.map defines its own terrain: remove world.ground.open",
         )?;
+        self.world.reader()?;
         self.world.grid.validate().map_err(|reason| format!("world.grid {reason}"))?;
         let nodes: BTreeSet<_> = self.members.iter().map(|m| m.node).collect();
         check(nodes.len() == self.members.len(), "members lists a node twice")?;
@@ -590,7 +591,7 @@ mod tests {
     #[test]
     fn relations_are_checked_and_named() {
         type Break = fn(&mut NodeConfig);
-        let cases: [(Break, &str); 26] = [
+        let cases: [(Break, &str); 27] = [
             (|c| c.members = (1..=9).map(|node| MemberConfig { node, ..c.members[0].clone() }).collect(), "at most 7"),
             (|c| c.members = (1..=3).map(|node| MemberConfig { node, ..c.members[0].clone() }).collect(), "different"),
             (|c| c.members[0].node = 0, "members[].node"),
@@ -618,6 +619,7 @@ mod tests {
                 },
                 "world.map",
             ),
+            (|c| c.world.map_reader = Some(3), "world.map_reader must be between 1 and 2"),
             (|c| c.world.name.clear(), "world.name"),
             (|c| c.node = 0, "node"),
             (|c| c.cluster = "a b".into(), "cluster"),

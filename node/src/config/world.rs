@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use clap::ValueEnum;
+pub use marchland_maps::Reader;
 use serde::{Deserialize, Serialize};
 
 use super::GridConfig;
@@ -25,6 +26,9 @@ pub struct WorldConfig {
     /// A Tiled map that replaces the demo map. It is read at every start, and only an upgrade can change its content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub map: Option<PathBuf>,
+    /// The version of the reader that makes walls from `map`. See [`Reader::Unrecorded`] for a world without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub map_reader: Option<u32>,
     /// The regions of a new world. A node that is later configured with another grid does not start.
     #[serde(default)]
     pub grid: GridConfig,
@@ -53,11 +57,21 @@ impl WorldConfig {
             seed: default_seed(),
             ground: GroundConfig::default(),
             map: None,
+            map_reader: None,
             grid: GridConfig::default(),
             animals: 0,
             edition: DemoEdition::default(),
             exists: false,
         }
+    }
+
+    /// The reader for [`WorldConfig::map`].
+    ///
+    /// # Errors
+    /// This build does not have that version.
+    pub fn reader(&self) -> Result<Reader, String> {
+        let latest = Reader::LATEST.version().unwrap_or_default();
+        Reader::from_version(self.map_reader).ok_or_else(|| format!("world.map_reader must be between 1 and {latest}"))
     }
 }
 

@@ -20,7 +20,10 @@ impl App {
     /// Every mistake that was found.
     pub fn build(&mut self) -> Result<Rules, SetupErrors> {
         let mut app = std::mem::take(self);
-        let map = app.map.map(|map| Map::load(map, &app.map_files)).transpose();
+        let map = app
+            .map
+            .map(|map| Map::load(map, &app.map_files, app.map_reader.unwrap_or(crate::MapReader::LATEST)))
+            .transpose();
         let map = map.unwrap_or_else(|error| {
             app.errors.push(SetupError::Map(error));
             None

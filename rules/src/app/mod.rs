@@ -48,6 +48,7 @@ pub struct App {
     pub(crate) parameters: Bytes,
     map: Option<Content>,
     map_files: Vec<Content>,
+    map_reader: Option<crate::MapReader>,
     open_side_m: Option<f32>,
     spawners: Vec<(&'static str, Spawner)>,
     plugins: plugin::Plugins,
@@ -126,6 +127,13 @@ impl App {
     /// Uses a map that was drawn in Tiled. New characters appear at the objects of its layer `spawn`.
     pub fn map(&mut self, map: Content) -> &mut Self {
         self.map = Some(map);
+        self
+    }
+
+    /// Pins the version of the map reader. By default it is the latest, so a new release of the server may find other
+    /// walls in the same file, and the world then needs an upgrade.
+    pub fn map_reader(&mut self, reader: crate::MapReader) -> &mut Self {
+        self.map_reader = Some(reader);
         self
     }
 

@@ -97,6 +97,12 @@ impl Rules {
         self.map.as_ref().map(|map| &map.drawn)
     }
 
+    /// How the map was read.
+    #[must_use]
+    pub fn map_report(&self) -> Option<&marchland_maps::Report> {
+        self.map.as_ref().map(|map| &map.report)
+    }
+
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
     #[must_use]
     pub fn parameters(&self) -> Bytes {

@@ -50,8 +50,11 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
     in_range(args.players, args.rounds)?;
     let maps = (1..=args.rounds as usize + 1).map(|edition| map(dir, edition)).collect::<anyhow::Result<Vec<_>>>()?;
     let content = format!("{:#018x}", FrontierMap::load(&maps[0])?.content_hash());
-    let plan =
-        ClusterPlan { grid: REGIONS, map: Some(OwnMap { file: maps[0].clone(), content }), ..plan("upgrade", dir)? };
+    let plan = ClusterPlan {
+        grid: REGIONS,
+        map: Some(OwnMap { file: maps[0].clone(), content, reader: None }),
+        ..plan("upgrade", dir)?
+    };
     let servers = LocalCluster::start_awaiting_rules(Layout::open(&plan, &SystemEntropy)?)?;
     let round = std::cell::Cell::new(0);
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {

@@ -27,7 +27,7 @@ use self::filter::Filter;
 use self::output::{Header, Json, Output, Text};
 use self::report::{Hash, Summary};
 use self::source::{Source, Start};
-use crate::config::WorldConfig;
+use crate::config::{Reader, WorldConfig};
 use crate::seams::{Production, SystemClock};
 use crate::served::{AnyServed, Serve};
 
@@ -139,7 +139,13 @@ fn run<G: Game>(args: &ReplayArgs, serve: Serve<G>, output: &mut dyn Output) -> 
     let world = source.group.world();
     // Only the rules are needed: each region's genesis has the parameters that it was created with.
     let config = WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(world.0, "replay") };
-    let game = serve(&config)?.game;
+    let mut game = serve(&config)?.game;
+    // Without a version, the map is read by the first reader that accepts it. A newer world needs a later one.
+    let recorded = source.content_hash(args.from);
+    if args.map.is_some() && recorded != Some(game.content_hash()) {
+        let newer = serve(&WorldConfig { map_reader: Reader::LATEST.version(), ..config }).map(|served| served.game);
+        game = newer.ok().filter(|newer| recorded == Some(newer.content_hash())).unwrap_or(game);
+    }
     let filter = Filter { entity: args.entity.clone(), item: args.item };
     let wanted = Wanted { from: args.from, to: args.to, summary: args.summary, filter };
     let (folder, node) = (source.folder.display().to_string(), source.owner.node.0);

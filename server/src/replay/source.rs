@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
-use marchland_proto::storage::CheckpointHeader;
+use marchland_proto::storage::{CheckpointHeader, RegionEntry, region_entry};
+use marchland_raft::{Payload, logged_entry};
 use marchland_region_core::{Game, Region};
 use marchland_storage::checkpoint::{CheckpointInfo, Checkpoints};
 use marchland_storage::disk::ReadOnlyDisk;
@@ -233,6 +234,20 @@ impl Source {
                  checkpoint",
                 earliest.tick() + 1
             )
+        })
+    }
+
+    /// The content hash of the region where a replay of `from` starts. `None` if it cannot be read, which the replay
+    /// then reports.
+    pub fn content_hash(&mut self, from: Option<u64>) -> Option<u64> {
+        if let Start::Checkpoint(stored) = self.start(from).ok()? {
+            return Some(stored.header.content_hash);
+        }
+        (0..=self.history.committed()?.0).find_map(|index| {
+            let entry = logged_entry(&self.history.entry(LogIndex(index)).ok()??).ok()?;
+            let Payload::Command(bytes) = entry.payload else { return None };
+            let region_entry::Body::Genesis(genesis) = RegionEntry::decode(bytes).ok()?.body? else { return None };
+            Some(genesis.content_hash)
         })
     }
 

@@ -188,7 +188,7 @@ impl ClusterFile {
     }
 
     /// `None` if there is none.
-    fn read(path: &Path) -> Result<Option<Self>, LayoutError> {
+    pub(super) fn read(path: &Path) -> Result<Option<Self>, LayoutError> {
         let text = match text::read(path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -418,6 +418,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         world: WorldConfig {
             ground: cluster.ground,
             map: cluster.map.as_ref().map(|map| map.file.clone()),
+            map_reader: cluster.map.as_ref().and_then(|map| map.reader),
             grid: cluster.grid,
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),

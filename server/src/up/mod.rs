@@ -22,20 +22,20 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::Args;
 use futures::future::OptionFuture;
-use marchland_types::output;
+use marchland_types::{WorldId, output};
 use tokio::time::{Instant, sleep, timeout};
 
 use self::children::NodeProcess;
 pub(crate) use self::children::pin_child;
 use self::figures::Figures;
 use self::first_start::{FirstStart, NotReadyYet};
-use self::layout::{Asked, Claimed, Layout, OwnMap};
+use self::layout::{Asked, Claimed, ClusterFile, Layout, OwnMap};
 use self::ready::{ReadyFile, ReadyNode};
 use self::rules_log::RulesLog;
 use crate::bots::{Behaviour, BotOptions, Bots};
 use crate::cluster::Cluster;
-use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
-use crate::node::note;
+use crate::config::{DemoEdition, GridConfig, GroundConfig, Reader, WorldConfig};
+use crate::node::{ServeAny, map_report, note};
 use crate::seams::SystemEntropy;
 
 /// How long nodes may take from their start until every region has an owner.
@@ -83,12 +83,12 @@ pub struct UpArgs {
     /// Use a square of open terrain with this side length, in metres, instead of the demo map.
     #[arg(long)]
     pub open_ground_m: Option<f32>,
-    /// Use your own Tiled map instead of the demo map.
+    /// Use your own Tiled map (.tmx, .tmj or .json) instead of the demo map.
     #[arg(long, value_name = "FILE", conflicts_with = "open_ground_m")]
     pub map: Option<PathBuf>,
-    /// Hash of what the rules see of that map.
+    /// That map, as [`UpArgs::read_map`] found it.
     #[arg(skip)]
-    pub(crate) map_content: u64,
+    own_map: Option<OwnMap>,
     /// Serve players over TLS, with certificates from the cluster's own certificate authority. Use `--tls=false` to
     /// turn it off again.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
@@ -117,23 +117,32 @@ impl UpArgs {
         flags.into_iter().flatten().map(OsString::from).chain(rules_log).collect()
     }
 
-    fn absolute_map(&self) -> Option<PathBuf> {
-        self.map.as_ref().map(|map| std::path::absolute(map).unwrap_or_else(|_| map.clone()))
-    }
-
-    /// The world that the game must accept: one on the map that is given, or a new one on a grid of the game's map.
-    pub(crate) fn world_to_check(&self) -> Option<WorldConfig> {
-        let is_new_grid =
-            self.grid.is_some() && self.open_ground_m.is_none() && !self.data.join("cluster.toml").exists();
-        if self.map.is_none() && !is_new_grid {
-            return None;
-        }
-        Some(WorldConfig {
-            map: self.absolute_map(),
+    /// Loads the game once before any node starts, so that a bad map or grid is reported here instead of in each
+    /// node's log, and prints how the map was read.
+    pub(crate) fn read_map(&mut self, serve: ServeAny<'_>) -> anyhow::Result<()> {
+        // A damaged folder is reported when it is claimed.
+        let found = ClusterFile::read(&self.data.join("cluster.toml")).ok().flatten();
+        let stored = found.as_ref().and_then(|cluster| cluster.map.as_ref());
+        let given = self.map.as_ref().map(|map| std::path::absolute(map).unwrap_or_else(|_| map.clone()));
+        let world = WorldConfig {
+            map: given.or_else(|| stored.map(|map| map.file.clone())),
+            // An existing world keeps its walls until it is upgraded.
+            map_reader: stored.filter(|_| !self.upgrade).map_or(Reader::LATEST.version(), |map| map.reader),
             grid: self.grid.unwrap_or_default(),
             animals: self.animals.unwrap_or_default(),
             ..WorldConfig::new(1, "map")
-        })
+        };
+        let served = map_report::printed(|| serve(&world));
+        let sets_map = self.map.is_some() || self.upgrade && stored.is_some();
+        let is_new_grid = self.grid.is_some() && self.open_ground_m.is_none() && found.is_none();
+        // Otherwise this is not exactly the nodes' world, and they report what is wrong with theirs.
+        if sets_map || is_new_grid {
+            let served = served?;
+            served.first_map(WorldId(world.id), world.grid).map_err(anyhow::Error::msg)?;
+            let content = format!("{:#018x}", served.game.content_hash());
+            self.own_map = world.map.map(|file| OwnMap { file, content, reader: world.map_reader });
+        }
+        Ok(())
     }
 
     /// The cluster that is asked for. What is left out comes from the folder.
@@ -143,7 +152,7 @@ impl UpArgs {
             nodes: self.nodes,
             worlds: self.worlds.clone(),
             ground: self.open_ground_m.map(|side_m| GroundConfig::Open { side_m }),
-            map: self.absolute_map().map(|file| OwnMap { file, content: format!("{:#018x}", self.map_content) }),
+            map: self.own_map.clone(),
             changes_map: self.upgrade,
             grid: self.grid,
             animals: self.animals,

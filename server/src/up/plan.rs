@@ -27,6 +27,9 @@ pub struct OwnMap {
     pub file: PathBuf,
     /// Hash of what the rules see of it, in hex. A world goes on only with the same.
     pub content: String,
+    /// The version of the map reader that made the world's ground.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reader: Option<u32>,
 }
 
 impl OwnMap {

@@ -43,7 +43,7 @@ fn stderr(output: &Output) -> String {
 }
 
 /// The document of a replay that must succeed.
-fn document(folder: &Path, more: &[&str]) -> Value {
+pub(crate) fn document(folder: &Path, more: &[&str]) -> Value {
     let output = replay(folder, &[more, &["--json"]].concat());
     assert!(output.status.success(), "{}", stderr(&output));
     serde_json::from_slice(&output.stdout).expect("one JSON document")
@@ -76,12 +76,17 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn start(folder: &Path) -> Self {
+        Self::start_with(folder, &["--bots", "12"])
+    }
+
+    pub(crate) fn start_with(folder: &Path, options: &[&str]) -> Self {
         let port = free_base_port().to_string();
         let (data, ready) = (folder.join("cluster"), folder.join("ready.json"));
         // Of a run before, if there was one.
         let _ = fs::remove_file(&ready);
         let log = fs::File::create(folder.join("up.log")).expect("a file");
-        let up = marchland(&["up", "--bots", "12", "--base-port", &port])
+        let up = marchland(&["up", "--base-port", &port])
+            .args(options)
             .args(["--data".as_ref(), data.as_os_str(), "--ready-file".as_ref(), ready.as_os_str()])
             .stdout(log.try_clone().expect("a handle"))
             .stderr(log)

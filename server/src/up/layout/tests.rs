@@ -275,7 +275,7 @@ fn a_world_goes_on_only_with_the_map_that_it_was_made_with() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("cluster");
     let on = |file: &str, content: &str| {
-        let map = Some(OwnMap { file: file.into(), content: content.into() });
+        let map = Some(OwnMap { file: file.into(), content: content.into(), reader: None });
         Layout::open(&ClusterPlan { map, ..plan(&data) }, &SystemEntropy)
     };
     let named = |layout: Layout, file: &str| {
