@@ -11,7 +11,7 @@ use crate::files::Source;
 use crate::layers::Layer;
 use crate::marks::{Mark, Marks};
 use crate::reader::Reading;
-use crate::report::Warning;
+use crate::report::{Marking, Warning};
 use crate::shapes::{Form, Outline, Point, rotated};
 use crate::tileset::{Classes, Tile, Tilesets, flipped};
 use crate::values::{class, finite, number, properties, shortened};
@@ -130,7 +130,11 @@ impl Placed<'_> {
             return Some((mark, vec![outline.map(|point| self.in_map(point))]));
         };
         let shapes = tile.shapes.as_ref();
-        let mark = Mark::first_certain([*own, self.layer.mark_of(tile.mark), shapes.map(|(_, mark)| *mark)]);
+        let inherited = tile.mark.map(|mark| match mark {
+            Mark::Wall(cause) if !cause.is_guess() => Mark::Wall(marks.wall(Marking::TileObjects)),
+            Mark::Wall(_) | Mark::Floor | Mark::Neutral => mark,
+        });
+        let mark = Mark::first_certain([*own, self.layer.mark_of(inherited), shapes.map(|(_, mark)| *mark)]);
         let mark = mark.filter(|mark| *mark != Mark::Neutral)?;
         let place = |point| {
             let point = self.stretched(flipped(*gid, point));

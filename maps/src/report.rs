@@ -80,6 +80,8 @@ pub enum Marking {
     Class(String),
     /// Shapes from the Tile Collision Editor.
     TileShapes,
+    /// Tile objects whose tile has a wall's property or class.
+    TileObjects,
     /// Markings beyond those that are counted separately.
     Other,
 }
@@ -97,6 +99,7 @@ impl fmt::Display for Marking {
             Self::Layer(name) => write!(f, "the layer `{}`", name.escape_debug()),
             Self::Class(name) => write!(f, "the class `{}`", name.escape_debug()),
             Self::TileShapes => f.write_str("tile collision shapes"),
+            Self::TileObjects => f.write_str("tile objects"),
             Self::Other => f.write_str("other markings"),
         }
     }

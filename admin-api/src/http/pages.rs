@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn the_browser_client_is_complete() {
-        let text = |name| PLAY.iter().find(|page| page.0 == name).map(|page| String::from_utf8_lossy(page.2));
+        let text = |name: &str| PLAY.iter().find(|page| page.0 == name).map(|page| String::from_utf8_lossy(page.2));
         let page = text("play.html").expect("play.html");
         for (name, _, code) in PLAY.iter().filter(|page| page.1.starts_with("text/javascript")) {
             let code = String::from_utf8_lossy(code);

@@ -78,7 +78,7 @@ fn every_usual_marking_makes_the_same_wall_and_is_named() {
         (map("", &objects("a", &square("", &solid))), "the property `solid`"),
         (map("", &objects("a", &(solid.clone() + &square("", "")))), "the property `solid`"),
         (map("", &objects("a", &format!(r#"<object x="40" y="20">{solid}<point/></object>"#))), "the property `solid`"),
-        (map(&solid, &tile_object), "the property `solid`"),
+        (map(&solid, &tile_object), "tile objects"),
         (map(&shape, &tile_object), "tile collision shapes"),
         (map("", &tile_object.replace("props", "PropsOnCollide")), "the layer `PropsOnCollide`"),
         (
