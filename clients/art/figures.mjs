@@ -25,7 +25,9 @@ const VILLAGERS = [
 const DEER = [{ c: 'c4854a', C: '96602f' }, { c: 'a36a3e', C: '7a4a2b' }, { c: 'd9a566', C: 'b07f4c' }];
 const CHICKENS = [{ c: 'w', C: 'W' }, { c: 'd98a45', C: 'a85c2e' }];
 /** Copper, silver, gold and crystal. */
-const ORES = [{ c: 'e8834a', C: 'b0532e' }, { c: 'e3ecf5', C: '9fb2cc' }, { c: 'y', C: 'Y' }, { c: '6fe0e0', C: '35a3bd' }];
+const ORES = [
+  { c: 'e8834a', C: 'b0532e' }, { c: 'e3ecf5', C: '9fb2cc' }, { c: 'y', C: 'Y' }, { c: '6fe0e0', C: '35a3bd' },
+];
 
 /**
  * @param {string} name

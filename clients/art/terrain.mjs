@@ -62,8 +62,7 @@ function ground({ top, rim, isSquare, face, halo }, frame) {
   const corners = Math.min(frame, 15);
   /** @type {(x: number, y: number) => boolean} */
   const covers = (x, y) => {
-    const share = (/** @type {number} */ at) => (isSquare ? Number(at >= 8) : Math.min(1, Math.max(0, (at + 0.5) / 16)));
-    const [east, south] = [share(x), share(y)];
+    const [east, south] = [x, y].map((at) => (isSquare ? Number(at >= 8) : Math.min(1, Math.max(0, (at + 0.5) / 16))));
     const weights = [(1 - east) * (1 - south), east * (1 - south), (1 - east) * south, east * south];
     const ragged = isSquare ? 0 : (noise((x & 15) >> 1, (y & 15) >> 1, 0) - 0.5) * 0.12;
     return weights.reduce((sum, weight, bit) => sum + weight * ((corners >> bit) & 1), ragged) > 0.46;
@@ -84,12 +83,13 @@ function ground({ top, rim, isSquare, face, halo }, frame) {
  * @param {string[]} shades - from light to dark
  */
 function tree(balls, shades, fruit = '') {
-  const trunk = new Picture(22, 28, (x, y) => (Math.abs(x - 10.5) < (y > 25 ? 3 : 2) && y > 14 ? 'uUUb'[(x + 3) % 4] : '.'));
+  const trunk = new Picture(22, 28, (x, y) =>
+    Math.abs(x - 10.5) < (y > 25 ? 3 : 2) && y > 14 ? 'uUUb'[(x + 3) % 4] : '.');
   const crown = new Picture(22, 28, (x, y) => {
     const ball = balls.findLast(([cx, cy, radius]) => Math.hypot(x - cx, y - cy) < radius);
     if (!ball) return '.';
     if (fruit && noise(x, y, 5) < 0.04) return fruit;
-    const shade = 1.3 + ((x - ball[0]) * 0.5 + (y - ball[1]) * 1.1) / ball[2] + y / 28 + noise(x >> 1, y, 3) * 0.7 - 0.5;
+    const shade = 0.8 + ((x - ball[0]) * 0.5 + (y - ball[1]) * 1.1) / ball[2] + y / 28 + noise(x >> 1, y, 3) * 0.7;
     return shades[Math.min(3, Math.max(0, Math.floor(shade)))];
   });
   return trunk.with(crown, 0).outlined('24402f').standing(24, 32, 9);
@@ -100,14 +100,15 @@ function pine() {
     if (y > 23) return Math.abs(x - 10.5) < 2 ? 'Ub'[Number(x > 10)] : '.';
     const half = 1 + (y % 6) * 0.9 + Math.floor(y / 6) * 1.5;
     if (Math.abs(x - 10.5) > half) return '.';
-    return (y % 6 === 0 && y > 0) || x - 10.5 > half * 0.35 ? 'F' : x - 10.5 + noise(x, y, 1) * 3 < 0 ? '55965a' : '3c7a4a';
+    if ((y % 6 === 0 && y > 0) || x - 10.5 > half * 0.35) return 'F';
+    return x - 10.5 + noise(x, y, 1) * 3 < 0 ? '55965a' : '3c7a4a';
   });
   return picture.outlined('24402f').standing(24, 32, 8);
 }
 
 /**
- * Frame `3 * row + column`. The rows are top, back slope, ridge, front slope and eaves; the columns are west, middle and
- * east. Frames 15 and 16 are a chimney and a dormer to draw on top.
+ * Frame `3 * row + column`. The rows are top, back slope, ridge, front slope and eaves; the columns are west, middle
+ * and east. Frames 15 and 16 are a chimney and a dormer to draw on top.
  * @param {Record<string, string>} colours
  */
 function roof(colours) {
@@ -129,11 +130,12 @@ function roof(colours) {
 }
 
 /** Covers a block of 2 by 2 cells. */
-function fountain(/** @type {number} */ frame) {
+function fountain() {
   const basin = new Picture(34, 34, (x, y) => {
-    const from = (/** @type {number} */ centre) => Math.hypot(Math.abs(x - 16.5) ** 1.3, Math.abs((y - centre) * 1.2) ** 1.3) ** (1 / 1.3);
+    const from = (/** @type {number} */ centre) =>
+      (Math.abs(x - 16.5) ** 2.6 + Math.abs((y - centre) * 1.2) ** 2.6) ** (1 / 2.6);
     if (Math.abs(x - 16.5) < 2 && y > 7 && y < 17) return y < 10 ? 'x' : 'ik'[Number(x > 16)];
-    if (Math.abs(x - 16.5) < 5 && y > 4 && y < 13 && noise(x, y, frame) < 0.3) return 'w';
+    if (Math.abs(x - 16.5) < 5 && y > 4 && y < 13 && noise(x, y, 0) < 0.3) return 'w';
     if (from(14) < 13) return from(16) > 13 ? 'K' : Math.floor(from(16)) % 5 === 0 ? 'z' : 'Z';
     if (from(14) < 16.6) return from(14) < 14 ? 'j' : 'i';
     return from(19) < 16.6 ? bricks.repeated(x, y) : '.';
@@ -143,7 +145,8 @@ function fountain(/** @type {number} */ frame) {
 
 /** @returns {Record<string, Picture[]>} */
 export function terrain() {
-  const frames = (/** @type {Material} */ material) => Array.from({ length: 19 }, (_, frame) => ground(material, frame));
+  const frames = (/** @type {Material} */ material) =>
+    Array.from({ length: 19 }, (_, frame) => ground(material, frame));
   const cell = (/** @type {Picture} */ picture) => new Picture(CELL, CELL).with(picture, (CELL - picture.height) >> 1);
   const oak = [[10.5, 6, 6.4], [5, 11, 5.4], [16, 11, 5.4], [7, 16, 5], [14.5, 16, 5], [10.5, 11, 5]];
   return {
@@ -152,6 +155,6 @@ export function terrain() {
     facade: [...['facade.plain', 'facade.window', 'facade.door'].map(grid), cell(grid('porch').outlined())],
     detail: ['tuft', 'daisies', 'poppies', 'violets', 'pebbles', 'ripple'].map(grid).map(cell),
     tree: [tree(oak, [...'mGfF']), pine(), tree(oak, [...'lgGf'], 'r'), tree(oak, [...'gGfF'])],
-    fountain: [fountain(0)],
+    fountain: [fountain()],
   };
 }

@@ -2,8 +2,10 @@
 // kind of entity, and fields that are read one after the other, little-endian, as the server's `Writer` writes them.
 
 import { Code } from './codec.js';
+import { spriteByName } from './sprites.js';
 import { unknownEvent } from './text.js';
 
+export const CHARACTER = 1;
 const REASON_MAX_BYTES = 120;
 const UNKNOWN = Object.freeze({ name: '', colour: '#8a8f94', look: [] });
 
@@ -145,6 +147,21 @@ export class AnyGame {
       // The name of a character comes from the world.
       name: entity.name || [kind.name, ...values.filter(({ form }) => form !== 'bar').map(({ value }) => value)].join(' ').trim(),
     };
+  }
+
+  /** @param {{ id: bigint, kind: number, name: string }} entity */
+  sprite({ id, kind, name }) {
+    return { sprite: spriteByName(kind === CHARACTER && name ? 'player' : this.kindName(kind), id) };
+  }
+
+  /** @param {{ id: bigint }} own */
+  ownSprite({ id }) {
+    return spriteByName('player', id);
+  }
+
+  /** @param {number} kind */
+  kindName(kind) {
+    return this.kinds.get(kind)?.name ?? '';
   }
 
   /** The space bar does what the first button does. */

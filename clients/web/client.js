@@ -111,11 +111,13 @@ export class Client {
       ackMs: session?.ackMs,
       stalledMs: session?.standsStillMs ?? 0,
       timeRate: world.clock.rate,
+      region: world.region ?? 0,
       tick: world.tick,
       frames: world.frames,
       skippedFrames: world.skipped,
       bytesReceived: this.#bytesReceived,
       resumes: session?.resumes ?? 0,
+      handovers: session?.handovers ?? 0,
       corrections: prediction.corrections,
       nextSeq: session?.nextSeq ?? 1,
       appliedSeq: session?.appliedSeq ?? 0,
@@ -333,7 +335,7 @@ export class Client {
     queueMicrotask(() => {
       if (this.state !== 'playing') return;
       this.#emit('state', 'playing', '');
-      this.#emit('welcome', welcome.world, resumed);
+      this.#emit('welcome', welcome.world, resumed, BigInt(welcome.character_id));
     });
   }
 

@@ -5,7 +5,9 @@
 const WALK = {
   KeyW: [0, -1], ArrowUp: [0, -1], KeyS: [0, 1], ArrowDown: [0, 1], KeyA: [-1, 0], ArrowLeft: [-1, 0], KeyD: [1, 0], ArrowRight: [1, 0],
 };
-const ACTIONS = { Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', Enter: 'talk', Equal: 'nearer', Minus: 'farther' };
+const ACTIONS = {
+  Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', Enter: 'talk', Equal: 'nearer', Minus: 'farther',
+};
 
 export class Controls {
   // `toWorld(x, y)` gives metres for a point of the window; `act(name)` performs an action.

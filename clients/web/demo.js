@@ -1,15 +1,20 @@
-// What the page knows of the demo world: its actions, its ore, and how it says why not.
+// What the page knows about the demo world: its actions, its items and its sprites.
 
 import { Code, frontier } from './codec.js';
-import { KIND, oreColour } from './draw.js';
+import { KIND } from './draw.js';
+import { variantOf } from './sprites.js';
 import { unknownEvent } from './text.js';
 
 const ACTION = Object.freeze({ gather: 1, drop: 2, pickUp: 3, say: 4, inventory: 5 });
 const EVENT_SAID = 4;
+const CHARACTER_LOOKS = 8n;
 const REASON_MAX_BYTES = 120;
-// Hands rest for a second after gathering: a key that is held down need not ask more often.
+// Gathering has a cooldown of one second, so a held key need not ask more often.
 const GATHER_EVERY_MS = 1050;
-const ORE_NAMES = ['Copper', 'Silver', 'Gold', 'Crystal', 'Amethyst', 'Jade'];
+/** By item kind. The last name stands for any other kind. */
+const ITEM_NAMES = ['Copper', 'Silver', 'Gold', 'Crystal', 'Berries', 'Mushrooms', 'Firewood', 'Something else'];
+/** By `Look.form`. */
+const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
 
 /**
  * What a game's part of the page may do.
@@ -22,7 +27,7 @@ const ORE_NAMES = ['Copper', 'Silver', 'Gold', 'Crystal', 'Amethyst', 'Jade'];
  */
 
 /** @param {number} kind */
-const oreName = (kind) => ORE_NAMES[kind % ORE_NAMES.length];
+const stackOf = (kind) => Math.min(kind, ITEM_NAMES.length - 1);
 
 /**
  * A body of the game: one that cannot be read is shown as nothing rather than ending the session.
@@ -70,19 +75,27 @@ export class DemoWorld {
     }
     if (code === ACTION.inventory) {
       this.inventory = read(frontier.Items, message.body)?.items ?? this.inventory;
-      this.page.hud.inventory(this.inventory.map((item) => ({
-        id: item.id,
-        colour: oreColour(item.kind),
-        label: `${oreName(item.kind)} #${item.id}`,
-        drop: () => this.page.send(ACTION.drop, frontier.Drop.encode({ item: item.id })),
-      })));
+      this.#showInventory();
     } else if (code !== ACTION.say) {
-      // Whatever it was (a reply after a reload belongs to an action that this page does not know), the server knows the bag.
+      // Any other action may have changed the bag, including one that was sent before a reload.
       const found = code === ACTION.gather || code === ACTION.pickUp ? read(frontier.Gathered, message.body) : undefined;
-      if (found?.item) this.page.notice(`You ${code === ACTION.gather ? 'gathered' : 'picked up'} ${oreName(found.kind).toLowerCase()}.`);
+      const verb = code === ACTION.gather ? 'gathered' : 'picked up';
+      if (found?.item) this.page.notice(`You ${verb} ${ITEM_NAMES[stackOf(found.kind)].toLowerCase()}.`);
       this.entered();
     }
     return undefined;
+  }
+
+  #showInventory() {
+    const stacks = ITEM_NAMES.map((name, kind) => {
+      const items = this.inventory.filter((item) => stackOf(item.kind) === kind);
+      const count = items.length;
+      // Each of several quick presses drops another item.
+      const drop = () =>
+        items.length > 0 && this.page.send(ACTION.drop, frontier.Drop.encode({ item: items.pop().id }));
+      return { kind, name, count, drop };
+    });
+    this.page.hud.inventory(stacks.filter(({ count }) => count > 0));
   }
 
   /** @param {{ kind: number, body: Uint8Array }} event - that everyone near is told */
@@ -92,14 +105,25 @@ export class DemoWorld {
     else this.page.said('', unknownEvent(event.kind, event.body));
   }
 
+  /** The demo world has no labels or bars besides names. */
+  look() {
+    return {};
+  }
+
+  /** @param {{ kind: number, look: Uint8Array }} entity */
+  sprite({ kind, look }) {
+    const { variant = 0, left = 0, form = 0 } = read(frontier.Look, look) ?? {};
+    if (kind === KIND.item) return { sprite: 'item', frame: variant };
+    if (kind === KIND.ore) return { sprite: variantOf('source', variant), frame: Number(left === 0) };
+    return { sprite: variantOf(FORMS[form] ?? (kind === KIND.animal ? 'deer' : 'player'), variant) };
+  }
+
   /**
-   * How to draw an entity that is no character of the demo world.
-   * @param {{ kind: number, look: Uint8Array }} entity
+   * A client is not sent its own look. The rules derive it from the character's id.
+   * @param {{ characterId: bigint }} own
    */
-  look(entity) {
-    if (entity.kind === KIND.character) return {};
-    const look = read(frontier.Look, entity.look);
-    return { variant: look?.variant ?? 0, left: look?.left };
+  ownSprite({ characterId }) {
+    return variantOf('player', Number(characterId % CHARACTER_LOOKS));
   }
 
   /** @param {'gather'|'pickUp'} name */

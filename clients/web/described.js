@@ -2,12 +2,11 @@
 // Shows a game that has a schema: a form for each route, its components and its events. Whatever the schema does not
 // cover, such as the actions of a wrapped `Game`, is left to the game's guide.
 
-import { AnyGame } from './any.js';
+import { AnyGame, CHARACTER } from './any.js';
 import { inWords, inputsFor, layOut, requestFrom } from './text.js';
 
 /** @import { Client, Entity, GameEvent, RouteSchema, Schema } from './index.js' */
 
-const CHARACTER = 1;
 const LABEL_LINES_MAX = 12;
 const LABEL_COLUMNS_MAX = 48;
 
@@ -91,6 +90,11 @@ export class DescribedGame extends AnyGame {
     return look;
   }
 
+  /** @param {number} kind */
+  kindName(kind) {
+    return this.schema.components.find(({ code }) => code === kind)?.name ?? super.kindName(kind);
+  }
+
   /** @param {Entity} entity */
   #describe(entity) {
     const kind = this.schema.components.find(({ code }) => code === entity.kind);
@@ -106,7 +110,7 @@ export class DescribedGame extends AnyGame {
     const short = lines.map((line) => line.slice(0, LABEL_COLUMNS_MAX) + (line.length > LABEL_COLUMNS_MAX ? '…' : ''));
     const colour = kind?.colour ?? parts.find((part) => part.colour)?.colour;
     return {
-      // Characters are drawn as figures, unless a component gives them a colour.
+      // A character has a coloured ring only if a component gives it a colour.
       dot: colour ?? (entity.kind === CHARACTER ? '' : colourOf(kind?.name ?? String(entity.kind))),
       bars: parts.flatMap(({ bars }) => bars.map(({ value, full }) => Math.max(0, Math.min(1, value / full)))),
       name: short.map((line) => line.replaceAll('\n', ' ')).join('\n'),

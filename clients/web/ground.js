@@ -30,6 +30,10 @@ export class OpenGround {
 }
 
 export class TileGround {
+  /**
+   * @param {{ width: number, height: number, tile_m: number, solid: (number|boolean)[], kinds?: (number|string)[],
+   *   kind_names?: string[], columns?: number, rows?: number }} map
+   */
   constructor({ width, height, tile_m: tileM, solid, kinds = [], kind_names: kindNames = [], columns = 1, rows = 1 }) {
     if (!(width > 0 && height > 0 && tileM > 0) || solid?.length !== width * height) {
       throw new Error(`map.json: ${width} × ${height} tiles of ${tileM} m with ${solid?.length} entries in solid`);
@@ -43,14 +47,14 @@ export class TileGround {
     this.deep = height * rows;
     this.widthM = this.wide * tileM;
     this.depthM = this.deep * tileM;
-    this.solid = Uint8Array.from(solid, (tile) => (tile ? 1 : 0));
+    this.solid = new Uint8Array(solid);
     this.kinds = kinds.length === solid.length ? kinds : [];
     this.kindNames = kindNames;
   }
 
   isSolid(x, z) {
     if (x < 0 || z < 0 || x >= this.wide || z >= this.deep) return true;
-    return !this.isJoint(x, z) && this.solid[this.inCopy(x, z)] === 1;
+    return !this.isJoint(x, z) && this.solid[this.inCopy(x, z)] !== 0;
   }
 
   // Where a tile of any copy stands in the lists.

@@ -1,19 +1,47 @@
-// The panels around the picture: figures, inventory, chat, status. Text from others is only ever set as text, never as HTML.
+// The panels around the canvas. Text from players and servers is always set as text, never as HTML.
+
+import { captionOf, drawOverview } from './regions.js';
+import { icon } from './sprites.js';
 
 const LOG_LINES = 60;
+const OUTAGE_MS = 10_000;
 const element = (id) => document.getElementById(id);
 
 export class Hud {
   constructor() {
-    this.inventoryKey = undefined;
-    // On a small screen the picture is worth more than the figures.
-    if (window.innerWidth < 640) element('figures').open = false;
+    element('cast').append(...['sheep0', 'player0', 'villager0', 'player2', 'chicken0'].map((name) => icon(name, 3)));
   }
 
   show(playing) {
     element('welcome').hidden = playing;
     element('hud').hidden = !playing;
-    element('view').hidden = !playing;
+    element('view').inert = !playing;
+  }
+
+  /** @param {string} text - what happened during a pause; it stays in the log */
+  outage(text) {
+    element('outage').textContent = text;
+    this.line('', text);
+    clearTimeout(this.outageTimer);
+    this.outageTimer = setTimeout(() => element('outage').replaceChildren(), OUTAGE_MS);
+  }
+
+  /** @param {boolean} isShown */
+  showRegions(isShown) {
+    element('borders').setAttribute('aria-pressed', String(isShown));
+    element('regions').hidden = !isShown;
+  }
+
+  /**
+   * @param {import('./servers.js').Region[]} regions
+   * @param {number} own - the player's region
+   * @param {number[]} player - in metres
+   */
+  regions(regions, own, player) {
+    drawOverview(element('overview'), regions, player);
+    const region = regions.find((one) => one.region === own);
+    const caption = region ? captionOf(region) : `Region ${own}`;
+    if (element('region').textContent !== caption) element('region').textContent = caption;
   }
 
   status(text) {
@@ -54,28 +82,15 @@ export class Hud {
     if (atEnd) log.scrollTop = log.scrollHeight;
   }
 
-  // Things that can be laid down: `{ id, colour, label, drop }`.
-  inventory(items) {
-    const key = items.map((item) => String(item.id)).join();
-    if (key === this.inventoryKey) return;
-    this.inventoryKey = key;
-    element('inventory-count').textContent = String(items.length);
+  /** @param {{ kind: number, name: string, count: number, drop: () => void }[]} stacks */
+  inventory(stacks) {
+    element('inventory-count').textContent = String(stacks.reduce((sum, { count }) => sum + count, 0));
     element('items').replaceChildren(
-      ...items.map((item) => {
-        const line = document.createElement('li');
-        const gem = document.createElement('span');
-        gem.className = 'gem';
-        gem.style.background = item.colour;
-        const label = document.createElement('span');
-        label.className = 'id';
-        label.textContent = item.label;
-        const button = document.createElement('button');
-        button.type = 'button';
-        button.textContent = 'Drop';
-        button.setAttribute('aria-label', `Drop ${item.label}`);
-        button.addEventListener('click', () => item.drop());
-        line.append(gem, label, button);
-        return line;
+      ...stacks.map(({ kind, name, count, drop }) => {
+        const button = create('button', icon('item', kind), create('span', String(count)));
+        button.title = button.ariaLabel = `${name}: ${count}. Drop one`;
+        button.addEventListener('click', drop);
+        return Object.assign(create('li', button), { className: 'stack' });
       }),
     );
   }
@@ -92,7 +107,6 @@ export class Hud {
       ...values.map(({ name, form, full, value }) => {
         const line = document.createElement('li');
         const label = document.createElement('span');
-        label.className = 'id';
         label.textContent = name;
         line.append(label, form === 'bar' ? bar(Number(value), full ?? 1) : String(value));
         return line;

@@ -74,7 +74,7 @@ export interface Listeners<Components = Untyped['components']> {
   /** `detail` explains a wait or the end of the session. */
   state(state: State, detail: string): void;
   /** The server accepted a sign-in or resumed the session. */
-  welcome(world: string, resumed: boolean): void;
+  welcome(world: string, resumed: boolean, characterId: bigint): void;
   /** The session has ended, and the client will not reconnect. After `leave`, the code is `Code.Goodbye`. */
   end(error: SessionError): void;
   /** A frame was applied. This happens 20 times a second. */
@@ -99,11 +99,15 @@ export interface Statistics {
   stalledMs: number;
   /** Speed of the world's clock, in percent. */
   timeRate: number;
+  /** The region that the character is in; 0 before the first frame. */
+  region: number;
   tick: number;
   frames: number;
   skippedFrames: number;
   bytesReceived: number;
   resumes: number;
+  /** How often an edge that was stopping sent the client to another. */
+  handovers: number;
   /** How often the server corrected the predicted position. */
   corrections: number;
   nextSeq: number;

@@ -1,7 +1,7 @@
-// The page at /play: one player of a world. Wires the client, controls and picture together.
+// The page at /play: connects the client, the controls, the canvas and the panels.
 //
-// Who may enter is the server's business: the page asks `token?name=…` (a node in development mode answers) or takes `?token=` and
-// `?ws=` from its own address. `window.marchland` shows the state to tests and to the curious.
+// It gets a token from a development node, or from `?token=` and `?ws=` in its own address. `window.marchland` exposes
+// its state to tests.
 
 import { AnyGame } from './any.js';
 import { Controls } from './controls.js';
@@ -10,10 +10,15 @@ import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
 import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
+import { Servers } from './servers.js';
 import { fetchPage } from './sign-in.js';
+import { village } from './terrain.js';
 
 const SAYING_MS = 6000;
-const STILL_MS = 1000; // a region that has no owner for less is not spoken of
+const STILL_MS = 1000; // a shorter stall is not shown
+const SURVEY_MS = 2000;
+const STRIDE_MS = 120; // a figure keeps walking for this long after it last moved
+const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fern'];
 const SAY_MAX_BYTES = 200;
 
 const WORDS = {
@@ -45,15 +50,23 @@ const WORDS = {
 const parameters = new URLSearchParams(location.search);
 const canvas = document.getElementById('view');
 const hud = new Hud();
-const drawing = new Drawing(canvas);
+const sheet = document.getElementById('sheet');
+const drawing = new Drawing(canvas, sheet);
+const backdrop = village();
 const state = {
   client: undefined,
+  ground: undefined,
   playing: false,
   name: '',
   description: undefined, // game.json
   game: undefined, // what the page knows of the game: DemoWorld, AnyGame or DescribedGame
   says: new Map(),
   enteredAt: new WeakMap(),
+  moves: new WeakMap(), // where and when each entity last moved
+  servers: undefined,
+  characterId: 0n,
+  signIns: 0,
+  showsBorders: false,
   counted: { at: performance.now(), pictures: 0, frames: 0, bytes: 0 },
   pictures: 0,
   message: '',
@@ -71,6 +84,8 @@ async function enter(name) {
   try {
     state.name = name;
     const ground = groundFrom(await fetchPage(location.href, 'map.json'));
+    state.ground = ground;
+    state.servers = new Servers(location.origin);
     const token = parameters.get('token');
     state.client = new Client({
       name,
@@ -82,7 +97,6 @@ async function enter(name) {
       callTimeoutMs: Infinity,
     });
     describe(await fetchPage(location.href, 'game.json'));
-    drawing.show(ground);
     localStorage.setItem('marchland-name', name);
   } catch (error) {
     hud.busy(false);
@@ -93,6 +107,7 @@ async function enter(name) {
   client.on('state', sessionState);
   client.on('welcome', welcome);
   client.on('end', ended);
+  client.on('frame', frame);
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
   client.on('own', () => state.game.showOwn());
   client.on('event', event);
@@ -129,12 +144,16 @@ function ended({ code, tokenCode, message }) {
   state.playing = false;
   hud.busy(false);
   hud.show(false);
+  showBackdrop();
   hud.signInError(code === Code.Unavailable ? message : (WORDS[tokenCode] ?? WORDS[code] ?? message));
   document.getElementById('name').focus();
 }
 
-function welcome(world, resumed) {
+function welcome(world, resumed, characterId) {
+  state.characterId = characterId;
   if (state.playing) describeAgain();
+  else drawing.show(state.ground);
+  if (!resumed) state.signIns++;
   state.playing = true;
   document.title = `Marchland · ${world}`;
   hud.busy(false);
@@ -142,10 +161,16 @@ function welcome(world, resumed) {
   controls.enabled = true;
   if (document.activeElement === document.body || !resumed) canvas.focus();
   state.game.entered();
+  state.servers.survey();
   if (!resumed) hud.line('', `Welcome to ${world}, ${state.name}.`);
 }
 
 // ---- what the server says ----
+
+async function frame() {
+  const note = await state.servers.frame({ ...state.client.statistics, at: performance.now(), signIns: state.signIns });
+  if (note) hud.outage(note);
+}
 
 function event(told) {
   if (told.name) state.game.describedEvent(told);
@@ -189,14 +214,18 @@ function act(name) {
     case 'pickUp':
       state.game.act(name);
       break;
+    case 'borders':
+      state.showsBorders = !state.showsBorders;
+      hud.showRegions(state.showsBorders);
+      break;
     case 'talk':
       document.getElementById('say-text').focus();
       break;
     case 'nearer':
-      drawing.zoom = Math.min(3, drawing.zoom * 1.15);
+      drawing.zoom = Math.min(3, drawing.zoom * 1.25);
       break;
     default:
-      drawing.zoom = Math.max(0.4, drawing.zoom / 1.15);
+      drawing.zoom = Math.max(0.4, drawing.zoom / 1.25);
   }
 }
 
@@ -206,16 +235,35 @@ function act(name) {
 const narrow = (id) => (id <= Number.MAX_SAFE_INTEGER ? Number(id) : id);
 const inView = () => [...(state.client?.entities.values() ?? [])];
 
+function showBackdrop() {
+  if (state.playing) return;
+  drawing.show(backdrop);
+  drawing.draw({ centre: [backdrop.widthM / 2, backdrop.depthM / 2], entities: [], now: 0 });
+}
+
+// The place and pose of an entity or of the client's own character.
+function figure(who, now) {
+  const { position: { x, y: z }, facing } = who;
+  const last = state.moves.get(who) ?? { x, z, at: -Infinity };
+  const at = Math.hypot(x - last.x, z - last.z) > 0.002 ? now : last.at;
+  state.moves.set(who, { x, z, at });
+  return { x, z, facing, isWalking: now - at < STRIDE_MS };
+}
+
 function scene(now) {
-  const { client } = state;
-  const figure = ({ id, position: { x, y }, facing }) => ({ entity: id, x, z: y, yaw: (facing / (2 * Math.PI)) * 256 });
-  const others = inView().map((entity) => {
-    const { kind, name } = entity;
-    return { ...figure(entity), kind, name, enteredAt: state.enteredAt.get(entity), ...state.game.look(entity) };
-  });
-  const self = { ...figure(client), kind: KIND.character, name: state.name, own: true, enteredAt: 0 };
+  const { client, game } = state;
+  const others = inView().map((entity) => ({
+    ...figure(entity, now),
+    name: entity.name,
+    enteredAt: state.enteredAt.get(entity),
+    ...game.look(entity),
+    ...game.sprite(entity),
+  }));
+  const sprite = game.ownSprite({ id: client.id, characterId: state.characterId });
+  const self = { ...figure(client, now), name: state.name, own: true, sprite };
   const target = client.destination && [client.destination.x, client.destination.y];
-  return { centre: [self.x, self.z], self, others, target, says: state.says, now };
+  const regions = state.showsBorders ? state.servers.latest.regions : undefined;
+  return { centre: [self.x, self.z], entities: [...others, self], target, regions, says: state.says, now };
 }
 
 function picture() {
@@ -223,7 +271,9 @@ function picture() {
   const { client } = state;
   if (state.playing && client.statistics.frames > 0) {
     controls.followPointer();
-    drawing.draw(scene(now));
+    const shown = scene(now);
+    drawing.draw(shown);
+    if (shown.regions) hud.regions(shown.regions, client.statistics.region, shown.centre);
     state.pictures++;
     for (const [name, said] of state.says) if (said.until < now) state.says.delete(name);
     const still = client.state === 'playing' && client.statistics.stalledMs >= STILL_MS;
@@ -285,13 +335,26 @@ on('say', 'submit', (event) => {
 on('say-text', 'keydown', (event) => {
   if (event.key === 'Escape') canvas.focus();
 });
-on('gather', 'click', () => act('gather'));
-on('pick-up', 'click', () => act('pickUp'));
+for (const [id, action] of Object.entries({ gather: 'gather', 'pick-up': 'pickUp', borders: 'borders' })) {
+  on(id, 'click', (event) => {
+    act(action);
+    // After a click, Space and Enter must not press this button again.
+    if (event.detail > 0) canvas.focus();
+  });
+}
 on('leave', 'click', () => state.client.leave());
 
-document.getElementById('name').value = parameters.get('name') ?? localStorage.getItem('marchland-name') ?? '';
+const below = (limit) => Math.floor(Math.random() * limit);
+const offered = `${NAMES[below(NAMES.length)]}${1000 + below(9000)}`;
+document.getElementById('name').value = parameters.get('name') ?? localStorage.getItem('marchland-name') ?? offered;
+document.getElementById('name').select();
 setInterval(figures, 1000);
-requestAnimationFrame(picture);
+setInterval(() => state.playing && state.servers.survey(), SURVEY_MS);
+window.addEventListener('resize', showBackdrop);
+sheet.decode().then(() => {
+  showBackdrop();
+  requestAnimationFrame(picture);
+});
 
 window.marchland = {
   get connected() {
@@ -325,6 +388,10 @@ window.marchland = {
   },
   get tick() {
     return state.client?.statistics.tick ?? 0;
+  },
+  // The nodes that answered the last survey.
+  get servers() {
+    return [...(state.servers?.latest.uptimes.keys() ?? [])];
   },
   get inventory() {
     return state.game?.inventory ?? [];

@@ -71,6 +71,7 @@ export class Session {
     this.unheard = 0; // how often in a row it was looked whether the edge says anything, and it did not
     this.attempts = 0;
     this.resumes = 0;
+    this.handovers = 0; // how often a stopping edge sent this client to another
     this.rttMs = undefined;
     this.standsStillMs = 0; // for how long the region has had no owner, as far as the edge knows
     this.ackMs = undefined;
@@ -253,6 +254,7 @@ export class Session {
   refused(refused) {
     this.refusal = refused;
     this.on.refused?.(refused);
+    if (refused.code === Code.GoingAway) this.handovers++;
     if (SIGN_IN_AGAIN.has(refused.code)) this.credentials = undefined;
     if (refused.other_edge) this.otherEdge = this.reachable(refused.other_edge);
     if (SIGN_IN_AGAIN.has(refused.code) || TRY_AGAIN.has(refused.code)) this.lose(this.socket, refused.reason);

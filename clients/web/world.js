@@ -9,6 +9,9 @@ const BEHIND_MS = 100;
 const OFFSETS_MS = 2000;
 const GAP_MS = 250;
 const HISTORY_MS = 1500;
+// A move that is both longer and faster than this is a teleport.
+const JUMP_M = 2;
+const JUMP_M_PER_S = 30;
 // No honest server sends more; beyond it the alias would not be a byte.
 const RECORD_BYTES = [4, 5, 8, 10];
 
@@ -112,7 +115,7 @@ function between(history, t) {
   while (i > 0 && history[i].t > t) i--;
   const a = history[i];
   const b = history[i + 1];
-  if (b === undefined || t <= a.t) return { x: metres(a.x), z: metres(a.z), yaw: a.yaw };
+  if (b === undefined || t <= a.t || isJump(a, b)) return { x: metres(a.x), z: metres(a.z), yaw: a.yaw };
   const share = (t - a.t) / (b.t - a.t);
   const turn = ((b.yaw - a.yaw + 384) % 256) - 128;
   return {
@@ -120,6 +123,10 @@ function between(history, t) {
     z: metres(a.z + (b.z - a.z) * share),
     yaw: (a.yaw + turn * share + 256) % 256,
   };
+}
+
+function isJump(a, b) {
+  return metres(Math.hypot(b.x - a.x, b.z - a.z)) > Math.max(JUMP_M, (JUMP_M_PER_S * (b.t - a.t)) / 1000);
 }
 
 // Reads `Frame.motion`. Gives each record as an alias and a function that changes an entity `{ x, y, z, yaw }` in quanta.

@@ -1,43 +1,100 @@
-// `node --test`: what the picture is made of, on a canvas that only writes down what it is asked for.
+// `node --test`: which sprites are drawn and in which order, on a canvas that records the calls.
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { AnyGame } from '../any.js';
+import { SPRITES } from '../atlas.js';
+import { frontier } from '../codec.js';
+import { DemoWorld } from '../demo.js';
 import { Drawing, KIND } from '../draw.js';
+import { TileGround } from '../ground.js';
+import { Terrain } from '../terrain.js';
 
-// A context that keeps the fill styles that something was filled with, in order.
 function canvas() {
-  const fills = [];
-  const context = new Proxy({}, {
-    get: (own, name) => {
-      if (name === 'fill' || name === 'fillRect') return () => fills.push(own.fillStyle);
-      return name in own ? own[name] : () => ({ width: 10 });
-    },
-  });
-  return { width: 800, height: 600, clientWidth: 800, clientHeight: 600, getContext: () => context, fills };
+  const drawn = [];
+  const drawImage = (image, x, y) => {
+    for (const [name, [left, top, width, , frames]] of image === 'sheet' ? Object.entries(SPRITES) : []) {
+      if (y === top && x >= left && x < left + width * frames) drawn.push(`${name}:${(x - left) / width}`);
+    }
+  };
+  const context = new Proxy({ drawImage }, { get: (own, name) => own[name] ?? (() => ({ width: 10 })) });
+  return { clientWidth: 800, clientHeight: 600, getContext: () => context, drawn };
 }
 
 globalThis.window = { devicePixelRatio: 1 };
 globalThis.document = { createElement: canvas };
 
-function fills(others) {
-  const element = canvas();
-  const drawing = new Drawing(element);
-  drawing.show({ open: true, widthM: 40, depthM: 40 });
-  drawing.draw({ centre: [20, 20], others, says: new Map(), now: 1000 });
-  return element.fills;
+const CLASSES = {
+  '.': 'grass', _: 'floor', '?': 'carpet', '=': 'Path', '#': 'wall', T: 'tree', '!': 'lava', G: 'grass',
+};
+
+function ground(rows, fields = {}) {
+  const letters = [...rows.join('')];
+  const [kinds, solid] = [letters.map((letter) => CLASSES[letter]), letters.map((letter) => '#T!G'.includes(letter))];
+  return new TileGround({ width: rows[0].length, height: rows.length, tile_m: 2, kinds, solid, ...fields });
 }
 
-const one = (kind, fields = {}) => ({ x: 20, z: 20, yaw: 0, entity: 7, name: '', kind, variant: 1, left: 3, enteredAt: 0, ...fields });
+// The props and entities of a scene, as `sprite:frame`.
+function drawn(entities, { on = ground(['.']), centre = [1, 1], now = 0 } = {}) {
+  const element = canvas();
+  const drawing = new Drawing(element, 'sheet');
+  drawing.show(on);
+  drawing.draw({ centre, entities: entities.map((entity) => ({ x: 1, z: 1, facing: 0, ...entity })), now });
+  return element.drawn;
+}
+
+const demo = (kind, look) => new DemoWorld({}).sprite({ kind, look: frontier.Look.encode(look) });
 
 test('an animal is drawn as one, with its own coat', () => {
-  const coats = [0, 1, 2, 3, undefined].map((variant) => fills([one(KIND.animal, { variant })]).join());
-  assert.equal(new Set(coats).size, 3, 'three coats, whatever the number');
-  assert.ok(!coats.includes(fills([one(KIND.character)]).join()), 'no character');
+  const coats = [0, 1, 2, 3].flatMap((variant) => drawn([demo(KIND.animal, { variant })]));
+  assert.deepEqual(coats, ['deer0:0', 'deer1:0', 'deer2:0', 'deer0:0']);
 });
 
-test('animals are drawn below characters and above what lies on the ground', () => {
-  const [animal, character, item] = [KIND.animal, KIND.character, KIND.item].map((kind) => fills([one(kind)]).slice(1).join());
-  // Whoever stands farther south is drawn later, but for what it is.
-  const all = fills([one(KIND.character, { z: 19 }), one(KIND.item, { z: 21 }), one(KIND.animal)]).join();
-  assert.ok(all.endsWith(`${item},${animal},${character}`), all);
+test('forms and item kinds have their own sprites, and unknown ones fall back', () => {
+  for (const [kind, look, expected] of [
+    [KIND.character, { variant: 7 }, 'player7:0'],
+    [KIND.character, { form: 1 }, 'villager0:0'],
+    [KIND.animal, { form: 2, variant: 2 }, 'sheep0:0'],
+    [KIND.animal, { form: 3 }, 'chicken0:0'],
+    [KIND.animal, { form: 99 }, 'deer0:0'],
+    [KIND.ore, { variant: 4, left: 1 }, 'source4:0'],
+    [KIND.ore, { variant: 4, left: 0 }, 'source4:1'],
+    [KIND.item, { variant: 6 }, 'item:6'],
+    [KIND.item, { variant: 99 }, 'item:7'],
+  ]) assert.deepEqual(drawn([demo(kind, look)]), [expected]);
+});
+
+test('another game gets sprites for its characters and for kinds with a known name', () => {
+  const kinds = ['', 'Well', 'Sheep', 'House'].map((name, at) => ({ code: at + 1, name }));
+  const game = new AnyGame({ kinds, actions: [] }, { hud: { actions() {}, talking() {} } });
+  const sprites = kinds.map(({ code }) => game.sprite({ id: 3n, kind: code, name: 'Ada' }).sprite);
+  assert.deepEqual(sprites, ['player3', 'well', 'sheep0', undefined]);
+});
+
+test('a figure faces four ways, and moves its legs only while it walks', () => {
+  const facings = [0, 1, 2, 3].flatMap((turn) => drawn([{ sprite: 'player0', facing: (turn * Math.PI) / 2 }]));
+  assert.deepEqual(facings, ['player0:0', 'player0:3', 'player0:6', 'player0:9']);
+  const frames = (isWalking) => [0, 130, 260].flatMap((now) => drawn([{ sprite: 'player0', isWalking }], { now }));
+  assert.deepEqual([new Set(frames(true)).size, new Set(frames(false)).size], [3, 1]);
+});
+
+test('entities and trees are drawn from north to south', () => {
+  const entities = [{ sprite: 'sheep0', z: 5 }, { sprite: 'item', z: 0.5 }, { sprite: 'player0', z: 1 }];
+  const order = drawn(entities, { on: ground(['.', 'T', '.']) }).map((stamp) => stamp.split(':')[0]);
+  assert.deepEqual(order, ['item', 'player0', 'tree', 'sheep0']);
+});
+
+test('a tile looks solid exactly if it is, whatever its class', () => {
+  const materials = (map) => [0, 1, 2, 3, 4].map((x) => new Terrain(map).at(x, 0));
+  assert.deepEqual(materials(ground(['=?!GT'])), ['path', 'paving', 'wall', 'wall', 'tree']);
+  assert.deepEqual(materials(ground(['=?!GT'], { kinds: [] })), ['paving', 'paving', 'wall', 'wall', 'wall']);
+  assert.deepEqual(materials(ground(['T=.'], { tile_m: 4 })), ['tree', 'tree', 'path', 'path', 'grass']);
+});
+
+test('a house has a roof and a door, unless the player is inside', () => {
+  const on = ground(['......', '.####.', '.#__#.', '.#_##.', '......']);
+  assert.equal(drawn([], { on }).filter((stamp) => stamp.startsWith('house')).length, 8 + 2, 'with chimney and dormer');
+  assert.ok(drawn([], { on }).includes('facade:2'));
+  assert.deepEqual(drawn([], { on, centre: [5, 5] }), []);
+  assert.deepEqual(drawn([], { on: ground(['......', '.####.', '.#__##', '.#_##.', '......']) }), []);
 });

@@ -22,7 +22,7 @@ const QUEUE_MAX = 32;
 const BACKLOG_KEPT_MS = 100;
 const REACH_M = 2;
 const KIND = { character: 1, ore: 2, item: 3 };
-const FILES = readdirSync(new URL('..', import.meta.url)).filter((name) => /\.(js|css)$/.test(name));
+const FILES = readdirSync(new URL('..', import.meta.url)).filter((name) => /\.(js|css|png)$/.test(name));
 const because = (why) => [Code.Refused, new TextEncoder().encode(why)];
 const quanta = (metres) => Math.round(metres * 64);
 
@@ -399,7 +399,7 @@ export class MockWorld {
 // Starts the mock; gives its address and a function that stops it.
 export async function startMock({ port = 0, bots, delayMs, world = new MockWorld({ bots, delayMs }) } = {}) {
   const file = (name) => readFileSync(new URL(`../${name}`, import.meta.url));
-  const types = { html: 'text/html', js: 'text/javascript', css: 'text/css' };
+  const types = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png' };
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url, 'http://mock');
     const answer = (type, body) => {
@@ -411,7 +411,10 @@ export async function startMock({ port = 0, bots, delayMs, world = new MockWorld
     else if (FILES.includes(name)) answer(types[name.split('.').pop()], file(name));
     else if (pathname === '/play/map.json') answer('application/json', JSON.stringify(world.map));
     else if (pathname === '/play/game.json') answer('application/json', JSON.stringify(world.description ?? null));
-    else if (pathname === '/play/token') {
+    else if (pathname === '/play/regions.json') {
+      const regions = [{ region: 1, min_x: 0, min_z: 0, max_x: 96, max_z: 96, owner: 1 }];
+      answer('application/json', JSON.stringify({ node: 1, uptime_ms: performance.now(), members: [], regions }));
+    } else if (pathname === '/play/token') {
       answer('application/json', JSON.stringify({ token: 'mock', world: 'mock', ws: `ws://${request.headers.host}/` }));
     } else if (pathname === '/mock/drop' && request.method === 'POST') {
       for (const connection of [...world.connections]) connection.drop();

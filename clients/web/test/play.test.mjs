@@ -3,9 +3,12 @@
 // Walks with real key presses and checks by the server's word that the character moved, that others are seen and move, that an
 // action is answered and that a lost socket is resumed. Without the variable it plays in the mock world.
 //
+// If `READY_FILE` names the cluster's ready file, it also kills nodes and reads the page's note.
+//
 // Needs a browser (see `browser.mjs`). `MARCHLAND_PLAY_PICTURE` names the file for the picture.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { launch } from './browser.mjs';
@@ -92,7 +95,7 @@ try {
       await page.waitForTimeout(1500);
       gathered = (await see('inventory')).length > 0;
     } else {
-      const scale = (800 / 34) * Math.min(1, 11 / far);
+      const scale = 24 * Math.min(1, 11 / far);
       await page.mouse.click(640 + dx * scale, 400 + dz * scale);
       await page.waitForTimeout(Math.min(2500, (far / 5) * 1000 + 300));
     }
@@ -120,6 +123,31 @@ try {
   await page.waitForTimeout(2000);
   const rate = ((await see('tick')) - tick[0]) / ((Date.now() - tick[1]) / 1000);
   assert.deepEqual(problems, [], 'the page reported no errors');
+
+  if (process.env.READY_FILE) {
+    const nodes = () => JSON.parse(readFileSync(process.env.READY_FILE, 'utf8')).nodes;
+    const owner = async () => {
+      await until("/server \\d/.test(document.getElementById('region').textContent)");
+      return Number((await page.textContent('#region')).at(-1));
+    };
+    await page.keyboard.press('b');
+    // The node that served the page is also its edge. After that node, the region's owner dies.
+    for (const choose of [async () => nodes().find(({ http }) => http === address.origin).id, owner]) {
+      await until(`window.marchland.servers.length === ${nodes().length}`);
+      const id = await choose();
+      await page.evaluate("document.getElementById('outage').replaceChildren()");
+      process.kill(nodes().find((node) => node.id === id).pid, 'SIGKILL');
+      await until("document.getElementById('outage').textContent !== ''");
+      const note = await page.textContent('#outage');
+      assert.match(note, new RegExp(`^Server ${id} failed, back after \\d+\\.\\d s, nothing lost$`));
+      console.log(note);
+      const isReady = ({ http }) => fetch(`${http}/readyz`).then(({ ok }) => ok, () => false);
+      for (const end = Date.now() + 60_000; (await Promise.all(nodes().map(isReady))).includes(false);) {
+        assert.ok(Date.now() < end, `node ${id} did not come back`);
+        await page.waitForTimeout(100);
+      }
+    }
+  }
   console.log(JSON.stringify({
     passed: true, walked_m: walked, clicked_m: clicked, gathered, others: await see('others'), moved: moved.length, rtt_ms: figures.rtt_ms, ack_ms: figures.ack_ms,
     corrections: figures.corrections, skipped: figures.skipped, ticks_per_s: rate, picture,

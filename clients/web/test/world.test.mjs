@@ -103,3 +103,13 @@ test('another region goes on where the one before left off, whatever its ticks',
   frame(2, 21, 1250);
   assert.equal(world.skipped, 2);
 });
+
+test('a teleported entity is never shown between its two places, but a walking one is', () => {
+  const world = new World();
+  apply(world, { tick: 1, full: true, enters: [enter(1), enter(2)] });
+  // 20 m and 0.25 m to the east.
+  apply(world, { tick: 2, motion: hex('0202 01 000500 000000 00  02 100000 000000 00') });
+  const places = (alias) => [150, 175, 200].map((now) => world.place(world.byAlias.get(alias), now).x);
+  assert.deepEqual(places(1), [0, 0, 20]);
+  assert.deepEqual(places(2), [0, 0.125, 0.25]);
+});

@@ -229,6 +229,7 @@ fn the_tests_of_the_page_pass() {
             "test/codec.test.mjs",
             "test/draw.test.mjs",
             "test/prediction.test.mjs",
+            "test/servers.test.mjs",
             "test/session.test.mjs",
             "test/world.test.mjs",
         ],
