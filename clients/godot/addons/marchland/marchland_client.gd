@@ -108,6 +108,14 @@ var trouble := ""
 var token_trouble: int:
 	get:
 		return _session.token_trouble
+## The number of the newest input that the last frame reported as committed.
+var applied_seq: int:
+	get:
+		return _session.applied_seq
+## How often an edge that was stopping sent the client to another.
+var handovers: int:
+	get:
+		return _session.handovers
 
 var _session := MarchlandSession.new()
 var _walker := MarchlandWalker.new(_session)

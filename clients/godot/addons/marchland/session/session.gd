@@ -81,6 +81,10 @@ var resumes := 0
 var bytes_received := 0
 ## Which [MarchlandCode] says what was wrong with the last refused token; 0 if none does.
 var token_trouble := 0
+## See [member MarchlandClient.applied_seq].
+var applied_seq := 0
+## See [member MarchlandClient.handovers].
+var handovers := 0
 
 # A token, or a function that returns one.
 var _credentials: Variant
@@ -386,6 +390,7 @@ func _take_frame(frame: MarchlandMessages.FrameMessage) -> void:
 		_lose("Frame %d was lost." % (_frame_seq + 1))
 		return
 	_frame_seq = frame.frame_seq
+	applied_seq = frame.applied_seq
 	inputs.applied(frame.applied_seq, _now_ms)
 	frame_received.emit(frame)
 	if state == State.PLAYING and frame.self_value != null and _is_entering():
@@ -405,6 +410,7 @@ func _take_frame(frame: MarchlandMessages.FrameMessage) -> void:
 
 func _take_refusal(refused: MarchlandMessages.RefusedMessage) -> void:
 	token_trouble = refused.cause
+	handovers += int(refused.code == MarchlandCode.GOING_AWAY)
 	var reason := refused.reason
 	if refused.code == MarchlandCode.SUPERSEDED:
 		reason = "This character has signed in from somewhere else."
