@@ -1,55 +1,56 @@
 class_name DemoCharacter
-extends Node2D
-## A player's character: another's, or the own one.
+extends DemoFigure
+## A player or a villager: a figure with a name and a speech bubble.
 
-const SAYING_S := 6.0
+const BUBBLE_WIDTH := 190.0
+const VILLAGER_COLOUR := Color("f7d154")
 
-## Who it is, if it is another's.
-var entity: MarchlandEntity
 ## The name above its head.
 var title := "":
 	set(value):
 		title = value
-		_colour = Color.from_ok_hsl(absi(value.hash()) % 360 / 360.0, 0.6, 0.55)
 		if is_node_ready():
 			_name_label.text = value
-## Where it looks, in radians.
-var facing := 0.0
 
-var _colour := Color.WHITE
-
-@onready var _name_label: Label = $Name
-@onready var _saying: PanelContainer = $Saying
-@onready var _text: Label = $Saying/Text
+@onready var _tag: Node2D = $Tag
+@onready var _name_label: Label = %Name
+@onready var _bubble: Node2D = %Bubble
+@onready var _panel: PanelContainer = %Panel
+@onready var _text: Label = %Text
+@onready var _timer: Timer = $Timer
 
 
 func _ready() -> void:
-	if entity != null:
-		title = entity.name
-	_name_label.text = title
+	super()
+	title = title if entity == null else entity.name
+	if sprite.begins_with("villager"):
+		_name_label.add_theme_color_override(&"font_color", VILLAGER_COLOUR)
+	_timer.timeout.connect(_bubble.hide)
 
 
-func _process(_delta: float) -> void:
-	if entity != null and entity.facing != facing:
-		facing = entity.facing
-	queue_redraw()
+func _process(delta: float) -> void:
+	super(delta)
+	# Text keeps the size of the interface, whatever the camera's zoom.
+	_tag.scale = Vector2.ONE / get_canvas_transform().get_scale()
+	if _bubble.visible:
+		_panel.reset_size()
+		# The bubble of a visible speaker stays inside the window.
+		var x := get_global_transform_with_canvas().origin.x
+		var left := maxf(-_panel.size.x / 2.0, minf(-x, -14.0))
+		left = minf(left, maxf(get_viewport_rect().size.x - x, 14.0) - _panel.size.x)
+		_panel.position = Vector2(left, -_panel.size.y)
 
 
 func _draw() -> void:
-	draw_set_transform(Vector2(2, 5), 0.0, Vector2(1.0, 0.8))
-	draw_circle(Vector2.ZERO, 13.0, Color(0, 0, 0, 0.25))
-	draw_set_transform(Vector2.ZERO, facing)
-	var nose := PackedVector2Array([Vector2(19, 0), Vector2(8, 8), Vector2(8, -8)])
-	draw_colored_polygon(nose, _colour.lightened(0.3))
-	draw_circle(Vector2.ZERO, 12.0, _colour.darkened(0.45), true, -1.0, true)
-	draw_circle(Vector2.ZERO, 10.5, _colour, true, -1.0, true)
-	draw_circle(Vector2(1, 0), 6.0, _colour.lightened(0.45), true, -1.0, true)
+	if entity == null:
+		draw_set_transform(Vector2.ZERO, 0.0, Vector2(1.0, 0.5))
+		draw_circle(Vector2.ZERO, 7.0, Color("fdf6e3"), false, 1.3)
+		draw_set_transform(Vector2.ZERO)
+	super()
 
 
-## Shows what the character says, for a while.
+## Shows a speech bubble for a few seconds.
 func say(text: String) -> void:
-	_text.text = text
-	_saying.show()
-	await get_tree().create_timer(SAYING_S).timeout
-	if _text.text == text:
-		_saying.hide()
+	DemoHud.fit(_text, text, BUBBLE_WIDTH)
+	_bubble.show()
+	_timer.start()

@@ -1,22 +1,32 @@
 class_name DemoHud
 extends Control
-## What a player has, hears and can do.
+## The bag, the chat, the buttons and the messages, arranged for the size of the window.
 
 signal gather_pressed
 signal pick_up_pressed
 signal drop_pressed(item: Frontier.Item)
 signal said(text: String)
 
-const LINES_MAX := 6
+const LINES_MAX := 5
+const LINES_ON_PHONES := 2
 const NOTICE_S := 2.5
+## A window that is narrower or lower than this gets a phone's layout.
+const ROOMY := Vector2(640, 480)
+## The room that the panels in the upper corners need.
+const CORNER := Vector2(245, 250)
 
-@onready var _items: VBoxContainer = %Items
-@onready var _empty: Label = %Empty
+var _servers: DemoServers
+
+@onready var _items: GridContainer = %Items
 @onready var _lines: Label = %Lines
 @onready var _say: LineEdit = %Say
 @onready var _notice: Label = %Notice
 @onready var _banner: PanelContainer = %Banner
 @onready var _banner_text: Label = %BannerText
+@onready var _borders: Button = %Borders
+@onready var _region: Label = %Region
+@onready var _notice_timer: Timer = $NoticeTimer
+@onready var _banner_timer: Timer = $BannerTimer
 
 
 func _ready() -> void:
@@ -24,22 +34,60 @@ func _ready() -> void:
 	gather.pressed.connect(gather_pressed.emit)
 	var pick_up: Button = %PickUp
 	pick_up.pressed.connect(pick_up_pressed.emit)
+	for layer: Control in [%Regions, %Legend]:
+		_borders.toggled.connect(layer.set_visible)
 	_say.text_submitted.connect(_on_said)
+	_notice_timer.timeout.connect(_notice.hide)
+	_banner_timer.timeout.connect(_banner.hide)
+	_lines.resized.connect(_scroll_lines, CONNECT_DEFERRED)
+	resized.connect(_arrange)
+	_arrange()
 
 
-## Shows the inventory. A press on an item lays it down.
+func _process(_delta: float) -> void:
+	if _servers != null and _borders.button_pressed:
+		var own := _servers.client.world.region
+		var region: DemoSurvey.Region = _servers.latest.regions.get(own)
+		_region.text = "Region %d" % own if region == null else region.caption()
+
+
+## Gives a wrapping label its text, and only as much width as that needs.
+static func fit(label: Label, text: String, width_max: float) -> void:
+	var height := label.get_theme_font_size(&"font_size")
+	var line := label.get_theme_font(&"font").get_string_size(
+		text, HORIZONTAL_ALIGNMENT_LEFT, -1, height
+	)
+	label.text = text
+	label.custom_minimum_size.x = minf(line.x + 4.0, width_max)
+
+
+func show_regions_of(servers: DemoServers) -> void:
+	_servers = servers
+	for layer: DemoRegions in [%Regions, %Overview]:
+		layer.servers = servers
+
+
+func toggle_borders() -> void:
+	_borders.button_pressed = not _borders.button_pressed
+
+
+## Shows one button for each kind of item. A press drops one item.
 func show_items(items: Array[Frontier.Item]) -> void:
 	for child in _items.get_children():
+		_items.remove_child(child)
 		child.queue_free()
-	_empty.visible = items.is_empty()
-	for item in items:
-		var button := Button.new()
-		button.text = DemoOre.name_of(item.kind)
-		button.tooltip_text = "Lay it down"
-		button.focus_mode = Control.FOCUS_NONE
-		button.add_theme_color_override(&"font_color", DemoOre.colour_of(item.kind).lightened(0.3))
-		button.pressed.connect(drop_pressed.emit.bind(item))
-		_items.add_child(button)
+	for kind in DemoOre.NAMES.size():
+		var stack := items.filter(
+			func(item: Frontier.Item) -> bool:
+				return DemoOre.name_of(item.kind) == DemoOre.NAMES[kind]
+		)
+		if not stack.is_empty():
+			_items.add_child(_stack_button(kind, stack))
+	var total: Label = %Total
+	total.text = str(items.size())
+	var empty: Label = %Empty
+	empty.visible = items.is_empty()
+	_items.visible = not items.is_empty()
 
 
 func add_line(line: String) -> void:
@@ -47,26 +95,72 @@ func add_line(line: String) -> void:
 	var lines := _lines.text.split("\n", false)
 	lines.append(line)
 	_lines.text = "\n".join(lines.slice(-LINES_MAX))
+	_scroll_lines()
 
 
-## Says something for a moment.
+## Shows the result of an action for a moment.
 func notice(text: String) -> void:
-	_notice.text = text
-	await get_tree().create_timer(NOTICE_S).timeout
-	if _notice.text == text:
-		_notice.text = ""
+	_notice.text = text.left(1).to_upper() + text.substr(1)
+	_notice.show()
+	_notice_timer.start(NOTICE_S)
 
 
-## Says something for as long as it holds; nothing ends it.
-func banner(text: String) -> void:
-	_banner_text.text = text
+## Shows the state of the connection: for some seconds, or else until the next call.
+func banner(text: String, seconds := 0.0) -> void:
+	fit(_banner_text, text, _banner_width())
 	_banner.visible = not text.is_empty()
+	_banner_timer.stop()
+	if seconds > 0.0:
+		_banner_timer.start(seconds)
 	if _banner.visible:
 		print(text)
 
 
 func start_speaking() -> void:
 	_say.grab_focus()
+
+
+func _stack_button(kind: int, stack: Array) -> Button:
+	var button: Button = preload("stack.tscn").instantiate()
+	button.icon = DemoSprites.texture("item", kind)
+	button.tooltip_text = "%s: drop one" % DemoOre.NAMES[kind]
+	var count: Label = button.get_node("Count")
+	count.text = str(stack.size())
+	button.pressed.connect(_drop_from.bind(stack))
+	return button
+
+
+# Each of several quick presses drops another item.
+func _drop_from(stack: Array) -> void:
+	if not stack.is_empty():
+		drop_pressed.emit(stack.pop_back())
+
+
+func _arrange() -> void:
+	var is_narrow := size.x < ROOMY.x
+	var is_phone := is_narrow or size.y < ROOMY.y
+	var bottom: BoxContainer = %Bottom
+	bottom.vertical = is_narrow
+	var chat: Control = %Chat
+	chat.custom_minimum_size.x = 0.0 if is_narrow else 340.0
+	var actions: Control = %Actions
+	actions.size_flags_horizontal = SIZE_FILL if is_narrow else SIZE_EXPAND | SIZE_SHRINK_END
+	var messages: Control = %Messages
+	messages.offset_top = CORNER.y if is_narrow else 10.0
+	_items.columns = 3 if is_narrow else 4
+	_lines.max_lines_visible = LINES_ON_PHONES if is_phone else LINES_MAX
+	fit(_banner_text, _banner_text.text, _banner_width())
+	for button: Button in [%Gather, %PickUp, %Borders]:
+		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
+		button.text = button.text.get_slice("  ", 0) + key
+
+
+func _banner_width() -> float:
+	return size.x - (44.0 if size.x < ROOMY.x else 2.0 * CORNER.x)
+
+
+func _scroll_lines() -> void:
+	_lines.lines_skipped = maxi(0, _lines.get_line_count() - _lines.max_lines_visible)
 
 
 func _on_said(text: String) -> void:

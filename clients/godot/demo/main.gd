@@ -1,7 +1,10 @@
 extends Node
-## The demo world: what a game does with [MarchlandClient].
+## The demo world: an example of a game that uses [MarchlandClient].
 
-const BANNER_S := 2.0
+const RESTORED_S := 3.0
+const OUTAGE_S := 10.0
+## A pointer that is this far from the character makes it walk at full speed.
+const FULL_SPEED_PIXELS := 32.0
 
 # Whether the pointer or a finger is held on the ground, and where on the screen.
 var _follows_pointer := false
@@ -10,6 +13,7 @@ var _pointer := Vector2.ZERO
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var spawner: MarchlandSpawner = $MarchlandSpawner
 @onready var pages: DemoServerPages = $ServerPages
+@onready var servers: DemoServers = $Servers
 @onready var ground: DemoGround = $World/Ground
 @onready var player: DemoCharacter = $World/Player
 @onready var sign_in: DemoSignIn = $Interface/SignIn
@@ -18,9 +22,8 @@ var _pointer := Vector2.ZERO
 
 
 func _ready() -> void:
-	client.movement = ground.walk
 	client.connection_lost.connect(hud.banner.bind("Connection lost. Trying again …"))
-	client.connection_restored.connect(_on_connection_restored)
+	client.connection_restored.connect(hud.banner.bind("Back in the world", RESTORED_S))
 	client.session_ended.connect(_on_session_ended)
 	client.area_event.connect(_on_area_event)
 	sign_in.chosen.connect(enter)
@@ -28,9 +31,14 @@ func _ready() -> void:
 	hud.pick_up_pressed.connect(pick_up)
 	hud.drop_pressed.connect(drop)
 	hud.said.connect(say)
+	hud.show_regions_of(servers)
+	servers.explained.connect(_on_outage_explained)
+	_show_backdrop()
 
 
 func _process(_delta: float) -> void:
+	if not hud.visible:
+		return
 	client.walk = _direction()
 	player.position = client.position
 	player.facing = client.facing
@@ -43,6 +51,7 @@ func _unhandled_input(event: InputEvent) -> void:
 		var mouse: InputEventMouse = event
 		_pointer = mouse.position
 		if event.is_pressed():
+			get_viewport().gui_release_focus()
 			_follows_pointer = mouse.button_mask & MOUSE_BUTTON_MASK_LEFT != 0
 	elif event.is_action_pressed("gather"):
 		gather()
@@ -50,20 +59,31 @@ func _unhandled_input(event: InputEvent) -> void:
 		pick_up()
 	elif event.is_action_pressed("speak"):
 		hud.start_speaking()
+	elif event.is_action_pressed("borders"):
+		hud.toggle_borders()
 	elif event.is_action_pressed("overlay"):
 		overlay.visible = not overlay.visible
 
 
 func enter(address: String, character_name: String) -> void:
 	pages.address = address
-	var map := await pages.fetch("/play/map.json")
-	if map.is_empty():
+	var map := await pages.fetch_map()
+	if map == null:
 		sign_in.ask(pages.problem)
 		return
-	ground.show_map(map, client.units_per_metre)
-	player.title = character_name
-	if await client.enter(_ask_for_token.bind(character_name), character_name) != OK:
+	var terrain := DemoTerrain.new(map)
+	client.units_per_metre = terrain.pixels_per_metre
+	var result := await client.enter(_ask_for_token.bind(character_name.to_lower()), character_name)
+	if result == ERR_ALREADY_EXISTS and character_name != character_name.to_lower():
+		# The page /play keeps the capitals in the account's name.
+		result = await client.enter(_ask_for_token.bind(character_name), character_name)
+	if result != OK:
 		return
+	ground.terrain = terrain
+	servers.watch(address)
+	player.title = character_name
+	# A client is not sent its own look. The rules derive it from the character's id.
+	player.sprite = DemoSprites.variant_of("player", client.welcome.character_id)
 	sign_in.hide()
 	hud.show()
 	player.show()
@@ -95,7 +115,7 @@ func refresh_items() -> void:
 		hud.show_items(reply.items.items)
 
 
-## Tells the player how an action went.
+## Shows the result of an action.
 func _tell(how: String, reply: MarchlandReply, came: Frontier.Gathered) -> void:
 	if not reply.is_ok():
 		hud.notice(reply.reason())
@@ -111,7 +131,7 @@ func _direction() -> Vector2:
 	_follows_pointer = _follows_pointer and Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT)
 	if _follows_pointer:
 		var way := _pointer - player.get_global_transform_with_canvas().origin
-		return (way / client.units_per_metre).limit_length()
+		return (way / FULL_SPEED_PIXELS).limit_length()
 	return Input.get_vector("left", "right", "up", "down")
 
 
@@ -127,17 +147,22 @@ func _ask_for_token(account: String) -> String:
 	return page["token"]
 
 
-func _on_connection_restored() -> void:
-	hud.banner("Back in the world")
-	await get_tree().create_timer(BANNER_S).timeout
+func _show_backdrop() -> void:
+	ground.terrain = DemoTerrain.new(DemoMap.village())
+	player.position = ground.terrain.size * DemoTerrain.CELL_PIXELS / 2.0
+
+
+func _on_outage_explained(note: String) -> void:
+	hud.add_line(note)
 	if client.is_connected_to_world():
-		hud.banner("")
+		hud.banner(note, OUTAGE_S)
 
 
 func _on_session_ended(_code: int, reason: String) -> void:
 	hud.banner("")
 	hud.hide()
 	player.hide()
+	_show_backdrop()
 	sign_in.ask(reason if pages.problem.is_empty() else pages.problem)
 
 

@@ -1,34 +1,53 @@
 class_name DemoServerPages
 extends HTTPRequest
-## Asks a node's pages for what the demo needs: the map, and tokens.
+## Fetches what the demo needs from a node's HTTP port: the map, tokens and regions.
 ##
-## Only servers for development give tokens to anyone. A real game has a server of its own that
-## knows who may play, and signs tokens for them.
+## Only development servers issue tokens to anyone. A real game signs tokens on its own server.
 
-## Where the pages are, like [code]http://127.0.0.1:7201[/code].
+## Godot reads at most one chunk in each frame, and a map can have 70 MB.
+const CHUNK_BYTES := 4 << 20
+
+## Such as [code]http://127.0.0.1:7201[/code].
 var address := ""
 ## Why the last answer was empty.
 var problem := ""
 
 
-## Returns what the page says, or nothing with [member problem] set.
+## Returns a JSON object, or an empty one with [member problem] set.
 func fetch(path: String) -> Dictionary:
-	problem = ""
-	if request(address + path) != OK:
-		problem = "%s is no address of a server." % address
-		return {}
-	var answer: Array = await request_completed
-	var result: int = answer[0]
-	var status: int = answer[1]
-	var body: PackedByteArray = answer[3]
-	var text := body.get_string_from_utf8()
-	if result != RESULT_SUCCESS:
-		problem = "No server answers at %s." % address
-	elif status != 200:
-		problem = text.strip_edges()
-	else:
-		var page: Variant = JSON.parse_string(text)
-		if page is Dictionary:
-			return page
-		problem = "%s%s is no page of a Marchland server." % [address, path]
+	var body := await _download(path, 65536)
+	var parser := JSON.new()
+	if parser.parse(body.get_string_from_utf8()) == OK and parser.data is Dictionary:
+		return parser.data
+	_reject(path)
 	return {}
+
+
+## Returns the map, or [code]null[/code] with [member problem] set.
+func fetch_map() -> DemoMap:
+	var map := DemoMap.parse(await _download("/play/map.json", CHUNK_BYTES))
+	if map == null:
+		_reject("/play/map.json")
+	return map
+
+
+func _download(path: String, chunk_bytes: int) -> PackedByteArray:
+	problem = ""
+	download_chunk_size = chunk_bytes
+	if request(address + path) != OK:
+		problem = "%s is not a server address." % address
+		return PackedByteArray()
+	var answer: Array = await request_completed
+	var body: PackedByteArray = answer[3]
+	if answer[0] != RESULT_SUCCESS:
+		problem = "No server answers at %s." % address
+	elif answer[1] != 200:
+		problem = body.slice(0, 400).get_string_from_utf8().strip_edges()
+	else:
+		return body
+	return PackedByteArray()
+
+
+func _reject(path: String) -> void:
+	if problem.is_empty():
+		problem = "%s%s is not a page of a Marchland server." % [address, path]

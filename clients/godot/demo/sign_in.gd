@@ -1,8 +1,12 @@
 class_name DemoSignIn
 extends PanelContainer
-## Asks who plays, and where.
+## Asks for a character's name and a server's address.
 
 signal chosen(address: String, character_name: String)
+
+## A number is added to the offered name, so that two windows get two characters.
+const NAMES: Array[String] = ["Wren", "Finch", "Rowan", "Hazel", "Robin", "Sage", "Linden", "Fern"]
+const CAST: Array[String] = ["sheep0", "player0", "villager0", "player2", "chicken0"]
 
 @onready var _server: LineEdit = %Server
 @onready var _name: LineEdit = %Name
@@ -11,12 +15,18 @@ signal chosen(address: String, character_name: String)
 
 
 func _ready() -> void:
+	for sprite in CAST:
+		var picture := TextureRect.new()
+		picture.texture = DemoSprites.texture(sprite, 3)
+		picture.custom_minimum_size = picture.texture.get_size() * 3.0
+		%Cast.add_child(picture)
+	_name.text = "%s%d" % [NAMES.pick_random(), randi_range(1000, 9999)]
 	_enter.pressed.connect(_on_chosen)
 	_name.text_submitted.connect(func(_text: String) -> void: _on_chosen())
 	if OS.has_feature("web"):
-		# An exported game is served beside the world's pages, or changes this.
+		# The export is expected on the same origin as the server's pages.
 		_server.text = JavaScriptBridge.eval("location.origin")
-		# A link may say who plays: /?name=Ada
+		# A link can set the name: /?name=Ada
 		var named: Variant = JavaScriptBridge.eval(
 			"new URLSearchParams(location.search).get('name')"
 		)
@@ -26,7 +36,7 @@ func _ready() -> void:
 	print("Ready to enter.")
 
 
-## Lets the player choose again, and says why.
+## Shows the form again, with the reason.
 func ask(problem := "") -> void:
 	_problem.text = problem
 	print(problem)

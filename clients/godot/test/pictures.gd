@@ -1,9 +1,16 @@
 extends SceneTree
-## Takes pictures of the demo, as a player sees it, with a running cluster: [code]godot --path .
-## --rendering-driver opengl3 -s test/pictures.gd -- FOLDER ready.json[/code]. It kills the
-## cluster's nodes once.
+## Takes pictures of the demo in a running cluster: [code]godot --path . --rendering-driver opengl3
+## -s test/pictures.gd -- FOLDER ready.json[/code]. It kills one of the cluster's nodes, and counts
+## how often another player is on screen at the spawn.
 
 const REACH_M := 1.6
+const SAMPLES := 240
+const SCREENS: Dictionary[String, Vector2i] = {
+	"large": Vector2i(1920, 1080),
+	"portrait": Vector2i(1170, 2532),
+	"landscape": Vector2i(844, 390),
+	"desktop": Vector2i(1280, 720),
+}
 
 var _folder := ""
 var _demo: Node
@@ -19,36 +26,47 @@ func _initialize() -> void:
 
 
 func _take_all(cluster: TestCluster) -> void:
-	root.size = Vector2i(1152, 648)
+	root.size = SCREENS["desktop"]
 	_demo = (load("res://demo/main.tscn") as PackedScene).instantiate()
 	root.add_child(_demo)
 	await create_timer(0.5).timeout
 	_client = _demo.get("client")
-	await _take("sign-in")
-	_demo.call(&"enter", cluster.nodes()[0]["http"], "Ada")
+	await _take_on_each_screen("sign-in")
+	_demo.call(&"enter", cluster.nodes()[0]["http"], "Wren")
 	await _client.entered
-	await create_timer(2.0).timeout
+	await _count_company()
 	for i in 3:
 		await _walk_to_ore()
 		_demo.call(&"gather")
 		await create_timer(1.2).timeout
 	_demo.call(&"say", "Good morning!")
 	await create_timer(0.7).timeout
-	await _take("world")
+	await _take_on_each_screen("world")
+	var hud: DemoHud = _demo.get("hud")
+	var servers: DemoServers = _demo.get("servers")
+	hud.toggle_borders()
+	cluster.kill(await cluster.owner_of(_client.world.region))
+	await servers.explained
+	await _take_on_each_screen("failure")
 	(_demo.get("overlay") as Control).show()
 	await create_timer(1.2).timeout
-	await _take("inventory")
-	for node in cluster.nodes():
-		cluster.kill(node)
-	await _client.connection_lost
-	await create_timer(0.3).timeout
-	await _take("connection-lost")
-	await _client.connection_restored
-	await create_timer(0.5).timeout
-	await _take("connection-restored")
+	await _take("statistics")
 	_demo.queue_free()
 	await process_frame
 	quit()
+
+
+func _count_company() -> void:
+	var is_company := func(node: Node) -> bool:
+		var other := node as DemoCharacter
+		if other == null or other.entity == null or not other.sprite.begins_with("player"):
+			return false
+		return root.get_visible_rect().has_point(other.get_global_transform_with_canvas().origin)
+	var seen := 0
+	for i in SAMPLES:
+		await create_timer(0.25).timeout
+		seen += int(_demo.get_node("World").get_children().any(is_company))
+	print("another player was on screen in %d of %d samples" % [seen, SAMPLES])
 
 
 ## Holds the keys that lead to the nearest vein, for a while.
@@ -72,6 +90,14 @@ func _walk_to_ore() -> void:
 		await create_timer(0.1).timeout
 	for action: String in ["left", "right", "up", "down"]:
 		Input.action_release(action)
+
+
+func _take_on_each_screen(name: String) -> void:
+	for screen in SCREENS:
+		root.size = SCREENS[screen]
+		for i in 12:
+			await process_frame
+		await _take("%s-%s" % [screen, name])
 
 
 func _take(name: String) -> void:

@@ -20,11 +20,13 @@ const page = `<!doctype html><meta charset="utf-8"><style>body { margin: 0; over
 <script src="index.js"></script>
 <script>new Engine({ executable: 'index', canvasResizePolicy: 2, args: [], focusCanvas: true }).startGame();</script>`;
 
+let surveyed = false;
 const server = createServer(async (request, response) => {
   try {
     const path = new URL(request.url, 'http://localhost').pathname;
     if (path.startsWith('/play/')) {
       const answer = await fetch(pages + request.url);
+      surveyed ||= path === '/play/regions.json' && answer.ok;
       response.writeHead(answer.status, { 'content-type': answer.headers.get('content-type') });
       response.end(await answer.text());
     } else if (path === '/') {
@@ -99,6 +101,9 @@ try {
   await says('Browser: Hello from a browser');
   if (lines.some((line) => line.includes('Connection lost'))) throw new Error('the demo lost its connection');
   console.log('ok      speaks, and hears it');
+  if (!surveyed) throw new Error('the demo did not ask for the regions');
+  await keyboardIsAt('the game');
+  await tab.keyboard.press('b', key);
   if (picture) await tab.screenshot({ path: picture });
   failed = false;
 } catch (error) {
