@@ -90,7 +90,7 @@ export class Servers {
     if (oldest) this.#learn(oldest);
     const uptimes = new Map(answers.map((answer) => [answer.node, answer.uptime_ms]));
     const survey = { askedAt, answeredAt: performance.now(), uptimes, regions: oldest?.regions ?? this.latest.regions };
-    if (askedAt > this.latest.askedAt) this.latest = survey;
+    if (askedAt > this.latest.askedAt && uptimes.size > 0) this.latest = survey;
     return survey;
   }
 

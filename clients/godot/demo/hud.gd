@@ -149,6 +149,7 @@ func _arrange() -> void:
 	messages.offset_top = CORNER.y if is_narrow else 10.0
 	_items.columns = 3 if is_narrow else 4
 	_lines.max_lines_visible = LINES_ON_PHONES if is_phone else LINES_MAX
+	_scroll_lines()
 	fit(_banner_text, _banner_text.text, _banner_width())
 	for button: Button in [%Gather, %PickUp, %Borders]:
 		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")

@@ -8,6 +8,8 @@ signal explained(note: String)
 const PAGE := "/play/regions.json"
 const SURVEY_MS := 2000
 const ANSWER_S := 2.0
+## A request advances once in each frame, so a slow client must wait longer.
+const ANSWER_FRAMES := 20.0
 
 @export var client: MarchlandClient
 
@@ -83,7 +85,7 @@ func _survey() -> DemoSurvey:
 	await survey.finished
 	if survey.regions.is_empty():
 		survey.regions = latest.regions
-	if survey.asked_ms >= latest.asked_ms:
+	if survey.asked_ms >= latest.asked_ms and not survey.uptimes_ms.is_empty():
 		latest = survey
 	return survey
 
@@ -91,7 +93,7 @@ func _survey() -> DemoSurvey:
 func _ask(address: String, survey: DemoSurvey) -> void:
 	var pages := DemoServerPages.new()
 	pages.address = address
-	pages.timeout = ANSWER_S
+	pages.timeout = maxf(ANSWER_S, ANSWER_FRAMES / maxf(Engine.get_frames_per_second(), 1.0))
 	add_child(pages)
 	var page := await pages.fetch(PAGE)
 	pages.queue_free()

@@ -13,7 +13,7 @@ const REFUSALS := 12
 
 var _cluster: TestCluster
 var _links: Array[SlowLink] = []
-var _ground := DemoGround.new()
+var _ground: MarchlandWalls
 var _ways := AStarGrid2D.new()
 var _ada: MarchlandClient
 var _bea: MarchlandClient
@@ -37,13 +37,6 @@ func _initialize() -> void:
 
 func _play() -> void:
 	await process_frame
-	_ground.show_map(await _cluster.fetch("/play/map.json"), 1.0)
-	_ways.region = Rect2i(Vector2i.ZERO, _ground.size)
-	_ways.diagonal_mode = AStarGrid2D.DIAGONAL_MODE_NEVER
-	_ways.update()
-	for y in _ground.size.y:
-		for x in _ground.size.x:
-			_ways.set_point_solid(Vector2i(x, y), _ground.is_solid(Vector2i(x, y)))
 	for edge in _cluster.edges():
 		_links.append(SlowLink.new(edge))
 		root.add_child(_links[-1])
@@ -57,6 +50,13 @@ func _play() -> void:
 	await _refusals_arrive()
 	await _is_refused()
 	await _signs_in()
+	_ground = _ada.walls
+	_ways.region = Rect2i(Vector2i.ZERO, _ground.size)
+	_ways.diagonal_mode = AStarGrid2D.DIAGONAL_MODE_NEVER
+	_ways.update()
+	for y in _ground.size.y:
+		for x in _ground.size.x:
+			_ways.set_point_solid(Vector2i(x, y), _ground.is_solid(Vector2i(x, y)))
 	await _speaks()
 	await _gathers_and_drops()
 	await _walks_over_a_border()
@@ -72,7 +72,6 @@ func _client() -> MarchlandClient:
 	var client := MarchlandClient.new()
 	for link in _links:
 		client.edges.append(link.address)
-	client.movement = _ground.walk
 	root.add_child(client)
 	return client
 
