@@ -60,10 +60,11 @@ func _play(cluster: TestCluster) -> void:
 	await _until("speech is heard", func() -> bool: return lines.text.contains(": Good morning"))
 
 	await _shows_borders(cluster)
-	await _names_failure(cluster, "the node that served the sign-in", cluster.nodes()[0])
-	await _names_failure(
-		cluster, "the region's owner", await cluster.owner_of(_client.world.region)
-	)
+	var owner := await cluster.owner_of(_client.world.region)
+	await _names_failure(cluster, "the region's owner", owner)
+	var edge := cluster.nodes()[cluster.edges().find(_client.figures()["edge"])]
+	(_demo.get("servers") as DemoServers).watch(edge["http"])
+	await _names_failure(cluster, "the edge, which also served the pages", edge)
 	await _fits_screens()
 
 	var banner: Control = _hud.get_node("%Banner")

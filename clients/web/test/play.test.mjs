@@ -126,15 +126,12 @@ try {
 
   if (process.env.READY_FILE) {
     const nodes = () => JSON.parse(readFileSync(process.env.READY_FILE, 'utf8')).nodes;
-    const owner = async () => {
-      await until("/server \\d/.test(document.getElementById('region').textContent)");
-      return Number((await page.textContent('#region')).at(-1));
-    };
     await page.keyboard.press('b');
-    // The node that served the page is also its edge. After that node, the region's owner dies.
-    for (const choose of [async () => nodes().find(({ http }) => http === address.origin).id, owner]) {
+    await until("/server \\d/.test(document.getElementById('region').textContent)");
+    const owner = Number((await page.textContent('#region')).at(-1));
+    // The node that served the page is also its edge.
+    for (const id of new Set([owner, nodes().find(({ http }) => http === address.origin).id])) {
       await until(`window.marchland.servers.length === ${nodes().length}`);
-      const id = await choose();
       await page.evaluate("document.getElementById('outage').replaceChildren()");
       process.kill(nodes().find((node) => node.id === id).pid, 'SIGKILL');
       await until("document.getElementById('outage').textContent !== ''");
