@@ -7,8 +7,8 @@
 import { reachable } from './sign-in.js';
 
 const ANSWER_MS = 2000;
-/** An election takes longer than this. */
-const PAUSE_MS = 400;
+/** With the default timeouts, an election takes at least 640 ms. A handover takes less. */
+const PAUSE_MS = 600;
 /** Allows for clocks that run at slightly different speeds. */
 const DRIFT_MS = 250;
 

@@ -5,8 +5,8 @@ extends RefCounted
 ## A node has failed if it answered before the pause, and afterwards is silent or has restarted. A
 ## handover, a border crossing and a slow client leave all nodes running.
 
-## An election takes longer than this.
-const PAUSE_MS := 400
+## With the default timeouts, an election takes at least 640 ms. A handover takes less.
+const PAUSE_MS := 600
 
 var at_ms := 0
 var region := 0
