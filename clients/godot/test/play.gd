@@ -280,7 +280,9 @@ func _items() -> Array[int]:
 func _on_bea_hears(kind: int, _where: Vector2, body: PackedByteArray) -> void:
 	if kind == Frontier.Event.SAID:
 		var said := Frontier.Said.decode(body)
-		_heard.append("%s: %s" % [said.name, said.text])
+		# The villagers talk too.
+		if said.name == "Ada":
+			_heard.append("%s: %s" % [said.name, said.text])
 
 
 func _sees(client: MarchlandClient, name: String) -> MarchlandEntity:

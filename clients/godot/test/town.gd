@@ -147,7 +147,7 @@ static func _add_bodies(town: Node2D) -> void:
 	_add_shape(body, WorldBoundaryShape2D.new(), at(0, 22))
 	for mode: CollisionPolygon2D.BuildMode in [0, 1]:
 		var polygon: CollisionPolygon2D = add(body, CollisionPolygon2D.new())
-		polygon.polygon = [Vector2(0, 0), Vector2(128, 0), Vector2(128, 128), Vector2(0, 128)]
+		polygon.polygon = [Vector2(0, 0), Vector2(138, 0), Vector2(138, 138), Vector2(0, 138)]
 		polygon.position = at(14, 5) if mode == 0 else at(20.5, 5.5)
 		polygon.build_mode = mode
 	var yard: Node2D = add(town, Node2D.new())

@@ -24,10 +24,7 @@ new_project() {
 new_project
 import "$page"
 play() { errors=ERROR run 60 "$@" --max-fps 60 --quit-after 600; }
-play "sees Guest" --path "$page" >"$work/second.log" &
-second=$!
 play "Gathering: " --path "$page"
-wait $second || { cat "$work/second.log"; exit 1; }
 
 echo "--- with an autoload"
 write_files "In "
@@ -35,7 +32,8 @@ printf '\n[autoload]\n\nNetwork="*res://network.gd"\n' >>"$page/project.godot"
 import "$page"
 play "Guest.* is in aurora" --path "$page"
 
-echo "--- exported, with a private authority"
+# In a world of one region, so that both start in the same village.
+echo "--- two players of an exported game, with a private authority"
 stop_cluster
 start_cluster --nodes 1 --tls
 new_project
@@ -47,4 +45,7 @@ printf '%s\n' '[preset.0]' 'name="Game"' 'platform="Linux"' 'runnable=true' 'exp
   'include_filter=""' 'exclude_filter=""' '[preset.0.options]' 'binary_format/architecture="x86_64"' \
   >"$page/export_presets.cfg"
 run 120 "" --path "$page" --export-pack Game "$work/game.pck" >"$work/export.log"
-(cd "$work" && play "is in aurora" --main-pack game.pck)
+(cd "$work" && play "sees Guest" --main-pack game.pck) &
+second=$!
+(cd "$work" && play "sees Guest" --main-pack game.pck)
+wait $second

@@ -2,28 +2,28 @@
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandReply
 extends RefCounted
-## The world's answer to an action: see [method MarchlandClient.act].
+## The server's reply to an action. See [method MarchlandClient.act].
 
-## The answer is there. [method MarchlandClient.act] waits for this by itself.
+## The reply is complete. [method MarchlandClient.act] awaits this for you.
 signal arrived
 
 ## [constant MarchlandCode.OK], or why the action had no effect.
 var code := MarchlandCode.OK
-## What the game answers, in a message of its own.
+## The game's answer, as an encoded message.
 var body := PackedByteArray()
-## Whether no answer can come any more, since the session ended. Nobody knows whether the action was
-## done: look at what it would have changed.
+## Whether the session ended before the reply arrived. The action may or may not have been applied,
+## so check the state that it would have changed.
 var is_unknown := false
 ## Whether [signal arrived] was emitted.
 var is_complete := false
 
 
-## Whether the action was done.
+## Whether the action was applied.
 func is_ok() -> bool:
 	return is_complete and not is_unknown and code == MarchlandCode.OK
 
 
-## Why the action was not done, in English. The game's own words if it gave any.
+## Why the action was not applied: the game's own text if it gave one, or else an English sentence.
 func reason() -> String:
 	if is_unknown:
 		return "The session ended before the answer came."

@@ -4,9 +4,9 @@ class_name MarchlandEntity
 extends RefCounted
 ## An entity in view, such as another player, an animal or an item on the ground.
 
-## It looks different now: see [member look].
+## [member look] has changed.
 signal look_changed
-## It is out of view.
+## The entity has left the view.
 signal left
 
 ## How many positions are kept: enough for a delay of 300 ms.
@@ -27,17 +27,17 @@ const QUANTUM_M := 1.0 / 64.0
 
 ## The same for every player, for as long as the entity exists.
 var id := 0
-## What it is: the game's number.
+## The game's number for this type of entity.
 var kind := 0
-## Its name; most things have none.
+## Empty for most entities other than characters.
 var name := ""
-## What it looks like, as a message of the game.
+## Its appearance, as an encoded message of the game.
 var look := PackedByteArray()
 ## [member look] as generated code has decoded it, or [code]null[/code] after a change.
 var decoded_look: RefCounted
-## Where to draw it now: east, up and south, in metres.
+## Where to draw it now: east, up and south, in metres. See [method MarchlandClient.to_scene].
 var position := Vector3.ZERO
-## Where it looks, in radians: 0 is east, a quarter turn more is south.
+## The direction that it faces, in radians: 0 is east, and a quarter turn is south.
 var facing := 0.0
 ## How fast it moves on the ground, in metres a second. Good for choosing an animation.
 var speed := 0.0

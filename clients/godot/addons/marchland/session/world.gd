@@ -2,11 +2,11 @@
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandWorld
 extends RefCounted
-## What the client sees of the world: applies frames, and knows where everyone is.
+## The entities in the client's view, kept up to date from the server's frames.
 
-## Somebody or something came into view.
+## An entity has come into view.
 signal entity_entered(entity: MarchlandEntity)
-## It is out of view.
+## An entity has left the view.
 signal entity_left(entity: MarchlandEntity)
 
 ## Two frames that are further apart tell nothing about the time between them.
@@ -14,11 +14,11 @@ const GAP_MS := 250
 ## Bytes of a record of each kind of motion.
 const RECORD_BYTES: Array[int] = [4, 5, 8, 10]
 
-## Everyone and everything in view, by id.
+## The entities in view, by id.
 var entities: Dictionary[int, MarchlandEntity] = {}
 ## The world's time.
 var clock := MarchlandClock.new()
-## Which region has the own character.
+## The region that the player's character is in.
 var region := 0
 ## Newest tick of that region.
 var tick := 0
@@ -41,7 +41,7 @@ func clear() -> void:
 
 
 ## Takes a frame that came at [param now_ms] on the client's clock. Returns [code]false[/code] for
-## one that cannot be read: then everything must be told anew.
+## one that cannot be read: the client then needs a full frame.
 func apply(frame: MarchlandMessages.FrameMessage, now_ms: float) -> bool:
 	var before := _server_ms
 	region = frame.region
@@ -49,7 +49,7 @@ func apply(frame: MarchlandMessages.FrameMessage, now_ms: float) -> bool:
 	_server_ms = maxi(_server_ms, frame.server_ms)
 	frames += 1
 	clock.hear(frame.server_ms, now_ms, frame.time_rate)
-	# Nobody who moves now did so before the last frame: that is where the way from there begins.
+	# The moves in this frame began no earlier than the previous frame.
 	var since := before if _server_ms - before <= GAP_MS else _server_ms - 50
 
 	var gone: Array[MarchlandEntity] = []
@@ -87,7 +87,7 @@ func _enter(
 		return
 	var entity: MarchlandEntity = entities.get(enter.entity)
 	if entity != null:
-		# Told anew, or under another alias: it was in view all the time.
+		# A full frame or a new alias: the entity never left the view.
 		gone.erase(entity)
 		entity.enter(enter, since, _server_ms)
 		_by_alias[enter.alias] = entity
