@@ -43,7 +43,9 @@ fn packed([width, height]: [u32; 2], tile_m: f32, [columns, rows]: [u32; 2], bit
 #[cfg(test)]
 mod tests {
     use flate2::bufread::ZlibDecoder;
-    use marchland_region_core::{OpenGround, TileGround, mix};
+    use marchland_region_core::{OpenGround, TileGround};
+    use rand::rngs::SmallRng;
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 
@@ -69,7 +71,8 @@ mod tests {
 
     #[test]
     fn walls_that_do_not_fit_a_message_are_left_out() {
-        let noise = (0..1100 * 1100).map(|index| mix(1, index) & 1 == 0).collect();
+        let mut random = SmallRng::seed_from_u64(1);
+        let noise = (0..1100 * 1100).map(|_| random.random_bool(0.5)).collect();
         assert_eq!(of(&TileGround::new(1100, 1.0, noise).unwrap()), Walls::default());
     }
 }

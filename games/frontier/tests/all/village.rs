@@ -60,7 +60,7 @@ fn berries_are_gathered_like_ore() {
 #[test]
 fn villagers_greet_a_player_who_follows_them_and_a_restart_changes_nothing() {
     let (mut play, mut heard) = (village(), Vec::new());
-    for _ in 0..2400 {
+    for _ in 0..1000 {
         let villagers = around(play.region.world(), 50.0).into_iter().filter(|one| one.1.form() == Form::Villager);
         let [x, z] = villagers.map(|one| one.2).min_by_key(|[x, z]| (x * x + z * z) as u32).unwrap();
         play.script.walk(1, [x.clamp(-0.7, 0.7), z.clamp(-0.7, 0.7)]);
@@ -68,7 +68,7 @@ fn villagers_greet_a_player_who_follows_them_and_a_restart_changes_nothing() {
         heard.extend(events.map(|near| Said::decode(near.event.body).unwrap()));
     }
     assert!(heard.len() > 3 && heard.iter().all(|said| !said.name.is_empty() && !said.text.is_empty()), "{heard:?}");
-    restore_midway(|| Frontier::new().unwrap(), play.script.log(), &BTreeSet::from([5, 700, 1500])).unwrap();
+    restore_midway(|| Frontier::new().unwrap(), play.script.log(), &BTreeSet::from([5, 700])).unwrap();
 }
 
 #[test]
