@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_server::config::{
-    AccountsConfig, AdminConfig, DevelopmentConfig, EdgeTlsConfig, GroundConfig, MemberConfig, NodeConfig, RaftConfig,
-    RealmAddress, RealmConfig, RulesConfig, StorageConfig, TokensFor,
+    AccountsConfig, AdminConfig, DemoEdition, DevelopmentConfig, EdgeTlsConfig, GroundConfig, MemberConfig, NodeConfig,
+    RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TokensFor,
 };
 use toml::Value;
 
@@ -96,7 +96,8 @@ fn fullest() -> NodeConfig {
 fn every_key_is_on_the_page_and_no_other() {
     let mut config = fullest();
     let mut keys: BTreeSet<String> = keys_of(&config).into_keys().collect();
-    config.world.map = Some("m".into());
+    (config.world.map, config.world.map_reader) = (Some("m".into()), Some(2));
+    config.world.edition = DemoEdition::Classic;
     config.world.ground = GroundConfig::Open { side_m: 100.0 };
     keys.extend(keys_of(&config).into_keys());
     assert_eq!(page_keys().into_keys().collect::<BTreeSet<_>>(), keys);

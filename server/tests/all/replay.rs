@@ -92,8 +92,12 @@ impl Cluster {
             .stderr(log)
             .spawn()
             .expect("starts");
-        let cluster = Self { folder: folder.to_owned(), up };
-        wait("the cluster is ready", || cluster.ready());
+        let mut cluster = Self { folder: folder.to_owned(), up };
+        wait("the cluster is ready", || {
+            let exited = cluster.up.try_wait().expect("a child");
+            assert!(exited.is_none(), "{}", fs::read_to_string(folder.join("up.log")).unwrap_or_default());
+            cluster.ready()
+        });
         cluster
     }
 
