@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 
 use crate::client::{AdminCluster, AdminNode};
@@ -49,12 +50,13 @@ pub(crate) async fn give_leader<T, E: From<NoLeader>>(
             let Ok(status) = node.status().await else { continue };
             let Some(here) = status.groups.iter().find(|g| is_region(GroupId(g.group), region)) else { continue };
             let group = GroupId(here.group);
-            let reason = match here.role.as_str() {
-                "leader" => match give(node, NodeId(status.node), group).await? {
+            let reason = if here.has_role(ReplicaRole::Leader) {
+                match give(node, NodeId(status.node), group).await? {
                     Given::Done(done) => return Ok(done),
                     Given::NotLeader(reason) => reason,
-                },
-                role => format!("node {} is {role}", status.node),
+                }
+            } else {
+                format!("node {} is {}", status.node, here.role)
             };
             none = NoLeader::NoLeader { group, reason };
         }

@@ -16,6 +16,7 @@ use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusReply};
 use marchland_proto::codes::Code;
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -188,14 +189,14 @@ impl Look {
     fn trier(&self, group: GroupId, rules: Rules) -> Option<usize> {
         let triers = self.0.iter().enumerate().filter_map(|(at, said)| {
             let node = said.as_ref().filter(|node| node.rules.as_ref().map(Rules::from) == Some(rules))?;
-            Some((node.groups.iter().find(|replica| replica.group == group.0)?.role != "leader", at))
+            Some((!node.groups.iter().find(|replica| replica.group == group.0)?.has_role(ReplicaRole::Leader), at))
         });
         triers.min().map(|(_, at)| at)
     }
 
     /// How far a region is, by the replica that leads it in the highest term.
     fn leader(&self, group: GroupId) -> Option<&GroupStatus> {
-        let leads = |replica: &&GroupStatus| replica.group == group.0 && replica.role == "leader";
+        let leads = |replica: &&GroupStatus| replica.group == group.0 && replica.has_role(ReplicaRole::Leader);
         self.replicas().map(|(_, replica)| replica).filter(leads).max_by_key(|replica| replica.term)
     }
 
@@ -369,7 +370,7 @@ mod tests {
         let region = GroupId::region(WorldId(1), RegionId(1));
         let led_by_third = |build| {
             let mut third = node(3, build, &[1]);
-            third.as_mut().unwrap().groups[0].role = "leader".into();
+            third.as_mut().unwrap().groups[0].role = ReplicaRole::Leader.to_string();
             Look(vec![None, node(2, 2, &[1]), third]).trier(region, rules(2))
         };
         assert_eq!((led_by_third(2), led_by_third(1)), (Some(2), Some(1)));

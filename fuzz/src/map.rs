@@ -20,7 +20,8 @@ const DATA: [&str; 6] = [
 ];
 const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
 const OBJECTS: &str = r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
-const JSON: &str = r#"{"width":2,"height":1,"tilewidth":8,"tileheight":8,"tilesets":[{"firstgid":1,"source":"t.tsx"}],
+const JSON: &str = r#"{"width":2,"height":1,"tilewidth":8,"tileheight":8,
+"tilesets":[{"firstgid":1,"source":"t.tsx"}],
 "layers":[{"width":2,"height":1,"data":[1,1]},{"type":"objectgroup","name":"walls","objects":[{"width":3,"height":2,
 "ellipse":true},{"rotation":9,"polygon":[{"x":1,"y":2},{"x":2,"y":7},{"x":0,"y":3}]},{"gid":2,"x":0,"y":8}]}]}"#;
 

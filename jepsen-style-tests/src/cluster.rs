@@ -15,6 +15,7 @@ use marchland_admin::client::{AdminCluster, AdminEndpoint, Worlds};
 use marchland_admin::verify::{VerifyReport, verify};
 use marchland_proto::cluster::{GroupStatus, InspectReply, StatusReply};
 use marchland_proto::net::TokioTransport;
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{CutNumber, GroupId, RegionId, WorldId};
 use serde::Deserialize;
 use tokio::process::{Child, Command};
@@ -331,7 +332,7 @@ impl Cluster {
         let numbers = if self.by_hand.is_empty() { self.numbers()? } else { self.by_hand.keys().copied().collect() };
         for _ in 0..600 {
             for number in &numbers {
-                if self.replica(*number, group).await.is_ok_and(|replica| replica.role == "leader") {
+                if self.replica(*number, group).await.is_ok_and(|replica| replica.has_role(ReplicaRole::Leader)) {
                     return Ok(*number);
                 }
             }

@@ -1,8 +1,8 @@
 //! Reads maps that designers draw in [Tiled](https://www.mapeditor.org). `docs/maps.md` describes what is read.
 //!
 //! [`Reader::load`] reads a map and the files that it names, in any of Tiled's formats, and reports all of its errors
-//! at once. Whatever a file declares, reading it takes bounded time and memory, and never panics. The same map gives the
-//! same bits on every machine. A map is read before a world starts: rules get the result, and never see a file.
+//! at once. Whatever a file declares, reading it takes bounded time and memory, and never panics. The same map gives
+//! the same bits on every machine. A map is read before a world starts: rules get the result, and never see a file.
 //!
 //! XML, JSON, compression and text encodings are left to libraries. The crate `tiled` is not used, because it trusts
 //! declared sizes, stops at the first error without its position, and refuses XML tiles and older tilesets.

@@ -143,9 +143,9 @@ pub enum Warning {
     #[error("every drawn tile is a wall, so the empty cells were taken as the floor")]
     EmptyIsFloor,
     #[error(
-        "version 1 of the map reader was used, which ignores some of this map's markings; version 2 finds {solid} solid \
-         tiles, from {sources}. To switch, run `up --upgrade`, or set `world.map_reader = 2` and upgrade the world, or \
-         use `Reader::LATEST` in the game's code"
+        "version 1 of the map reader was used, which ignores some of this map's markings; version 2 finds {solid} \
+         solid tiles, from {sources}. To switch, run `up --upgrade`, or set `world.map_reader = 2` and upgrade the \
+         world, or use `Reader::LATEST` in the game's code"
     )]
     OlderReader { solid: u64, sources: String },
 }

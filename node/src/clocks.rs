@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 use tonic::{Request, Response, Status};
 
 use self::agreement::{Agreement, Heard};
-use super::members::Members;
+use crate::members::Members;
 
 /// How often the others are asked.
 const EVERY: Duration = Duration::from_secs(2);
@@ -70,8 +70,8 @@ impl<C: Clock> NodeClock<C> {
         self.agreement.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// By how many milliseconds this node's own clock is ahead of those of the others; negative when it is behind, `None` until a majority
-    /// of them was heard.
+    /// By how many milliseconds this node's own clock is ahead of those of the others; negative when it is behind,
+    /// `None` until a majority of them was heard.
     #[must_use]
     pub fn offset_ms(&self) -> Option<i64> {
         self.agreement().offset_ms()

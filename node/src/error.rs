@@ -9,6 +9,8 @@ use marchland_storage::folder::FolderError;
 use marchland_storage::keyed::KeyedError;
 use marchland_storage::log::OpenError as LogOpenError;
 
+pub use crate::config::keys::SettingsError;
+
 /// Why a node cannot start or go on.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
@@ -63,7 +65,13 @@ pub enum NodeError {
     /// The edge cannot start.
     #[error(transparent)]
     Edge(#[from] marchland_edge::EdgeError),
-    /// The configuration names something that does not fit.
+    /// The configuration, or a file that it names, cannot be used.
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+    /// The game refuses the world that is configured. The text is the game's own.
     #[error("{0}")]
-    Settings(String),
+    Game(String),
+    /// The node had failed before it was stopped; see [`crate::Node::fatal`].
+    #[error("{0}")]
+    Failed(String),
 }

@@ -6,61 +6,78 @@
 //!         → groups persisted → raft → cluster port → log → data folder
 //! ```
 //!
-//! [`Node`] is generic over its [`seams::Seams`]; what production adds (threads, HTTP, signals) is in `process.rs` and
-//! `pages.rs`.
+//! [`Node`] is generic over its [`seams::Seams`]. What production adds (threads, HTTP, files) is in `process/`.
+//!
+//! Each module below uses only the modules above it. A test checks that.
+
+pub mod config;
+
+pub mod seams;
+
+mod error;
+
+mod settings;
+
+mod members;
+
+mod clocks;
+
+mod game;
+
+mod metrics;
+
+mod storage;
+
+mod leadership;
+
+mod operations;
+
+mod host;
 
 mod admin;
-mod assembly;
-mod backup;
-mod certificates;
-mod check;
-mod clocks;
-pub mod config;
-mod cuts;
-mod error;
-mod facts;
-mod founding;
-mod front;
-mod groups;
-mod handover;
-mod host;
-mod idle_groups;
-mod incarnation;
-mod keeper;
-mod last_backup;
-mod logs;
-pub mod map_report;
-mod members;
-mod metrics;
-mod neighbours;
-pub mod note;
-pub mod open_files;
-mod operations;
-mod order;
-mod pages;
-pub mod play;
-mod process;
-mod pumps;
-mod regions;
-mod renewal;
+
 pub mod revival;
-mod rules;
-mod rules_log;
-mod scrubber;
-pub mod seams;
-pub mod served;
-mod settings;
-pub mod signals;
-mod site_keys;
-mod sleepers;
-mod spread;
-mod start;
-mod walls;
+
+mod lifecycle;
+
+mod process;
 
 pub use admin::{Metrics, NodeAdmin, Pages};
-pub use assembly::Node;
 pub use clocks::NodeClock;
-pub use error::NodeError;
-pub use handover::HandedOver;
-pub use process::{NodeArgs, ServeAny, keep_files_private, main, main_any};
+pub use error::{NodeError, SettingsError};
+pub use game::{play, served};
+pub use leadership::handover::HandedOver;
+pub use lifecycle::{Node, signals};
+pub use process::{NodeArgs, ServeAny, keep_files_private, main, main_any, map_report, note, open_files};
 pub use settings::{Member, NodeSettings};
+
+#[cfg(test)]
+mod tests {
+    use std::path::{Path, PathBuf};
+
+    fn files(path: &Path) -> Vec<PathBuf> {
+        let Ok(folder) = path.read_dir() else { return vec![path.to_owned()] };
+        folder.flat_map(|entry| files(&entry.unwrap().path())).collect()
+    }
+
+    #[test]
+    fn a_module_uses_only_those_above_it() {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+        let declared = include_str!("lib.rs").lines().filter_map(|line| line.strip_suffix(';')?.split_once("mod "));
+        let modules: Vec<_> = declared.map(|(_, name)| name).filter(|name| !name.contains(' ')).collect();
+        assert!(modules.len() > 10, "{modules:?}");
+        for file in files(&source) {
+            let inside = file.strip_prefix(&source).unwrap().with_extension("");
+            let Some(own) = modules.iter().position(|module| inside.starts_with(module)) else { continue };
+            let is_root = inside.ends_with("mod") || inside.components().count() == 1;
+            let text = std::fs::read_to_string(&file).unwrap();
+            for line in text.lines().filter(|line| !line.trim_start().starts_with("//")) {
+                for later in &modules[own + 1..] {
+                    let uses = line.contains(&format!("crate::{later}"))
+                        || is_root && line.contains(&format!("super::{later}"));
+                    assert!(!uses, "{} uses `{later}`: {line}", file.display());
+                }
+            }
+        }
+    }
+}

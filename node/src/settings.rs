@@ -17,8 +17,9 @@ use marchland_storage::log::LogOptions;
 use marchland_types::seam::Entropy;
 use marchland_types::{Incarnation, NodeId, ReplicaId, WorldId, text};
 
-use super::error::NodeError;
+use crate::config::keys::{SettingsError, read_seed};
 use crate::config::{GridConfig, KeyedEngineConfig, MemberConfig, NodeConfig};
+use crate::error::NodeError;
 use crate::seams::SystemEntropy;
 
 /// What a node is told, in the types of its parts.
@@ -108,14 +109,13 @@ pub struct Member {
 }
 
 impl NodeSettings {
-    /// From a configuration that was checked. Reads the key files that it names, those of [`NodeSettings::accounts`] aside.
+    /// From a configuration that was checked. Reads the key files that it names, those of [`NodeSettings::accounts`]
+    /// aside.
     pub fn from_config(config: &NodeConfig) -> Result<Self, NodeError> {
-        let unreadable = |path: &PathBuf, error: std::io::Error| {
-            NodeError::Settings(format!("cannot read {}: {error}", path.display()))
-        };
+        let unreadable = |path: &PathBuf, error| SettingsError::Unreadable(path.clone(), error);
         let mb = |n: u64| n.saturating_mul(1024 * 1024);
         let token_key = match &config.development {
-            Some(development) => read_seed(&development.token_key).map_err(NodeError::Settings)?.public_key(),
+            Some(development) => read_seed(&development.token_key)?.public_key(),
             // A world has a key for ever. Nobody keeps the private half of this one, so nobody can sign by it.
             None if config.accounts.is_some() => throw_away_key(),
             None => [0; 32],
@@ -123,9 +123,10 @@ impl NodeSettings {
         let admin_token = match &config.admin {
             Some(admin) => {
                 let text = text::read(&admin.token_file).map_err(|e| unreadable(&admin.token_file, e))?;
-                Some(AdminToken::new(text.trim()).ok_or_else(|| {
-                    NodeError::Settings(format!("{}: the admin token is empty", admin.token_file.display()))
-                })?)
+                Some(
+                    AdminToken::new(text.trim())
+                        .ok_or_else(|| SettingsError::EmptyAdminToken(admin.token_file.clone()))?,
+                )
             }
             None => None,
         };
@@ -133,7 +134,7 @@ impl NodeSettings {
             Some(tls) => {
                 let read = |path: &PathBuf| text::read_unmarked(path).map_err(|e| unreadable(path, e));
                 let shown = PlayersTls::from_pem(&read(&tls.certificate)?, &read(&tls.key)?);
-                Some(shown.map_err(|e| NodeError::Settings(format!("edge.tls: {e}")))?)
+                Some(shown.map_err(SettingsError::EdgeTls)?)
             }
             None => None,
         };
@@ -156,8 +157,7 @@ impl NodeSettings {
             members: config.members.iter().map(|m| (NodeId(m.node), member(m))).collect(),
             joins: config.join,
             zone: config.zone.clone(),
-            world_section: toml::to_string(&config.world)
-                .map_err(|error| NodeError::Settings(format!("world: {error}")))?,
+            world_section: toml::to_string(&config.world).map_err(SettingsError::World)?,
             realm: config.realm_hosts(),
             log: LogOptions {
                 segment_bytes: mb(config.storage.segment_mb),
@@ -201,7 +201,7 @@ impl NodeSettings {
                 connections_per_address_max: config.edge.connections_per_address_max,
                 ..EdgeLimits::default()
             },
-            proxies: config.edge.proxies().map_err(NodeError::Settings)?,
+            proxies: config.edge.proxies().map_err(SettingsError::Proxies)?,
             interest: InterestConfig {
                 radius_m: config.edge.view_radius_m,
                 visible_max: config.edge.visible_max,
@@ -236,20 +236,4 @@ fn throw_away_key() -> [u8; 32] {
     let mut seed = [0; 32];
     SystemEntropy.fill(&mut seed);
     TokenSigner::from_seed(&seed).public_key()
-}
-
-/// Reads the 32 bytes in hex that sign sign-in tokens.
-pub(crate) fn read_seed(path: &std::path::Path) -> Result<TokenSigner, String> {
-    let text = text::read(path).map_err(|e| format!("cannot read {}: {e}", path.display()))?;
-    let text = text.trim();
-    let mut seed = [0; 32];
-    let digits = (text.len() == 64 && text.is_ascii()).then_some(text);
-    let parsed = digits.and_then(|text| {
-        (0..32).try_for_each(|i| {
-            seed[i] = u8::from_str_radix(&text[2 * i..2 * i + 2], 16).ok()?;
-            Some(())
-        })
-    });
-    parsed.ok_or_else(|| format!("{} is not 32 bytes in hex", path.display()))?;
-    Ok(TokenSigner::from_seed(&seed))
 }

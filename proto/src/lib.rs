@@ -31,6 +31,7 @@ pub use generated::storage::v1 as storage;
 pub mod codes;
 pub mod net;
 pub mod records;
+pub mod role;
 
 /// The schema of the cluster port as a `FileDescriptorSet`, for gRPC reflection.
 pub const CLUSTER_SCHEMA: &[u8] = include_bytes!("../generated/cluster.bin");

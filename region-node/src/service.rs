@@ -94,6 +94,11 @@ impl RegionsService {
         self.shared.regions.write().unwrap_or_else(PoisonError::into_inner).insert(region.group(), region);
     }
 
+    /// Stops serving a region.
+    pub fn remove(&self, group: GroupId) {
+        self.shared.regions.write().unwrap_or_else(PoisonError::into_inner).remove(&group);
+    }
+
     /// Every region of this node.
     #[must_use]
     pub fn regions(&self) -> Vec<Arc<dyn RegionPort>> {

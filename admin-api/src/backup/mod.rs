@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures::future::{join_all, try_join_all};
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{CutPiece, GroupStatus, StatusReply};
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{CutNumber, GroupId, GroupKind, NodeId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
@@ -133,7 +134,7 @@ async fn write(cluster: &AdminCluster, shelf: &Shelf) -> Result<(Made, Manifest)
 /// Whether a node's replica of a group can take part. One that cannot is treated as if its node were down.
 fn has_state(node: &StatusReply, group: GroupId) -> bool {
     // A diverged replica stays, so that the verdict reports it.
-    let applies = |own: &GroupStatus| own.diverged || (own.fault.is_empty() && own.role != "rebuilding");
+    let applies = |own: &GroupStatus| own.diverged || (own.fault.is_empty() && !own.has_role(ReplicaRole::Rebuilding));
     node.groups.iter().any(|own| own.group == group.0 && applies(own))
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use marchland_proto::cluster::{GroupStatus, StatusReply};
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, WorldId};
 
 use super::{Certificate, Refusal};
@@ -239,7 +240,7 @@ impl ReplicaFacts {
     }
 
     fn of(said: &GroupStatus, is_full: bool) -> Self {
-        let state = if said.role == "rebuilding" {
+        let state = if said.has_role(ReplicaRole::Rebuilding) {
             ReplicaState::Rebuilding
         } else if !said.fault.is_empty() {
             ReplicaState::Failed { reason: said.fault.clone() }
@@ -255,7 +256,7 @@ impl ReplicaFacts {
             state,
             is_diverged: said.diverged,
             leader: (said.leader != 0).then_some(ReplicaId(said.leader)),
-            leads: said.role == "leader",
+            leads: said.has_role(ReplicaRole::Leader),
             majority: seen(said.majority_ms_ago, is_full),
             tick: seen(said.tick_ms_ago, is_full),
             commit: Seen::Unknown,

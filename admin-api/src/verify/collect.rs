@@ -16,6 +16,7 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::InspectCode;
 use marchland_proto::codes::Code;
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{CutNumber, GroupId, GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
 
@@ -162,7 +163,9 @@ pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyE
             let group = GroupId(replica.group);
             let owned = match group.kind() {
                 Some(GroupKind::Region) => replica.owner,
-                Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault) => replica.role == "leader",
+                Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault) => {
+                    replica.has_role(ReplicaRole::Leader)
+                }
                 Some(GroupKind::Service | GroupKind::Bench) | None => continue,
             };
             seen.insert(group);

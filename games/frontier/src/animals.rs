@@ -1,13 +1,16 @@
-//! Animals: deer that graze around their homes, and now and then go a few steps. A region's parameters say how many it begins with.
+//! Animals: deer that graze around their homes, and now and then go a few steps. A region's parameters say how many it
+//! begins with.
 //!
 //! An animal is always where one can stand, and within [`LEASH_M`] of its home. It never walks over a border, though a
 //! border may move past it. It is no reason for a region to be awake: it goes on where it was when the region wakes.
 //!
-//! There may be thousands of them in a region, so one that grazes costs next to nothing, and one that walks a single write. What each
-//! does next is decided when the last is over, every ten seconds or so; until then its velocity is constant.
+//! There may be thousands of them in a region, so one that grazes costs next to nothing, and one that walks a single
+//! write. What each does next is decided when the last is over, every ten seconds or so; until then its velocity is
+//! constant.
 //!
-//! They live in a time of their own, [`Herd::time_ms`]: it passes with region time, but at most [`TICK_MAX_MS`] in one tick. So they
-//! are as fast in a region that ticks four times a second, and do not all have something to decide after it slept.
+//! They live in a time of their own, [`Herd::time_ms`]: it passes with region time, but at most [`TICK_MAX_MS`] in one
+//! tick. So they are as fast in a region that ticks four times a second, and do not all have something to decide after
+//! it slept.
 
 use marchland_region_core::{Body, Context, EntityId, Ground, Spawn, World};
 use prost::Message;
@@ -20,8 +23,8 @@ use crate::{Frontier, FrontierGround, PLACES_TRIED, ground, kind, stream, villag
 pub const LEASH_M: f32 = 12.0;
 /// How fast an animal walks, in metres a second.
 pub const WALK_M_S: f32 = 1.25;
-/// An animal turns back so much before the end of its leash, in metres: where it comes to stand is rounded, by 4 mm at 100 km from the
-/// origin.
+/// An animal turns back so much before the end of its leash, in metres: where it comes to stand is rounded, by 4 mm at
+/// 100 km from the origin.
 const MARGIN_M: f32 = 0.05;
 /// So far it stays from the edge of its region's ground, in metres.
 const EDGE_M: f32 = 1.0;
@@ -138,7 +141,8 @@ pub(crate) fn move_all(ctx: &mut Context<'_, Frontier>) {
     }
 }
 
-/// Turns an animal to where it goes next: its velocity, and for how many milliseconds. `None` when every way is blocked.
+/// Turns an animal to where it goes next: its velocity, and for how many milliseconds. `None` when every way is
+/// blocked.
 fn begin_walk(
     ctx: &mut Context<'_, Frontier>,
     entity: EntityId,

@@ -1,7 +1,7 @@
 //! The ground of a world: a map or open land, as its parameters say; and how many animals graze on it.
 //!
-//! A world of many regions has the map once for each, side by side; the copies share its tiles. What a region has of the ground is
-//! its own rectangle, which is given with every question.
+//! A world of many regions has the map once for each, side by side; the copies share its tiles. What a region has of
+//! the ground is its own rectangle, which is given with every question.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The demo world: walk over a map from Tiled, gather ore, carry it, lay it down, talk; animals graze, where the world has any.
+//! The demo world: walk over a map from Tiled, gather ore, carry it, lay it down, talk; animals graze, where the world
+//! has any.
 //!
 //! It is also the template for a game of your own. What to look at, in this order:
 //!
@@ -13,8 +14,9 @@
 //! - `tests/all/restore_midway.rs`: the test that every game must pass;
 //! - `tests/simulated/`: the game on a failing cluster, with what must always hold of it.
 //!
-//! Rules are functions of the state. They must not look at a clock, draw random numbers of their own, read files or iterate
-//! over a `HashMap`: three replicas run them and must agree to the bit. `clippy.toml` forbids the usual ways out.
+//! Rules are functions of the state. They must not look at a clock, draw random numbers of their own, read files or
+//! iterate over a `HashMap`: three replicas run them and must agree to the bit. `clippy.toml` forbids the usual ways
+//! out.
 
 mod actions;
 mod animals;

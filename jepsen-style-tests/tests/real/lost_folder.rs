@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, DIRECTORY, REGION};
+use marchland_proto::role::ReplicaRole;
 use marchland_types::{Incarnation, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
 
@@ -106,7 +107,7 @@ async fn begun_by(cluster: &Cluster, node: u32) -> anyhow::Result<u32> {
                 for member in (1..=3).filter(|member| *member != node) {
                     let Ok(replica) = cluster.replica(member, group).await else { continue };
                     let begun = replica.learners.contains(&again(node)) || replica.voters.contains(&again(node));
-                    if replica.role == "leader" && begun {
+                    if replica.has_role(ReplicaRole::Leader) && begun {
                         leaders.set(member);
                         return Ok(true);
                     }

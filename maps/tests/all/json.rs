@@ -7,7 +7,8 @@ use marchland_maps::Reader;
 use crate::writer::{Saved, load_by, rows, text_by};
 
 const XML: &str = r#"<map width="4" height="2" tilewidth="16" tileheight="16">
- <properties><property name="tile_m" value="1.5"/><property name="note" value="a &lt;b&gt; &amp; &quot;ü&quot;&#10;"/></properties>
+ <properties><property name="tile_m" value="1.5"/>
+  <property name="note" value="a &lt;b&gt; &amp; &quot;ü&quot;&#10;"/></properties>
  <tileset firstgid="1" tilewidth="16" tileheight="16" tilecount="3"><image/>
   <tile id="1" type="rock"><properties><property name="collides" value="true"/></properties></tile>
   <tile id="2"><objectgroup><object width="4" height="4"><ellipse/></object></objectgroup></tile></tileset>
@@ -35,8 +36,10 @@ fn json() -> String {
         "tilesets": [{{"firstgid": 1, {TILESET}}}],
         "layers": [
             {{"type": "tilelayer", "width": 4, "height": 2, {TILES}}},
-            {{"type": "group", "name": "walls", "offsetx": 16, "layers": [{{"type": "objectgroup", "name": "a", "objects": [
-                {{"id": 4, "x": 16, "y": 0, "type": "", "polygon": [{{"x": 0, "y": 0}}, {{"x": 18, "y": 0}}, {{"x": 0, "y": 18}}]}}
+            {{"type": "group", "name": "walls", "offsetx": 16, "layers": [
+                {{"type": "objectgroup", "name": "a", "objects": [
+                {{"id": 4, "x": 16, "y": 0, "type": "",
+                "polygon": [{{"x": 0, "y": 0}}, {{"x": 18, "y": 0}}, {{"x": 0, "y": 18}}]}}
             ]}}]}},
             {{"type": "objectgroup", "name": "spawn", "objects": [{{"id": 5, "x": 8, "y": 8, {GATE}}}]}}]}}"#
     )

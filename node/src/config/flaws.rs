@@ -9,8 +9,7 @@ use marchland_proto::net::{ClusterSecurity, flaws_for_players, flaws_of_node};
 use marchland_types::text;
 
 use super::NodeConfig;
-use crate::settings::read_seed;
-use crate::site_keys;
+use super::keys::{read_seed, read_site_keys};
 
 /// Every flaw, with its file and remedy. Certificates are judged as of `now`, the time since 1970.
 #[must_use]
@@ -42,7 +41,7 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
         }
     }
     if let Some(keys) = config.accounts.as_ref().and_then(|accounts| accounts.keys_file.as_ref()) {
-        found.extend(site_keys::read(keys).err().map(|error| format!("{error:#} (accounts.keys_file)")));
+        found.extend(read_site_keys(keys).err().map(|error| format!("{error:#} (accounts.keys_file)")));
     }
     if let Some(development) = &config.development {
         found.extend(read_seed(&development.token_key).err().map(|reason| format!("{reason} (development.token_key)")));

@@ -8,6 +8,7 @@ mod accounts;
 mod addresses;
 mod flaws;
 mod grid;
+pub(crate) mod keys;
 mod paths;
 mod realm;
 mod world;

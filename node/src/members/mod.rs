@@ -9,6 +9,7 @@
 mod admission;
 pub(crate) mod gate;
 mod greeting;
+pub(crate) mod incarnation;
 mod refusals;
 mod runs;
 pub(crate) mod stored;
@@ -26,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use self::refusals::Refusals;
-use super::settings::NodeSettings;
+use crate::settings::NodeSettings;
 
 /// The world's nodes as this one knows them. Cheap to clone; clones share.
 #[derive(Clone)]

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::steps::Next;
 use super::{Operations, Unanswered};
-use crate::handover::move_owner;
+use crate::leadership::handover::move_owner;
 use crate::seams::Seams;
 
 const STEP_EVERY: Duration = Duration::from_millis(50);

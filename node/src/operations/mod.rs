@@ -17,10 +17,9 @@ use marchland_admin::operations::PAGE_MAX;
 use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
-use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::{CallAnswer, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall};
 use marchland_proto::codes::Code;
-use marchland_proto::net::{ClusterClient, Role as PeerRole, peer_of};
+use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{Operation, OperationOrder};
@@ -28,15 +27,12 @@ use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
-use marchland_router_core::operation::{ORDERS_VERSION, Objection, check_size, preview, version_of};
-use marchland_types::seam::Clock;
-use marchland_types::{NodeId, Tick, WorldId, point};
-use tonic::{Request, Response, Status};
+use marchland_router_core::operation::{Objection, check_size, preview, version_of};
+use marchland_types::{NodeId, Tick, point};
 
 use self::steps::Next;
-use super::admin::NodeAdmin;
-use super::clocks::NodeClock;
-use super::members::Members;
+use crate::clocks::NodeClock;
+use crate::members::Members;
 use crate::seams::Seams;
 
 /// How long another node may take to answer.
@@ -265,27 +261,5 @@ impl<S: Seams> Operations<S> {
             found.push(operation);
         }
         Ok(found)
-    }
-}
-
-/// Takes what other nodes of the world pass on. They have checked the operator.
-pub(super) struct FromPeers<C>(Arc<NodeAdmin<C>>, WorldId);
-
-pub(super) fn server<C: Clock>(admin: Arc<NodeAdmin<C>>, world: WorldId) -> OperationsServer<FromPeers<C>> {
-    OperationsServer::new(FromPeers(admin, world))
-}
-
-#[tonic::async_trait]
-impl<C: Clock> operations_server::Operations for FromPeers<C> {
-    async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
-        let (Self(admin, world), peer) = (self, peer_of(&request)?);
-        if !peer.may(PeerRole::Shard, *world) {
-            return Err(Status::permission_denied(format!("{peer} is not a shard of world {world}")));
-        }
-        let reply = match admin.groups.get() {
-            Some(groups) => groups.operations.answer_here(request.into_inner()).await,
-            None => without_replicas(),
-        };
-        Ok(Response::new(OperateReply { version: ORDERS_VERSION, ..reply }))
     }
 }

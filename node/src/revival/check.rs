@@ -14,9 +14,9 @@ use marchland_types::{GroupId, GroupKind, WorldId};
 use prost::Message;
 
 use crate::config::WorldConfig;
-use crate::incarnation::is_of_another_map;
+use crate::game::served::AnyServed;
+use crate::members::incarnation::is_of_another_map;
 use crate::seams::Production;
-use crate::served::AnyServed;
 
 /// What the backup's directory says of its world.
 #[derive(Default)]

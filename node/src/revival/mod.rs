@@ -37,7 +37,7 @@ use crate::config::NodeConfig;
 use crate::members::{Members, stored};
 use crate::seams::{Production, Seams};
 use crate::settings::NodeSettings;
-use crate::start::Storage;
+use crate::storage::Storage;
 
 /// Lies in a data folder until its restore is done.
 pub(crate) const UNFINISHED: &str = "restoring";
@@ -152,7 +152,8 @@ impl<S: Seams> Stopped<S> {
 /// The future of [`restore`] or [`recover`], boxed.
 pub type Reviving<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
 
-/// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing changes.
+/// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing
+/// changes.
 pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
     let (stopped, own) = Stopped::open_member(Production::start()?, NodeSettings::from_config(config)?).await?;
     let members = &stopped.members;
@@ -181,7 +182,7 @@ pub async fn fork<S: Seams>(seams: S, settings: NodeSettings) -> anyhow::Result<
     stopped.members = Members::new(&stopped.settings);
     stopped.revive(own, floor, NodeState::Active).await?;
     // The original's backups are not the copy's.
-    let (disk, last_backup) = (stopped.seams.disk(), stopped.settings.data.join(crate::last_backup::FILE));
+    let (disk, last_backup) = (stopped.seams.disk(), stopped.settings.data.join(crate::storage::last_backup::FILE));
     if disk.exists(&last_backup)? {
         disk.remove(&last_backup)?;
     }

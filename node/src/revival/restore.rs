@@ -17,8 +17,8 @@ use super::check::{check, same_hash, whole};
 use super::{FolderBefore, Stopped, UNFINISHED};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
+use crate::game::served::AnyServed;
 use crate::seams::{Production, Seams};
-use crate::served::AnyServed;
 use crate::settings::NodeSettings;
 
 /// Restores a backup into a node's data folder. The world gets the name and the members of this configuration.

@@ -8,6 +8,7 @@ use futures::future::join_all;
 use marchland_admin::client::AdminNode;
 use marchland_admin::upgrade::{UpgradeError, upgrade};
 use marchland_proto::cluster::GroupStatus;
+use marchland_proto::role::ReplicaRole;
 use marchland_types::NodeId;
 use tokio::time::sleep;
 
@@ -68,7 +69,7 @@ async fn until_led(cluster: &Cluster) {
 }
 
 fn is_led(replicas: &[&GroupStatus]) -> bool {
-    let Some(leader) = replicas.iter().find(|replica| replica.role == "leader") else { return false };
+    let Some(leader) = replicas.iter().find(|replica| replica.has_role(ReplicaRole::Leader)) else { return false };
     let mut voters = replicas.iter().filter(|replica| leader.voters.contains(&replica.replica));
     !leader.awaits_rules || voters.all(|voter| voter.committed_index == leader.last_index)
 }

@@ -2,7 +2,7 @@
 //!
 //! Only the leader carries out orders; others name it. A node may speak for the worlds of its certificate alone.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
 use marchland_proto::cluster::realm_server::{Realm, RealmServer};
@@ -136,7 +136,9 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Audited for RealmService<G, K, C> {
 
 /// The realm's replica of a node, once it is open. A node that has none answers as a member that does not lead and does not know
 /// who does: the caller asks another one. Cheap to clone; clones share.
-pub struct RealmSlot<G, K, C>(Arc<OnceLock<Arc<RealmService<G, K, C>>>>);
+pub struct RealmSlot<G, K, C>(Arc<Slot<G, K, C>>);
+
+type Slot<G, K, C> = RwLock<Option<Arc<RealmService<G, K, C>>>>;
 
 impl<G, K, C> Clone for RealmSlot<G, K, C> {
     fn clone(&self) -> Self {
@@ -151,9 +153,18 @@ impl<G, K, C> Default for RealmSlot<G, K, C> {
 }
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmSlot<G, K, C> {
-    /// Serves the realm from here on. The first one stays.
+    /// Serves the realm from here on.
     pub fn set(&self, service: Arc<RealmService<G, K, C>>) {
-        let _ = self.0.set(service);
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Some(service);
+    }
+
+    /// Stops serving the realm.
+    pub fn clear(&self) {
+        self.0.write().unwrap_or_else(PoisonError::into_inner).take();
+    }
+
+    fn get(&self) -> Option<Arc<RealmService<G, K, C>>> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// As a server with the cluster's message limits.
@@ -170,7 +181,7 @@ const NOT_HERE: u32 = Code::NotLeader as u32;
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> Realm for RealmSlot<G, K, C> {
     async fn record_world(&self, request: Request<RecordWorldRequest>) -> Result<Response<RecordWorldReply>, Status> {
         let peer = peer_of(&request)?.clone();
-        Ok(Response::new(match self.0.get() {
+        Ok(Response::new(match self.get() {
             Some(service) => service.record_world(&peer, request.into_inner()).await,
             None => {
                 RecordWorldReply { code: NOT_HERE, leader: 0, reason: "this node has no replica of the realm".into() }
@@ -180,7 +191,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Realm for RealmSlot<G, K, C> {
 
     async fn register_node(&self, request: Request<RegisterNodeRequest>) -> Result<Response<RegisterReply>, Status> {
         let peer = peer_of(&request)?.clone();
-        Ok(Response::new(match self.0.get() {
+        Ok(Response::new(match self.get() {
             Some(service) => service.register_node(&peer, request.into_inner()).await,
             None => {
                 let reason = "no replica of the realm is here".into();

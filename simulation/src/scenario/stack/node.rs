@@ -227,7 +227,7 @@ async fn start<S: Studio>(
     let (seams, security) = (SimSeams::new(boot), security(settings.node, roles));
     let admin = Arc::new(NodeAdmin::new(&settings, seams.clock()));
     tokio::task::spawn_local(tell_health(settings.node, admin.clone(), boot.hardware.sockets.clone(), stage.clone()));
-    let served = Watched::serve::<S>().map_err(|error| NodeError::Settings(error.to_string()))?;
+    let served = Watched::serve::<S>().map_err(|error| NodeError::Game(error.to_string()))?;
     let node = Node::start_as(admin, seams, settings, served.into(), security).await?;
     machine::has_started();
     Ok(node)

@@ -1,0 +1,94 @@
+//! Collects this node's facts for the health checks.
+
+use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
+use marchland_raft::{Group, Role, Standing};
+use marchland_types::seam::Clock;
+use marchland_types::{GroupId, LogIndex};
+
+use super::{Groups, NodeAdmin};
+use crate::host::Hosted;
+
+impl<C: Clock> NodeAdmin<C> {
+    /// Everything that is known now.
+    pub(crate) fn facts(&self) -> NodeFacts {
+        let host = self.host.facts();
+        // Its replicas are in no group, and say nothing of the world.
+        let is_outside = self.members.is_outside();
+        let groups = self.groups.get().filter(|_| !is_outside);
+        let is_short = groups.is_some_and(|groups| groups.raft.groups().first().is_some_and(Group::is_short_of_room));
+        let disk = |free_bytes| DiskFacts { free_bytes, reserve_bytes: self.reserve_bytes, is_short };
+        NodeFacts {
+            node: self.node,
+            is_outside,
+            waits_for: self.waits_for(),
+            groups: groups.map_or_else(Vec::new, |groups| self.all_replica_facts(groups)),
+            is_registered: groups
+                .map(|groups| self.members.registry.standing(groups.raft.replica()) == Standing::Issued),
+            edge: self.edge.get().map(|edge| {
+                let now = self.clock.monotonic();
+                let reach = edge.reach();
+                EdgeFacts {
+                    clients: edge.stats().clients as u32,
+                    unserved: reach.unserved_since.map(|since| now.saturating_sub(since)),
+                    reached: match (reach.asks, reach.answered_at) {
+                        (false, _) => Seen::Unknown,
+                        (true, None) => Seen::Never,
+                        (true, Some(at)) => Seen::Ago(now.saturating_sub(at)),
+                    },
+                }
+            }),
+            clock_ahead_ms: self.clock.offset_ms(),
+            peers: self.clock.peers(),
+            certificates: self.certificates(),
+            lacks_site_keys: self.site_keys.as_ref().and_then(|keys| keys.lack()),
+            disk: host.free_bytes.map(disk),
+            descriptors: host.descriptors,
+            rot_found: self.rot_found.count(),
+            backup_age: self.last_backup.age(self.clock.wall_ms()),
+            wall_ms: Some(self.clock.wall_ms()),
+            says_not_ready: None,
+            lineage: self.members.lineage(),
+            refusals: self.members.refusals.all(),
+        }
+    }
+
+    /// The facts of every hosted replica, including those that are being rebuilt.
+    fn all_replica_facts(&self, groups: &Groups) -> Vec<ReplicaFacts> {
+        let listed = self.replicas.all().into_iter().filter_map(|(id, hosted)| {
+            let replica = self.replica_facts(id, &*hosted, groups);
+            (!hosted.is_starting() || replica.state != ReplicaState::Runs).then_some(replica)
+        });
+        listed.collect()
+    }
+
+    fn replica_facts(&self, id: GroupId, hosted: &dyn Hosted, groups: &Groups) -> ReplicaFacts {
+        let facts = hosted.facts(ReplicaFacts::of_group(id), self.clock.monotonic());
+        // Only a replica that is being given another state is closed while its node runs.
+        let Some(group) = groups.raft.group(id) else {
+            return ReplicaFacts { state: ReplicaState::Rebuilding, ..facts };
+        };
+        let status = group.status();
+        let unheeded = group.unheeded_leader();
+        let applied = status.applied.unwrap_or(LogIndex(0));
+        ReplicaFacts {
+            state: match (status.fault, status.halted) {
+                (None, _) if group.fit().waits() => {
+                    let refused = hosted.region().and_then(|region| region.rules().borrow().refused.clone());
+                    ReplicaState::AwaitsRules { refused }
+                }
+                (Some(reason), _) => ReplicaState::Failed { reason },
+                (None, Some(halt)) => ReplicaState::Halted { index: halt.index, reason: halt.reason },
+                (None, None) => ReplicaState::Runs,
+            },
+            leader: unheeded.map(|said| said.leader).or(status.leader),
+            leads: matches!(status.role, Role::Leader(_)) && unheeded.is_none(),
+            majority: group.majority_ago().map_or(Seen::Never, Seen::Ago),
+            commit: group.commit_ago().map_or(Seen::Unknown, Seen::Ago),
+            voters: status.voters,
+            committed: status.committed.unwrap_or(LogIndex(0)),
+            applied,
+            lag: unheeded.map(|said| said.committed.0.saturating_sub(applied.0)),
+            ..facts
+        }
+    }
+}

@@ -1,0 +1,375 @@
+//! Answers operators: about the node itself, and about its groups by way of the [`Replicas`] registry.
+
+mod facts;
+pub(crate) mod peers;
+mod rules;
+mod status;
+
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
+use marchland_admin::health::{Finding, judge_node};
+use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
+use marchland_edge::Edge;
+use marchland_proto::cluster::{
+    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply, MoveOwnerReply,
+    OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply,
+    TakeCutReply,
+};
+use marchland_proto::codes::Code;
+use marchland_raft::{Group, ProposeError, RaftNode};
+use marchland_region::RegionPort;
+use marchland_region_core::skip_entry;
+use marchland_router_core::{SignInToken, TokenSigner};
+use marchland_types::seam::Clock;
+use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, WorldId};
+use tonic::Status;
+
+use crate::clocks::NodeClock;
+use crate::host::{Hosted, Replicas};
+use crate::members::Members;
+use crate::metrics::system::System;
+use crate::operations::{self, Operate};
+use crate::settings::NodeSettings;
+use crate::storage::last_backup::LastBackup;
+use crate::storage::scrubber::RotCount;
+
+/// How long a development token is valid.
+const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
+/// What a node waits for at first.
+pub(crate) const OPENS_FOLDER: &str = "its data folder to open";
+
+/// Writes metrics, given what is known of the node.
+pub type Metrics = Box<dyn Fn(&NodeFacts, MetricNames) -> String + Send + Sync>;
+
+/// What only a node that serves pages knows.
+pub struct Pages {
+    /// Every metric as text.
+    pub metrics: Metrics,
+    /// The ground for the browser client.
+    pub map_json: String,
+    /// The game, for a browser client that does not know it.
+    pub guide_json: String,
+    /// Signs tokens in development.
+    pub signer: Option<TokenSigner>,
+    /// Not only for callers on this machine.
+    pub mints_for_anyone: bool,
+    /// Other web pages that may read tokens.
+    pub origins: Vec<String>,
+    /// The world.
+    pub world: WorldId,
+    /// Its name.
+    pub world_name: String,
+    /// Where players connect.
+    pub ws: String,
+}
+
+/// What a node has once its groups are open.
+pub(crate) struct Groups {
+    pub(crate) raft: RaftNode,
+    /// The record of a new character, for those that are created by the thousand; or why there is none.
+    pub(crate) template: Result<Bytes, String>,
+}
+
+/// A node's own view of itself. It is there before the node has started, and says what that waits for.
+pub struct NodeAdmin<C> {
+    pub(crate) node: NodeId,
+    world: WorldId,
+    pub(crate) last_backup: LastBackup,
+    pub(crate) clock: NodeClock<C>,
+    pub(crate) members: Members,
+    started: Duration,
+    /// `None` when the node has started.
+    waits_for: Mutex<Option<String>>,
+    pub(crate) stands_still: AtomicBool,
+    /// Filled while the node starts. Operators see it only once `groups` is set.
+    pub(crate) replicas: Replicas,
+    groups: OnceLock<Groups>,
+    pub(crate) edge: Arc<OnceLock<Edge>>,
+    pub(crate) rot_found: RotCount,
+    pages: OnceLock<Pages>,
+    pub(crate) reserve_bytes: u64,
+    certificates: Mutex<Vec<CertificateFacts>>,
+    pub(crate) host: System,
+    tickets: Tickets,
+    pub(crate) site_keys: Option<marchland_router::SiteKeys>,
+}
+
+impl<C: Clock> NodeAdmin<C> {
+    /// Before the node has started.
+    pub fn new(settings: &NodeSettings, clock: C) -> Self {
+        let members = Members::new(settings);
+        Self {
+            node: settings.node,
+            world: settings.world,
+            last_backup: LastBackup::default(),
+            started: clock.monotonic(),
+            clock: NodeClock::new(clock, &members),
+            members,
+            waits_for: Mutex::new(Some(OPENS_FOLDER.into())),
+            reserve_bytes: settings.reserve_bytes,
+            certificates: Mutex::default(),
+            host: System::default(),
+            tickets: Tickets::default(),
+            site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
+            stands_still: AtomicBool::new(false),
+            replicas: Replicas::default(),
+            groups: OnceLock::new(),
+            edge: Arc::default(),
+            rot_found: RotCount::default(),
+            pages: OnceLock::new(),
+        }
+    }
+
+    /// The node has not started yet, and cannot before this is there; `None` when it has started.
+    pub(crate) fn waits(&self, what: Option<String>) {
+        *self.waits_for.lock().unwrap_or_else(PoisonError::into_inner) = what;
+    }
+
+    pub(crate) fn waits_for(&self) -> Option<String> {
+        self.waits_for.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The certificates that the process uses from now on.
+    pub(crate) fn set_certificates(&self, certificates: Vec<CertificateFacts>) {
+        *self.certificates.lock().unwrap_or_else(PoisonError::into_inner) = certificates;
+    }
+
+    pub(crate) fn certificates(&self) -> Vec<CertificateFacts> {
+        self.certificates.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The node's groups are open. Called once.
+    pub(crate) fn set_groups(&self, groups: Groups) {
+        let _ = self.groups.set(groups);
+    }
+
+    /// By how many milliseconds this node's own clock is ahead of the other nodes'; negative when it is behind, `None`
+    /// until a majority of them was heard.
+    #[must_use]
+    pub fn clock_offset_ms(&self) -> Option<i64> {
+        self.clock.offset_ms()
+    }
+
+    /// Where found rot is counted.
+    pub(crate) fn rot_found(&self) -> RotCount {
+        self.rot_found.clone()
+    }
+
+    /// The node's edge is bound. Called once.
+    pub(crate) fn set_edge(&self, edge: Edge) {
+        let _ = self.edge.set(edge);
+    }
+
+    /// The node serves pages. Called once.
+    pub fn set_pages(&self, pages: Pages) {
+        let _ = self.pages.set(pages);
+    }
+
+    /// A group's replica here, unless it is being rebuilt.
+    fn hosted(&self, group: GroupId) -> Option<(Group, Arc<dyn Hosted>)> {
+        Some((self.groups.get()?.raft.group(group)?, self.replicas.get(group)?))
+    }
+
+    fn region(&self, group: GroupId) -> Option<(Group, Arc<dyn RegionPort>)> {
+        self.hosted(group).and_then(|(raft, hosted)| Some((raft, hosted.region()?)))
+    }
+
+    fn operations(&self) -> Option<Arc<dyn Operate>> {
+        self.groups.get().and_then(|_| self.replicas.get(GroupId::directory(self.world))?.operations())
+    }
+
+    async fn skip(&self, group: GroupId, index: LogIndex, order: Vec<u8>) -> SkipEntryReply {
+        let refuse = |code: Code, leader: u64, reason: String| SkipEntryReply {
+            code: code as u32,
+            leader,
+            reason,
+            ..SkipEntryReply::default()
+        };
+        let Some((raft, region)) = self.region(group) else {
+            return refuse(Code::NotLeader, 0, format!("this node has no replica of {group}"));
+        };
+        match raft.skip(index, Bytes::from(order)).await {
+            Ok(done) => SkipEntryReply {
+                order_index: done.position.index.0,
+                tick: region.facts().tick.0,
+                ..SkipEntryReply::default()
+            },
+            Err(ProposeError::NotLeader { leader, .. }) => {
+                refuse(Code::NotLeader, leader.map_or(0, |l| l.0), format!("node {} does not lead {group}", self.node))
+            }
+            Err(ProposeError::Refused { reason, .. }) => refuse(Code::Refused, 0, reason),
+            Err(error @ (ProposeError::Unknown { .. } | ProposeError::Fault { .. })) => {
+                refuse(Code::Unavailable, 0, error.to_string())
+            }
+        }
+    }
+
+    async fn cut(&self, group: GroupId, number: CutNumber) -> TakeCutReply {
+        let refuse = |code: Code, reason| TakeCutReply { code: code as u32, reason, ..TakeCutReply::default() };
+        if self.groups.get().is_some()
+            && let Some(limit) = self.replicas.cut_limit_below(number).await
+        {
+            let reason = format!("cut {number} is too far ahead: node {} accepts up to {limit}", self.node);
+            return TakeCutReply { number: limit.0, ..refuse(Code::TooLarge, reason) };
+        }
+        match self.hosted(group) {
+            Some((_, hosted)) => hosted.audited().take_cut(number).await,
+            None => refuse(Code::NotLeader, format!("this node has no replica of {group}")),
+        }
+    }
+}
+
+impl<C: Clock> AdminBackend for NodeAdmin<C> {
+    fn world(&self) -> WorldId {
+        self.world
+    }
+
+    fn status(&self) -> Answer<'_, StatusReply> {
+        Box::pin(async move { self.status_reply() })
+    }
+
+    fn take_cut(&self, group: GroupId, number: CutNumber) -> Answer<'_, TakeCutReply> {
+        Box::pin(self.cut(group, number))
+    }
+
+    fn inspect(&self, group: GroupId, cut: CutNumber) -> Answer<'_, InspectReply> {
+        Box::pin(async move {
+            match self.hosted(group) {
+                Some((_, hosted)) => hosted.audited().inspect(cut).await,
+                None => InspectReply {
+                    code: InspectCode::NoReplica.into(),
+                    reason: format!("node {} has no replica of {group}", self.node),
+                    ..InspectReply::default()
+                },
+            }
+        })
+    }
+
+    fn read_cut(&self, group: GroupId, cut: CutNumber) -> Pieces {
+        self.hosted(group).and_then(|(_, hosted)| hosted.read_cut(cut)).unwrap_or_else(|| {
+            let status = Status::not_found(format!("node {} has no replica of {group}", self.node));
+            futures::stream::iter([Err(status)]).boxed()
+        })
+    }
+
+    fn note_backup(&self, taken_ms: u64) -> u64 {
+        // A time in the future would hide every later backup.
+        self.last_backup.note(taken_ms.min(self.clock.wall_ms()))
+    }
+
+    fn skip_entry(&self, group: GroupId, index: LogIndex, reason: &str, actor: &str) -> Answer<'_, SkipEntryReply> {
+        Box::pin(self.skip(group, index, skip_entry(index, reason, actor)))
+    }
+
+    fn move_owner(&self, group: GroupId, node: Option<NodeId>) -> Answer<'_, MoveOwnerReply> {
+        Box::pin(async move {
+            let found = self.groups.get().and_then(|groups| groups.raft.group(group));
+            match found {
+                Some(raft) => crate::leadership::handover::move_owner(&raft, node).await,
+                None => MoveOwnerReply {
+                    code: Code::Refused as u32,
+                    reason: format!("node {} has no replica of {group}", self.node),
+                    leader: 0,
+                },
+            }
+        })
+    }
+
+    fn seed(&self, request: SeedCharactersRequest) -> Answer<'_, SeedCharactersReply> {
+        Box::pin(async move {
+            let refuse = |code: Code, reason: String| SeedCharactersReply {
+                code: code as u32,
+                reason,
+                ..SeedCharactersReply::default()
+            };
+            let group = GroupId(request.group);
+            let (Some(groups), Some((_, hosted))) = (self.groups.get(), self.hosted(group)) else {
+                return refuse(Code::NotLeader, format!("this node has no replica of {group}"));
+            };
+            match (group.kind(), &groups.template) {
+                (Some(GroupKind::Vault), Err(reason)) => refuse(Code::Refused, reason.clone()),
+                (_, template) => hosted.audited().seed(request, template.clone().unwrap_or_default()).await,
+            }
+        })
+    }
+
+    fn change_map(&self, request: ChangeMapRequest) -> Answer<'_, ChangeMapReply> {
+        Box::pin(async move {
+            let refuse =
+                |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
+            let group = GroupId(request.group);
+            if group.kind() != Some(GroupKind::Directory) {
+                return refuse(Code::Refused, format!("{group} is not a directory and has no map"));
+            }
+            match self.hosted(group) {
+                Some((_, hosted)) => hosted.change_map(request).await,
+                None => refuse(Code::NotLeader, format!("this node has no replica of {group}")),
+            }
+        })
+    }
+
+    fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply> {
+        Box::pin(self.rules(request))
+    }
+
+    fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        match self.operations() {
+            Some(operations) => Box::pin(async move { operations.answer(request).await }),
+            None => Box::pin(std::future::ready(operations::without_replicas())),
+        }
+    }
+
+    fn tickets(&self) -> &Tickets {
+        &self.tickets
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        judge_node(&self.facts())
+    }
+
+    fn metrics_text(&self, names: MetricNames) -> String {
+        self.pages.get().map_or_else(String::new, |p| (p.metrics)(&self.facts(), names))
+    }
+
+    fn map_json(&self) -> String {
+        self.pages.get().map_or_else(|| "{}".to_owned(), |p| p.map_json.clone())
+    }
+
+    fn guide_json(&self) -> String {
+        self.pages.get().map_or_else(|| "null".to_owned(), |p| p.guide_json.clone())
+    }
+
+    fn mint_token(&self, account: &str) -> Option<MintedToken> {
+        let pages = self.pages.get()?;
+        let token = SignInToken {
+            account: account.to_owned(),
+            world: pages.world,
+            expires_ms: self.clock.wall_ms() + TOKEN_VALID_MS,
+        };
+        let token = pages.signer.as_ref()?.mint(&token).ok()?;
+        Some(MintedToken {
+            token,
+            world: pages.world_name.clone(),
+            ws: pages.ws.clone(),
+            edges: self.members.for_edge().edges,
+        })
+    }
+
+    fn mints_for_anyone(&self) -> bool {
+        self.pages.get().is_some_and(|pages| pages.mints_for_anyone)
+    }
+
+    fn origins(&self) -> Vec<String> {
+        self.pages.get().map_or_else(Vec::new, |pages| pages.origins.clone())
+    }
+
+    fn members(&self) -> Vec<MemberPages> {
+        let with_pages = self.members.cards(self.members.inside()).filter(|card| !card.http.is_empty());
+        with_pages.map(|card| MemberPages { node: card.node, http: card.http }).collect()
+    }
+}

@@ -1,0 +1,105 @@
+//! Handles an operator's order to upgrade a region's rules. A node with the new rules tries them first, then the
+//! region's owner waits for them.
+
+use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest};
+use marchland_proto::codes::Code;
+use marchland_raft::{Fit, Group, ProposeError};
+use marchland_region::RulesFacts;
+use marchland_region_core::{RulesId, order_rules};
+use marchland_types::seam::Clock;
+use marchland_types::{GroupId, ReplicaId, point};
+
+use crate::admin::NodeAdmin;
+
+/// Why nobody can take a region over that no build with its own rules runs.
+const UNFINISHED: &str = "its log has entries that only the build that ran the world can apply, because the nodes were \
+    not stopped together. Start that build again, then stop it with Ctrl-C. If the region is halted, first resume it \
+    with a fix that keeps the rules version and the content, or skip its entry";
+
+fn refuse(code: Code, reason: impl ToString) -> ChangeRulesReply {
+    ChangeRulesReply { code: code as u32, reason: reason.to_string(), ..ChangeRulesReply::default() }
+}
+
+impl<C: Clock> NodeAdmin<C> {
+    /// Those of this node's build; `None` where it has no region.
+    pub(crate) fn build_rules(&self) -> Option<RulesId> {
+        let region =
+            self.groups.get().and_then(|_| self.replicas.all().into_iter().find_map(|(_, hosted)| hosted.region()))?;
+        Some(region.rules().borrow().build)
+    }
+
+    pub(crate) async fn rules(&self, request: ChangeRulesRequest) -> ChangeRulesReply {
+        let group = GroupId(request.group);
+        let Some(wanted) = request.rules.map(|rules| RulesId::from((rules.rules_version, rules.content_hash))) else {
+            return refuse(Code::Malformed, "the request specifies no rules");
+        };
+        let Some((raft, region)) = self.region(group) else {
+            return refuse(Code::Refused, format!("node {} has no replica of {group}", self.node));
+        };
+        let rules = region.rules().borrow().clone();
+        if !request.only_tries {
+            return order(&raft, &rules, wanted).await;
+        }
+        if rules.build != wanted {
+            return refuse(Code::Refused, format!("node {} has {}, not {wanted}", self.node, rules.build));
+        }
+        let status = raft.status();
+        let mut peers = status.voters;
+        peers.sort_by_key(|peer| Some(*peer) != status.leader);
+        let Some(groups) = self.groups.get() else { return refuse(Code::Unavailable, "the node has not started yet") };
+        let state = match groups.raft.state_of_peer(group, &peers).await {
+            Ok(state) => Some(state),
+            // Nobody runs the region: it is as it was left.
+            Err(_) if region.rules().borrow().complete => None,
+            Err(_) if rules.waits && raft.fits().iter().all(|(_, fit)| fit.waits()) => {
+                return refuse(Code::Refused, UNFINISHED);
+            }
+            Err(error) => return refuse(Code::Unavailable, error),
+        };
+        point!("rules.before_try");
+        match region.clone().try_rules(state).await {
+            Ok(()) => ChangeRulesReply::default(),
+            Err(reason) => refuse(Code::Refused, reason),
+        }
+    }
+}
+
+/// Has a region that is led here wait for rules that another replica has.
+async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRulesReply {
+    let not_leader = |leader: Option<ReplicaId>| ChangeRulesReply {
+        leader: leader.map_or(0, |leader| leader.0),
+        ..refuse(Code::NotLeader, "another node leads the region")
+    };
+    let status = raft.status();
+    if !matches!(status.role, marchland_raft::Role::Leader(_)) {
+        return not_leader(status.leader);
+    }
+    if rules.state == Some(wanted) && rules.awaited.is_none() {
+        return ChangeRulesReply::default();
+    }
+    if rules.awaited.is_some() {
+        return refuse(Code::Unavailable, "the region is currently waiting for different rules");
+    }
+    if rules.waits && !rules.complete {
+        if !raft.heirs().is_empty() {
+            return refuse(
+                Code::Unavailable,
+                "its leader cannot run the region, and is about to hand it to a node that can",
+            );
+        }
+        return refuse(Code::Refused, UNFINISHED);
+    }
+    if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
+        return refuse(
+            Code::Unavailable,
+            "as far as the region's owner knows, no replica is waiting for different rules",
+        );
+    }
+    point!("rules.ordered");
+    match raft.propose(order_rules(wanted, false).into()).await {
+        Ok(_) => ChangeRulesReply::default(),
+        Err(ProposeError::NotLeader { leader, .. }) => not_leader(leader),
+        // Of its rules it has said nothing: it may take the order a moment later.
+        Err(error) => refuse(Code::Unavailable, error),
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads the key files that a configuration names.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use marchland_proto::net::SecurityError;
+use marchland_router_core::{KeySet, TokenSigner};
+use marchland_types::text;
+
+/// Why a valid configuration, or a file that it names, cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SettingsError {
+    /// A file cannot be read.
+    #[error("cannot read {0}: {1}")]
+    Unreadable(PathBuf, std::io::Error),
+    /// The file of `development.token_key` has other content.
+    #[error("{0} is not 32 bytes in hex")]
+    NotASeed(PathBuf),
+    /// The file of `admin.token_file` is empty.
+    #[error("{0}: the admin token is empty")]
+    EmptyAdminToken(PathBuf),
+    /// The certificate or key for players is unusable.
+    #[error("edge.tls: {0}")]
+    EdgeTls(SecurityError),
+    /// An entry of `edge.trusted_proxies` is malformed. The text names it.
+    #[error("{0}")]
+    Proxies(String),
+    /// The `[world]` section cannot be written into backups.
+    #[error("world: {0}")]
+    World(toml::ser::Error),
+}
+
+/// Reads the 32 bytes in hex that sign sign-in tokens.
+pub(crate) fn read_seed(path: &Path) -> Result<TokenSigner, SettingsError> {
+    let text = text::read(path).map_err(|error| SettingsError::Unreadable(path.to_owned(), error))?;
+    let text = text.trim();
+    let mut seed = [0; 32];
+    let digits = (text.len() == 64 && text.is_ascii()).then_some(text);
+    let parsed = digits.and_then(|text| {
+        (0..32).try_for_each(|i| {
+            seed[i] = u8::from_str_radix(&text[2 * i..2 * i + 2], 16).ok()?;
+            Some(())
+        })
+    });
+    parsed.ok_or_else(|| SettingsError::NotASeed(path.to_owned()))?;
+    Ok(TokenSigner::from_seed(&seed))
+}
+
+/// Reads a file with the public keys of the studio's site.
+///
+/// # Errors
+/// It is unreadable, or has no keys.
+pub(crate) fn read_site_keys(path: &Path) -> anyhow::Result<KeySet> {
+    let text = text::read_unmarked(path).with_context(|| format!("cannot read {}", path.display()))?;
+    KeySet::parse(&text).with_context(|| path.display().to_string())
+}

@@ -1,0 +1,165 @@
+//! A game as a server runs it.
+//!
+//! The server knows a game by its [`Game`] implementation and nothing else. What a new world of it is made from, an
+//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/simulate-your-game.md`
+//! shows a whole server of one's own.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use marchland_maps::TiledMap;
+use marchland_proto::client::Walls;
+use marchland_proto::storage::Genesis;
+use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
+use marchland_region_core::{DecodeError, Game, Ground, Region, character_template};
+use marchland_router_core::{RegionMap, grid};
+use marchland_types::{MapEpoch, WorldId};
+
+use crate::clocks::NodeClock;
+use crate::config::{GridConfig, WorldConfig};
+use crate::game::play;
+use crate::seams::Seams;
+
+/// Rules, and what a new world is made from.
+pub struct Served<G> {
+    /// The rules.
+    pub game: Arc<G>,
+    /// Parameters of a new world's region, in the game's own encoding. An existing world keeps its own.
+    pub parameters: Bytes,
+    /// The ground for the browser client, as JSON of the game's own; `{}` if it has none.
+    pub map_json: String,
+}
+
+impl<G: Game> Served<G> {
+    /// A game, and parameters for [`Game::ground`].
+    pub fn new(game: G, parameters: impl Into<Bytes>) -> Self {
+        Self { game: Arc::new(game), parameters: parameters.into(), map_json: "{}".to_owned() }
+    }
+
+    /// Has the page `/play` draw this map, by the classes of its tiles.
+    ///
+    /// # Errors
+    /// The map cannot be written as JSON.
+    pub fn on_map(self, map: &TiledMap) -> anyhow::Result<Self> {
+        let map_json = play::map_json(&map.ground, &map.classes, &map.class_names, GridConfig::default())?;
+        Ok(Self { map_json, ..self })
+    }
+}
+
+/// Makes the game that a node runs, given its world's section of `node.toml`. An error ends the start.
+pub type Serve<G> = fn(&WorldConfig) -> anyhow::Result<Served<G>>;
+
+/// A game whose type is forgotten, as a node with these seams runs it. What a studio's crate compiles of a node is what
+/// stands behind this trait, and `marchland replay`.
+pub trait AnyGame<S: Seams>: Send + Sync {
+    /// See [`Game::rules_version`].
+    fn rules_version(&self) -> u64;
+    /// See [`Game::content_hash`].
+    fn content_hash(&self) -> u64;
+    /// See [`Game::schema`].
+    fn schema(&self) -> Option<String> {
+        None
+    }
+    /// The ground's least and greatest coordinates (east, south), in metres. The error is the game's own.
+    ///
+    /// # Errors
+    /// What the parameters lack, for a person to read.
+    fn bounds(&self, parameters: &[u8]) -> Result<[[f32; 2]; 2], String>;
+    /// The walls that clients predict movement against; empty if the parameters are not the game's.
+    fn walls(&self, _parameters: &[u8]) -> Walls {
+        Walls::default()
+    }
+    /// See [`character_template`].
+    ///
+    /// # Errors
+    /// Why characters of this game cannot rest in vaults, for a person to read.
+    fn template(&self, genesis: &Genesis) -> Result<Bytes, String>;
+    /// Decodes a region's state, and returns its hash.
+    ///
+    /// # Errors
+    /// These rules cannot read the state.
+    fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError>;
+    /// A replica of a region, which has nothing yet.
+    fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit>;
+}
+
+struct Typed<G>(Arc<G>);
+
+impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
+    fn rules_version(&self) -> u64 {
+        self.0.rules_version()
+    }
+
+    fn content_hash(&self) -> u64 {
+        self.0.content_hash()
+    }
+
+    fn schema(&self) -> Option<String> {
+        self.0.schema()
+    }
+
+    fn bounds(&self, parameters: &[u8]) -> Result<[[f32; 2]; 2], String> {
+        self.0.ground(parameters).map(|ground| ground.bounds()).map_err(|bad| bad.to_string())
+    }
+
+    fn walls(&self, parameters: &[u8]) -> Walls {
+        let walls = self.0.ground(parameters).map(|ground| crate::game::walls::of(&ground)).unwrap_or_default();
+        Walls { content_hash: self.0.content_hash(), ..walls }
+    }
+
+    fn template(&self, genesis: &Genesis) -> Result<Bytes, String> {
+        character_template(&self.0, genesis).map_err(|unfit| unfit.to_string())
+    }
+
+    fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError> {
+        Region::decode(self.0.clone(), state).map(|region| region.state_hash())
+    }
+
+    fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit> {
+        Arc::new(RegionMachine::new(self.0.clone(), options))
+    }
+}
+
+/// [`Served`], for a node that does not know the game's type.
+pub struct AnyServed<S: Seams> {
+    /// The rules.
+    pub game: Box<dyn AnyGame<S>>,
+    /// See [`Served::parameters`].
+    pub parameters: Bytes,
+    /// See [`Served::map_json`].
+    pub map_json: String,
+    /// What the page `/play` is told of the game, as JSON; `null` if it knows the game by itself.
+    pub guide_json: String,
+}
+
+impl<S: Seams> AnyServed<S> {
+    /// The regions that a new world begins with.
+    ///
+    /// # Errors
+    /// The game refuses its parameters, or the grid does not fit its area; for a person to read.
+    pub fn first_map(&self, world: WorldId, cut: GridConfig) -> Result<RegionMap, String> {
+        let bounds = self
+            .game
+            .bounds(&self.parameters)
+            .map_err(|bad| format!("the game refuses a world with a grid of {cut}: {bad}"))?;
+        let list = grid(world, bounds, cut.columns, cut.rows);
+        RegionMap::parse(world, MapEpoch(1), &list)
+            .map_err(|bad| format!("a grid of {cut} does not fit the world's area: {bad}"))
+    }
+}
+
+impl<G: Game, S: Seams> From<Served<G>> for AnyServed<S> {
+    fn from(served: Served<G>) -> Self {
+        let guide_json = play::game_json(served.game.guide().as_ref(), served.game.schema().as_deref());
+        let map_json = match served.game.ground(&served.parameters) {
+            // What the game does not draw is shown as grass. Parameters that are not the game's are refused when the
+            // node starts.
+            Ok(ground) if served.map_json == "{}" => {
+                let [[west, north], [east, south]] = ground.bounds();
+                play::open_json((east - west).max(south - north), GridConfig::default())
+            }
+            _ => served.map_json,
+        };
+        Self { game: Box::new(Typed(served.game)), parameters: served.parameters, map_json, guide_json }
+    }
+}

@@ -1,0 +1,93 @@
+//! The parts of a node that its replicas share.
+
+use std::sync::{Arc, OnceLock};
+
+use marchland_edge::Edge;
+use marchland_proto::storage::Genesis;
+use marchland_raft::RaftNode;
+use marchland_region::{GhostPosts, RegionsService};
+use marchland_router::{PeerDelivery, Peers};
+use marchland_router_core::RegionMap;
+use marchland_storage::checkpoint::Checkpoints;
+use marchland_types::RegionId;
+use tokio::sync::watch;
+
+use super::front::Front;
+use crate::clocks::NodeClock;
+use crate::game::served::AnyServed;
+use crate::members::{LocalRoutes, Members};
+use crate::seams::Seams;
+use crate::settings::NodeSettings;
+
+/// Vaults of a new world.
+pub(super) const VAULTS: u32 = 4;
+
+/// What is needed to open a replica and keep it in service. A [`super::Hosted`] must not hold it, because it leads back
+/// to the registry.
+pub(crate) struct Context<S: Seams> {
+    pub(crate) seams: S,
+    pub(crate) settings: NodeSettings,
+    pub(crate) served: AnyServed<S>,
+    /// The regions of a new world.
+    pub(crate) first_map: RegionMap,
+    /// Whether this replica may bootstrap groups.
+    pub(crate) founds: bool,
+    pub(crate) raft: RaftNode,
+    pub(crate) peers: Peers<S::Transport>,
+    pub(crate) members: Members,
+    pub(crate) clock: NodeClock<S::Clock>,
+    pub(crate) keyed: S::KeyedNode,
+    pub(crate) checkpoints: Checkpoints<S::Disk>,
+    pub(crate) delivery: Arc<PeerDelivery<S::Transport, LocalRoutes>>,
+    pub(crate) front: Front<S::Keyed, NodeClock<S::Clock>>,
+    pub(crate) regions: RegionsService,
+    pub(crate) ghosts: GhostPosts,
+    pub(crate) edge: Arc<OnceLock<Edge>>,
+    /// Why the node cannot continue.
+    pub(crate) fatal: watch::Sender<Option<String>>,
+    /// Any task that proposes entries holds a receiver, and ends when this becomes true.
+    pub(crate) stopping: watch::Sender<bool>,
+    /// Signalled when some kind may want other groups than before.
+    pub(crate) wanted_changed: watch::Sender<()>,
+    /// Whether the groups that the node starts with are all open.
+    pub(crate) is_open: watch::Sender<bool>,
+}
+
+impl<S: Seams> Context<S> {
+    /// What a region of a new world is made from.
+    pub(crate) fn genesis(&self, region: RegionId) -> Genesis {
+        let Self { settings, served, first_map, .. } = self;
+        Genesis {
+            world: settings.world.0,
+            region: region.0,
+            seed: settings.seed,
+            rules_version: served.game.rules_version(),
+            content_hash: served.game.content_hash(),
+            parameters: served.parameters.clone(),
+            map: first_map.told_to(region, None),
+            map_epoch: first_map.epoch().0,
+            vaults: VAULTS,
+        }
+    }
+
+    /// Runs `work` until the node stops.
+    pub(super) fn until_stop<F: Future<Output = ()>>(&self, work: F) -> impl Future<Output = ()> + use<S, F> {
+        let mut stopping = self.stopping.subscribe();
+        async move {
+            tokio::select! {
+                () = work => {}
+                () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => {}
+            }
+        }
+    }
+
+    /// Runs `work` once the groups that the node starts with are all open.
+    pub(super) fn once_open<F: Future<Output = ()>>(&self, work: F) -> impl Future<Output = ()> + use<S, F> {
+        let mut is_open = self.is_open.subscribe();
+        async move {
+            if is_open.wait_for(|is_open| *is_open).await.is_ok() {
+                work.await;
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The services of the cluster port, which answer before the groups behind them are open.
+//!
+//! On its first start a node asks the others for its incarnation ([`crate::members::incarnation`]), and they may be
+//! asking it too. The cluster port therefore answers from the start, before raft runs. The directory service answers
+//! "unborn" until this replica has applied the world's first entry, unless its log shows that the world was founded
+//! before this start. Until the log is open, the service makes no statement about the world.
+
+use std::sync::{Arc, OnceLock};
+
+use marchland_proto::cluster::directory_server::Directory;
+use marchland_proto::cluster::{
+    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply,
+    SignInRequest,
+};
+use marchland_proto::codes::Code;
+use marchland_proto::net::{PeerIdentity, peer_of};
+use marchland_raft::Group;
+use marchland_region::OtherGroups;
+use marchland_router::{Directories, RealmSlot, Registry};
+use marchland_storage::keyed::KeyedStore;
+use marchland_types::seam::Clock;
+use marchland_types::{GroupId, WorldId};
+use tonic::{Request, Response, Status};
+
+use super::Replicas;
+
+/// Routes calls to this node's keyed groups, and answers callers who ask before the world exists.
+pub(crate) struct Front<K, C> {
+    directories: Directories<Group, K, C>,
+    replicas: Replicas,
+    realm: RealmSlot<Group, K, C>,
+    /// The world of this node, if its directory was led before this start. Not set until the log is open.
+    past: Arc<OnceLock<Option<WorldId>>>,
+    registry: Registry,
+}
+
+impl<K, C> Clone for Front<K, C> {
+    fn clone(&self) -> Self {
+        Self {
+            directories: self.directories.clone(),
+            replicas: self.replicas.clone(),
+            realm: self.realm.clone(),
+            past: self.past.clone(),
+            registry: self.registry.clone(),
+        }
+    }
+}
+
+impl<K: KeyedStore, C: Clock> Front<K, C> {
+    pub(crate) fn new(registry: Registry, replicas: Replicas) -> Self {
+        Self {
+            directories: Directories::default(),
+            replicas,
+            realm: RealmSlot::default(),
+            past: Arc::default(),
+            registry,
+        }
+    }
+
+    /// Where directories are put when they are open.
+    pub(crate) fn directories(&self) -> &Directories<Group, K, C> {
+        &self.directories
+    }
+
+    /// The log is open, and shows that this world was made, if any. Nobody may take that for unborn, though its
+    /// directory is not open yet: a node that lost its folder would found it anew.
+    pub(crate) fn knows_its_past(&self, world: Option<WorldId>) {
+        // Called once in a node's life.
+        let _ = self.past.set(world);
+    }
+
+    /// Where the realm is put when it is open, if it is hosted here.
+    pub(crate) fn realm(&self) -> &RealmSlot<Group, K, C> {
+        &self.realm
+    }
+
+    /// Whether this replica knows that the world was made.
+    async fn is_born(&self, world: WorldId) -> bool {
+        if self.past.get() == Some(&Some(world)) {
+            return true;
+        }
+        match self.directories.get(world) {
+            // A store that fails has something in it.
+            Some(service) => service.view().world().await.map_or(true, |world| world.is_some()),
+            None => false,
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
+    async fn sign_in(&self, request: Request<SignInRequest>) -> Result<Response<SignInReply>, Status> {
+        self.directories.sign_in(request).await
+    }
+
+    async fn locate(&self, request: Request<LocateRequest>) -> Result<Response<LocateReply>, Status> {
+        self.directories.locate(request).await
+    }
+
+    async fn register(&self, request: Request<RegisterRequest>) -> Result<Response<RegisterReply>, Status> {
+        if self.past.get().is_none() {
+            return Err(Status::unavailable("the node has not opened its data folder yet"));
+        }
+        let world = WorldId(request.get_ref().world);
+        if !self.is_born(world).await {
+            peer_of(&request)?;
+            let reason = format!("world {world} has not been created yet, as far as this node knows");
+            return Ok(Response::new(RegisterReply { code: Code::Unborn as u32, reason, ..RegisterReply::default() }));
+        }
+        let reply = self.directories.register(request).await?;
+        Ok(reply.map(|reply| RegisterReply { roster: Some(self.registry.roster().clone()), ..reply }))
+    }
+}
+
+#[tonic::async_trait]
+impl<K: KeyedStore, C: Clock> OtherGroups for Front<K, C> {
+    async fn deliver(&self, peer: &PeerIdentity, message: DeliverRequest) -> Option<DeliverAnswer> {
+        self.replicas.get(GroupId(message.to_group))?.deliver(peer, message).await
+    }
+}

@@ -1,0 +1,134 @@
+//! A world's directory. Its replica also bootstraps the world, reports to the realm, and drives operations.
+
+use std::sync::Arc;
+
+use futures::{StreamExt, stream};
+use marchland_admin::Pieces;
+use marchland_proto::cluster::cut_piece::Piece;
+use marchland_proto::cluster::{ChangeMapReply, ChangeMapRequest, DeliverAnswer, DeliverRequest};
+use marchland_proto::net::PeerIdentity;
+use marchland_raft::Group;
+use marchland_router::{
+    AtCut, Audited, ClientOptions, Directory, DirectoryOptions, DirectoryService, Issuer, KeyedMachine, RealmClient,
+    report_to_realm,
+};
+use marchland_storage::keyed::KeyedNode;
+use marchland_types::{CutNumber, GroupId};
+use tokio::task::JoinSet;
+
+use crate::clocks::NodeClock;
+use crate::error::NodeError;
+use crate::host::founding::found_world;
+use crate::host::reconcile::{Kind, Opened};
+use crate::host::registry::pieces;
+use crate::host::sleepers::Sleepers;
+use crate::host::{Context, Hosted};
+use crate::operations::{Operate, Operations};
+use crate::seams::Seams;
+
+pub(in crate::host) struct Directories<S: Seams>(pub(in crate::host) Arc<Context<S>>);
+
+#[derive(Clone)]
+struct Replica<S: Seams> {
+    service: Arc<DirectoryService<Group, S::Keyed, NodeClock<S::Clock>>>,
+    machine: Arc<KeyedMachine<S::Keyed>>,
+    served_by: marchland_router::Directories<Group, S::Keyed, NodeClock<S::Clock>>,
+    operations: Arc<Operations<S>>,
+    sleepers: Arc<Sleepers>,
+    /// The `[world]` section of the configuration, which a backup keeps with the directory.
+    world_section: String,
+}
+
+#[tonic::async_trait]
+impl<S: Seams> Kind for Directories<S> {
+    async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
+        Ok(vec![GroupId::directory(self.0.settings.world)])
+    }
+
+    async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+        let Context { settings, raft, peers, members, clock, keyed, front, regions, edge, .. } = &*self.0;
+        let realm = Arc::new(RealmClient::new(peers.clone(), members.realm_hosts(), 0, ClientOptions::default()));
+        let told = (clock.clone(), members.registry.clone());
+        let asked = (Some(realm.clone() as Arc<dyn Issuer>), settings.accounts.clone());
+        let (store, options) = (keyed.namespace(group), DirectoryOptions::default());
+        let directory = Directory::open(raft, group.world(), store, told, asked, &members.replicas(), options).await?;
+        let operations = Operations::<S> {
+            directory: directory.service(),
+            raft: raft.clone(),
+            regions: regions.clone(),
+            edge: edge.clone(),
+            peers: peers.clone(),
+            members: members.clone(),
+            clock: clock.clone(),
+        };
+        let replica = Replica {
+            service: directory.service(),
+            machine: directory.machine(),
+            served_by: front.directories().clone(),
+            operations: Arc::new(operations),
+            sleepers: Arc::new(Sleepers::new(regions.clone())),
+            world_section: settings.world_section.clone(),
+        };
+        let context = self.0.clone();
+        Ok(Opened::new(replica.clone(), move |tasks| replica.serve(&directory, realm, &context, tasks)))
+    }
+}
+
+impl<S: Seams> Replica<S> {
+    fn serve(
+        self,
+        directory: &Directory<S::Keyed, NodeClock<S::Clock>>,
+        realm: Arc<RealmClient<S::Transport>>,
+        context: &Arc<Context<S>>,
+        tasks: &mut JoinSet<()>,
+    ) {
+        let Self { service, machine, served_by, operations, sleepers, .. } = self;
+        let (members, client) = (&context.members, realm.clone());
+        // The replica may be elected from here on, however long the regions take to open.
+        served_by.insert(service.clone());
+        tasks.spawn(sleepers.pump(service.clone(), machine, context.delivery.clone()));
+        tasks.spawn(context.until_stop(members.clone().follow(move |members| client.set_hosts(members.realm_hosts()))));
+        // A split adds a region.
+        let (mut changed, wanted) = (directory.operations_changed(), context.wanted_changed.clone());
+        tasks.spawn(context.until_stop(async move {
+            while changed.changed().await.is_ok() {
+                wanted.send_replace(());
+            }
+        }));
+        // These expect the node's other replicas to be there.
+        tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
+        tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
+        tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
+    }
+}
+
+#[tonic::async_trait]
+impl<S: Seams> Hosted for Replica<S> {
+    fn audited(&self) -> &dyn Audited {
+        &*self.service
+    }
+
+    async fn close(&self) {
+        self.served_by.remove(self.service.world());
+        self.service.group().shutdown().await;
+    }
+
+    fn read_cut(&self, cut: CutNumber) -> Option<Pieces> {
+        let section = stream::iter([Ok(Piece::WorldSection(self.world_section.clone()))]);
+        Some(pieces(section.chain(self.machine.clone().read_cut(cut))))
+    }
+
+    async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> Option<DeliverAnswer> {
+        Some(self.service.deliver(peer, request).await)
+    }
+
+    async fn change_map(&self, request: ChangeMapRequest) -> ChangeMapReply {
+        let reply = self.audited().change_map(request).await;
+        let unconcerned = self.sleepers.count(reply.map_epoch, &reply.map);
+        ChangeMapReply { waiting: reply.waiting.saturating_sub(unconcerned), ..reply }
+    }
+
+    fn operations(&self) -> Option<Arc<dyn Operate>> {
+        Some(self.operations.clone())
+    }
+}

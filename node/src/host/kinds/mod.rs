@@ -1,0 +1,6 @@
+//! One file for each kind of group: which groups of it a node wants, how one is opened, and what runs for it.
+
+pub(super) mod directory;
+pub(super) mod realm;
+pub(super) mod region;
+pub(super) mod vault;

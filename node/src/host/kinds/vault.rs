@@ -1,0 +1,62 @@
+//! Vaults: the groups that store a world's logged-out characters.
+
+use std::sync::Arc;
+
+use marchland_admin::Pieces;
+use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
+use marchland_proto::net::PeerIdentity;
+use marchland_raft::Group;
+use marchland_router::{AtCut, Audited, DirectoryOptions, KeyedMachine, PumpOptions, Vault, VaultService};
+use marchland_storage::keyed::KeyedNode;
+use marchland_types::{CutNumber, GroupId};
+
+use crate::clocks::NodeClock;
+use crate::error::NodeError;
+use crate::host::context::VAULTS;
+use crate::host::reconcile::{Kind, Opened};
+use crate::host::registry::pieces;
+use crate::host::{Context, Hosted};
+use crate::seams::Seams;
+
+pub(in crate::host) struct Vaults<S: Seams>(pub(in crate::host) Arc<Context<S>>);
+
+struct Replica<S: Seams> {
+    service: Arc<VaultService<Group, S::Keyed, NodeClock<S::Clock>>>,
+    machine: Arc<KeyedMachine<S::Keyed>>,
+}
+
+#[tonic::async_trait]
+impl<S: Seams> Kind for Vaults<S> {
+    async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
+        Ok((1..=VAULTS).map(|number| GroupId::vault(self.0.settings.world, number)).collect())
+    }
+
+    async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+        let Context { raft, members, clock, keyed, delivery, .. } = &*self.0;
+        let (id, options) = ((group.world(), group.serial()), DirectoryOptions::default());
+        let vault = Vault::open(raft, id, keyed.namespace(group), clock.clone(), &members.replicas(), options).await?;
+        let pump = vault.pump(delivery.clone(), PumpOptions::default());
+        Ok(Opened::new(Replica::<S> { service: vault.service(), machine: vault.machine() }, |tasks| {
+            tasks.spawn(pump);
+        }))
+    }
+}
+
+#[tonic::async_trait]
+impl<S: Seams> Hosted for Replica<S> {
+    fn audited(&self) -> &dyn Audited {
+        &*self.service
+    }
+
+    async fn close(&self) {
+        self.service.group().shutdown().await;
+    }
+
+    fn read_cut(&self, cut: CutNumber) -> Option<Pieces> {
+        Some(pieces(self.machine.clone().read_cut(cut)))
+    }
+
+    async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> Option<DeliverAnswer> {
+        Some(self.service.deliver(peer, request).await)
+    }
+}

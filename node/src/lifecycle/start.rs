@@ -1,0 +1,300 @@
+//! The steps of a node's start. [`crate::Node::start_as`] has their order.
+
+use std::sync::Arc;
+
+use marchland_admin::{AdminService, add_standard_services};
+use marchland_edge::{Edge, EdgeOptions, SessionConfig};
+use marchland_proto::client::Walls;
+use marchland_proto::cluster::directory_server::DirectoryServer;
+use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
+use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot};
+use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
+use marchland_router::{PeerDelivery, Peers, keep_members};
+use marchland_storage::disk::Disk;
+use marchland_storage::folder::{DataFolder, FolderOwner};
+use marchland_storage::keyed::KeyedNode;
+use marchland_storage::raft_log::RaftLog;
+use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
+use marchland_types::seam::Entropy;
+use marchland_types::{GroupId, Incarnation, LogIndex};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+
+use crate::admin::{Groups, NodeAdmin, OPENS_FOLDER};
+use crate::clocks::NodeClock;
+use crate::error::NodeError;
+use crate::game::served::AnyServed;
+use crate::host::front::Front;
+use crate::host::neighbours::Neighbours;
+use crate::host::{self, Context};
+use crate::members::gate::NodeGate;
+use crate::members::incarnation;
+use crate::members::{LocalRoutes, Members};
+use crate::revival::UNFINISHED;
+use crate::seams::{Seams, WriterEnd};
+use crate::settings::NodeSettings;
+use crate::storage::Storage;
+use crate::storage::scrubber::Scrubber;
+
+/// Where a group's log has its founders. An entry above it is of a leader, whom a majority of them elected.
+const FOUNDERS_AT: LogIndex = LogIndex(0);
+
+/// What the steps share.
+pub(crate) struct Start<'a, S: Seams> {
+    seams: &'a S,
+    settings: &'a NodeSettings,
+    security: ClusterSecurity,
+    gate: Arc<NodeGate<S::Transport>>,
+    source: &'a Arc<NodeAdmin<S::Clock>>,
+    peers: Peers<S::Transport>,
+    front: Front<S::Keyed, NodeClock<S::Clock>>,
+    raft_slot: RaftSlot,
+    regions: RegionsService,
+    members: Members,
+    ghosts: GhostPosts,
+    /// They end when the groups and the port have.
+    pub(crate) tasks: JoinSet<()>,
+    /// They never end by themselves.
+    pub(crate) watchers: JoinSet<()>,
+    /// Why the node cannot go on.
+    pub(crate) fatal: watch::Sender<Option<String>>,
+    pub(crate) stopping: watch::Sender<bool>,
+}
+
+impl<'a, S: Seams> Start<'a, S> {
+    pub(crate) fn new(
+        seams: &'a S,
+        settings: &'a NodeSettings,
+        security: &ClusterSecurity,
+        source: &'a Arc<NodeAdmin<S::Clock>>,
+    ) -> Self {
+        let mut run = [0; 8];
+        seams.entropy().fill(&mut run);
+        let run = u64::from_le_bytes(run);
+        let gate = Arc::new(NodeGate::new(source.members.clone(), seams.transport(), security.clone(), run));
+        let security = security.with_gate(gate.clone());
+        let front = Front::new(source.members.registry.clone(), source.replicas.clone());
+        if !settings.shard {
+            front.knows_its_past(None);
+        }
+        Self {
+            seams,
+            settings,
+            peers: Peers::new(seams.transport(), security.clone()),
+            security,
+            gate,
+            source,
+            front,
+            raft_slot: RaftSlot::default(),
+            regions: RegionsService::new(RegionsServiceOptions::default()),
+            members: source.members.clone(),
+            ghosts: GhostPosts::default(),
+            tasks: JoinSet::new(),
+            watchers: JoinSet::new(),
+            fatal: watch::Sender::new(None),
+            stopping: watch::Sender::new(false),
+        }
+    }
+
+    /// Serves the cluster port until the returned sender is used or dropped.
+    pub(crate) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
+        let Self { seams, settings, source, ref front, ref regions, .. } = *self;
+        let clock = source.clock.clone();
+        self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()));
+        let mut routes = tonic::service::Routes::builder();
+        routes.add_service(
+            DirectoryServer::new(front.clone())
+                .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
+                .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
+        );
+        regions.add_to(&mut routes, Arc::new(front.clone()));
+        routes.add_service(clock.server(self.members.clone()));
+        routes.add_service(front.realm().clone().into_server());
+        routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
+        routes.add_service(crate::admin::peers::server(source.clone(), settings.world));
+        self.raft_slot.add_to(&mut routes);
+        add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;
+        let listener = seams.transport().listen(&settings.listen_grpc).await?;
+        let (security, fatal, (stop, stopped)) = (self.security.clone(), self.fatal.clone(), oneshot::channel());
+        self.tasks.spawn(async move {
+            let stopped = async { stopped.await.unwrap_or(()) };
+            if let Err(error) = serve_cluster(listener, security, routes.routes(), stopped).await {
+                fatal.send_replace(Some(format!("cluster port failed: {error}")));
+            }
+        });
+        Ok(stop)
+    }
+
+    pub(crate) async fn open_storage(&self) -> Result<Storage<S>, NodeError> {
+        let Self { seams, settings, source, peers, front, .. } = self;
+        let disk = seams.disk();
+        if disk.exists(&settings.data.join(UNFINISHED))? {
+            return Err(NodeError::HalfRestored(settings.data.clone()));
+        }
+        // Before anything is made in the folder: what is to be mounted there, or restored, must find it as it was.
+        if settings.world_exists && FolderOwner::is_new(&disk, &settings.data)? {
+            self.gate.is_empty();
+            incarnation::find_world::<S>(peers, settings, &self.members, &disk, |what| source.waits(Some(what)))
+                .await?;
+            source.waits(Some(OPENS_FOLDER.into()));
+        }
+        let mut folder =
+            DataFolder::open(disk.clone(), &settings.data, settings.node, settings.reserve_bytes, &seams.entropy())?;
+        if folder.has_lost_log()? {
+            // It has forgotten its votes, so it must not speak as who it was.
+            let aside = folder.start_anew("lost-log", &seams.entropy())?;
+            tracing::error!(
+                aside = %aside.display(),
+                "the raft log is lost; the remaining data was moved aside and the node will rejoin"
+            );
+            metrics::counter!("marchland_folders_started_anew_total").increment(1);
+        }
+        self.members.load(&disk, folder.id())?;
+        let storage = Storage::open(*seams, settings, folder)?;
+        let directory = storage.log.state(GroupId::directory(settings.world));
+        front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
+        Ok(storage)
+    }
+
+    pub(crate) async fn learn_incarnation(&self, storage: &mut Storage<S>) -> Result<Incarnation, NodeError> {
+        let waits = |what: String| self.source.waits(Some(what));
+        let folder = &mut storage.folder;
+        let incarnation = match folder.incarnation() {
+            Some(known) => known,
+            None => {
+                self.gate.is_empty();
+                incarnation::learn::<S>(&self.peers, self.settings, &self.members, folder, waits).await?
+            }
+        };
+        self.gate.settle(folder.disk(), folder.id(), incarnation);
+        Ok(incarnation)
+    }
+
+    pub(crate) fn start_raft(&mut self, storage: &Storage<S>, incarnation: Incarnation) -> Result<RaftNode, NodeError> {
+        let settings = self.settings;
+        let options = NodeOptions {
+            node: settings.node,
+            incarnation,
+            folder: FolderTag(storage.folder.id().salt()),
+            addresses: Arc::new(self.members.clone()),
+            timings: settings.timings.clone(),
+            limits: settings.limits.clone(),
+        };
+        self.members.begin_as(options.replica(), options.folder);
+        let raft = RaftNode::start(options, &self.seams.transport(), &self.security, storage.log.clone())?;
+        self.raft_slot.set(raft.service());
+        let (watched, fatal) = (raft.clone(), self.fatal.clone());
+        self.tasks.spawn(async move {
+            fatal.send_replace(Some(watched.fatal().await));
+        });
+        Ok(raft)
+    }
+
+    pub(crate) async fn open_groups(
+        &mut self,
+        storage: &Storage<S>,
+        raft: &RaftNode,
+        served: AnyServed<S>,
+    ) -> Result<(), NodeError> {
+        self.source.waits(Some("its groups to open".into()));
+        let Self { seams, settings, source, ref peers, ref members, .. } = *self;
+        let first_map = served.first_map(settings.world, settings.grid).map_err(NodeError::Game)?;
+        let keyed = seams.open_keyed(&storage.folder.keyed_dir(), settings.keyed).await?;
+        storage.log.heed(keyed.shortage());
+        let routes = LocalRoutes { raft: raft.clone(), members: members.clone() };
+        let context = Arc::new(Context {
+            seams: seams.clone(),
+            settings: settings.clone(),
+            served,
+            first_map,
+            // A later incarnation bootstraps nothing: each group's leader adds it.
+            founds: raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed(),
+            raft: raft.clone(),
+            peers: peers.clone(),
+            members: members.clone(),
+            clock: source.clock.clone(),
+            keyed,
+            checkpoints: storage.checkpoints.clone(),
+            delivery: Arc::new(PeerDelivery::new(peers.clone(), routes)),
+            front: self.front.clone(),
+            regions: self.regions.clone(),
+            ghosts: self.ghosts.clone(),
+            edge: source.edge.clone(),
+            fatal: self.fatal.clone(),
+            stopping: self.stopping.clone(),
+            wanted_changed: watch::Sender::new(()),
+            is_open: watch::Sender::new(false),
+        });
+        self.tasks.spawn(host::start(context.clone(), source.replicas.clone()).await?);
+        let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
+        source.set_groups(Groups { raft: raft.clone(), template });
+        Ok(())
+    }
+
+    /// Starts what looks after the groups for as long as the node runs.
+    pub(crate) fn start_upkeep(&mut self, storage: &Storage<S>, raft: &RaftNode) {
+        let Self { seams, settings, source, peers, regions, members, ghosts, tasks, watchers, fatal, .. } = self;
+        let registry = &members.registry;
+        let Storage { log, checkpoints, folder, .. } = storage;
+        let incarnation = raft.replica().incarnation();
+        let scrubber = Scrubber {
+            disk: seams.disk(),
+            log_dir: folder.log_dir(),
+            log: log.clone(),
+            checkpoints: checkpoints.clone(),
+            raft: raft.clone(),
+            executor: seams.executor(),
+            found: source.rot_found(),
+        };
+        watchers.spawn(scrubber.run());
+        let (data, directory) = (settings.data.clone(), GroupId::directory(settings.world));
+        watchers.spawn(source.last_backup.clone().keep(seams.disk(), seams.executor(), data, directory));
+        let neighbours = Neighbours {
+            raft: raft.clone(),
+            regions: regions.clone(),
+            peers: peers.clone(),
+            members: members.clone(),
+            posts: ghosts.clone(),
+        };
+        watchers.spawn(neighbours.run());
+        watchers.spawn(crate::leadership::handover::make_way(raft.clone()));
+        watchers.spawn(crate::leadership::idle_groups::let_rest(raft.clone()));
+        watchers.spawn(crate::leadership::spread::spread(raft.clone(), members.clone()));
+        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), folder.id()));
+        watchers.spawn(keep_members(raft.clone(), registry.clone()));
+        watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()));
+        tasks.spawn(incarnation::register::<S>(
+            peers.clone(),
+            settings.clone(),
+            members.clone(),
+            folder.id(),
+            incarnation,
+            fatal.clone(),
+        ));
+    }
+
+    /// Returns the edge and its end, if this node serves players.
+    pub(crate) async fn start_edge(&mut self, walls: Walls) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+        let Self { seams, settings, ref security, source, .. } = *self;
+        let Some(listen) = &settings.listen_ws else { return Ok(None) };
+        let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
+        let options = EdgeOptions {
+            workers: settings.edge_workers,
+            limits: settings.edge_limits.clone(),
+            proxies: settings.proxies.clone(),
+            interest: settings.interest,
+            tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
+            own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
+            session: SessionConfig { walls, ..SessionConfig::of_world(&settings.world_name) },
+            ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
+        };
+        let (edge, workers) =
+            Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
+        edge.set_peers(self.members.for_edge());
+        let told = edge.clone();
+        self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())));
+        let end = seams.run_edge(workers)?;
+        source.set_edge(edge.clone());
+        Ok(Some((edge, end)))
+    }
+}

@@ -1,0 +1,55 @@
+//! Logging to standard error.
+
+use std::io::IsTerminal;
+
+use marchland_region::RulesScope;
+use tracing::{Event, Subscriber};
+use tracing_subscriber::layer::{Context, SubscriberExt};
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer};
+
+use super::rules_log::RulesLog;
+
+/// What is shown unless `MARCHLAND_LOG` says otherwise. The raft library warns of each message that a dead peer does
+/// not get, several times a second for each group; what matters of it is said by our own code.
+const SHOWN: &str = "info,openraft=error,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
+
+/// Lines go to standard error from now on, in colours if a person reads them there.
+pub(crate) fn start(rules_log: Option<RulesLog>) {
+    let filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
+    // https://no-color.org
+    let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_ansi(std::io::stderr().is_terminal() && !is_plain)
+        .with_writer(std::io::stderr)
+        // Reporting a failed write would panic: it goes to the same closed pipe or full disk.
+        .log_internal_errors(false)
+        .finish()
+        .with(Rules(rules_log.clone()))
+        .init();
+    let default_hook = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        if let (RulesScope::Live(region), Some(log)) = (RulesScope::current(), &rules_log) {
+            log.panic(region, panic);
+        }
+        if RulesScope::current() != RulesScope::Twin {
+            default_hook(panic);
+        }
+    }));
+}
+
+/// Copies the rules' messages to their own log, and drops those of the determinism check's second run.
+struct Rules(Option<RulesLog>);
+
+impl<S: Subscriber> Layer<S> for Rules {
+    fn event_enabled(&self, _: &Event<'_>, _: Context<'_, S>) -> bool {
+        RulesScope::current() != RulesScope::Twin
+    }
+
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        if let (RulesScope::Live(region), Some(log)) = (RulesScope::current(), &self.0) {
+            log.event(region, event);
+        }
+    }
+}
