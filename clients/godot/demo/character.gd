@@ -25,6 +25,9 @@ func _ready() -> void:
 	title = title if entity == null else entity.name
 	if sprite.begins_with("villager"):
 		_name_label.add_theme_color_override(&"font_color", VILLAGER_COLOUR)
+	if entity == null:
+		# The player's own name stays readable in a crowd.
+		_tag.z_index += 1
 	_timer.timeout.connect(_bubble.hide)
 
 

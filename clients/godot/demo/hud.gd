@@ -39,7 +39,7 @@ func _ready() -> void:
 	_say.text_submitted.connect(_on_said)
 	_notice_timer.timeout.connect(_notice.hide)
 	_banner_timer.timeout.connect(_banner.hide)
-	_lines.resized.connect(_scroll_lines, CONNECT_DEFERRED)
+	_lines.resized.connect(_arrange, CONNECT_DEFERRED)
 	resized.connect(_arrange)
 	_arrange()
 
@@ -95,7 +95,6 @@ func add_line(line: String) -> void:
 	var lines := _lines.text.split("\n", false)
 	lines.append(line)
 	_lines.text = "\n".join(lines.slice(-LINES_MAX))
-	_scroll_lines()
 
 
 ## Shows the result of an action for a moment.
@@ -148,8 +147,9 @@ func _arrange() -> void:
 	var messages: Control = %Messages
 	messages.offset_top = CORNER.y if is_narrow else 10.0
 	_items.columns = 3 if is_narrow else 4
-	_lines.max_lines_visible = LINES_ON_PHONES if is_phone else LINES_MAX
-	_scroll_lines()
+	var clip: Control = %Clip
+	var lines_max := LINES_ON_PHONES if is_phone else LINES_MAX
+	clip.custom_minimum_size.y = minf(_lines.size.y, lines_max * _lines.get_line_height())
 	fit(_banner_text, _banner_text.text, _banner_width())
 	for button: Button in [%Gather, %PickUp, %Borders]:
 		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
@@ -158,10 +158,6 @@ func _arrange() -> void:
 
 func _banner_width() -> float:
 	return size.x - (44.0 if size.x < ROOMY.x else 2.0 * CORNER.x)
-
-
-func _scroll_lines() -> void:
-	_lines.lines_skipped = maxi(0, _lines.get_line_count() - _lines.max_lines_visible)
 
 
 func _on_said(text: String) -> void:

@@ -4,6 +4,8 @@ extends Node
 
 ## A pause has ended that the player should know about.
 signal explained(note: String)
+## A node has answered or timed out.
+signal asked
 
 const PAGE := "/play/regions.json"
 const SURVEY_MS := 2000
@@ -37,6 +39,13 @@ func _process(_delta: float) -> void:
 	if Time.get_ticks_msec() >= _next_survey_ms:
 		_next_survey_ms = Time.get_ticks_msec() + SURVEY_MS
 		_survey()
+
+
+func _exit_tree() -> void:
+	set_process(false)
+	# Godot leaks nested coroutines that never resume.
+	for pages: HTTPRequest in get_children():
+		pages.request_completed.emit(HTTPRequest.RESULT_REQUEST_FAILED, 0, [], PackedByteArray())
 
 
 ## Watches until the session ends. [param origin] is the HTTP address of any node.
@@ -77,12 +86,12 @@ func _now() -> DemoMoment:
 func _survey() -> DemoSurvey:
 	if _addresses.is_empty():
 		await _ask(_origin, DemoSurvey.new())
-	var survey := DemoSurvey.new(_addresses.size())
-	if _addresses.is_empty():
-		return survey
-	for address: String in _addresses.values():
+	var survey := DemoSurvey.new()
+	var addresses := _addresses.values()
+	for address: String in addresses:
 		_ask(address, survey)
-	await survey.finished
+	while survey.results < addresses.size():
+		await asked
 	if survey.regions.is_empty():
 		survey.regions = latest.regions
 	if survey.asked_ms >= latest.asked_ms and not survey.uptimes_ms.is_empty():
@@ -103,8 +112,8 @@ func _ask(address: String, survey: DemoSurvey) -> void:
 		for member: Dictionary in page["members"]:
 			var other: int = member["node"]
 			_addresses.get_or_add(other, _from_here(str(member["http"])))
-	# An invalid address fails at once, before the caller waits for the survey.
-	survey.take.call_deferred(page)
+	survey.take(page)
+	asked.emit()
 
 
 # A loopback address means the machine that the first node is on.

@@ -2,9 +2,6 @@ class_name DemoSurvey
 extends RefCounted
 ## The answers of all nodes to one request for [code]/play/regions.json[/code].
 
-## Every node has answered or timed out.
-signal finished
-
 ## Allows for clocks that run at slightly different speeds.
 const DRIFT_MS := 250
 
@@ -25,13 +22,10 @@ var answered_ms := asked_ms
 ## For each node that answered.
 var uptimes_ms: Dictionary[int, int] = {}
 var regions: Dictionary[int, Region] = {}
+## How many nodes have answered or timed out.
+var results := 0
 
-var _awaited: int
 var _longest_uptime_ms := -1
-
-
-func _init(nodes := 0) -> void:
-	_awaited = nodes
 
 
 ## Takes one node's answer, which is empty if the node was silent.
@@ -48,9 +42,7 @@ func take(page: Dictionary) -> void:
 			regions.clear()
 			for fields: Dictionary in listed:
 				_add_region(fields)
-	_awaited -= 1
-	if _awaited == 0:
-		finished.emit()
+	results += 1
 
 
 func owner_of(region: int) -> int:

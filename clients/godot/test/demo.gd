@@ -141,7 +141,7 @@ func _fits_screens() -> void:
 			await process_frame
 		var boxes: Array[Rect2] = []
 		for part: String in [
-			"Borders", "Legend", "Inventory", "Banner", "Lines", "Say", "Gather", "PickUp"
+			"Borders", "Legend", "Inventory", "Banner", "Clip", "Say", "Gather", "PickUp"
 		]:
 			var control: Control = _hud.get_node("%" + part)
 			boxes.append(control.get_global_rect())

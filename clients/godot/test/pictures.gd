@@ -20,6 +20,8 @@ var _client: MarchlandClient
 func _initialize() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	_folder = arguments[0]
+	# Without a graphics card, drawing every frame would slow down the cluster.
+	RenderingServer.render_loop_enabled = false
 	var cluster := TestCluster.new(arguments[1])
 	root.add_child(cluster)
 	_take_all(cluster)
@@ -35,10 +37,11 @@ func _take_all(cluster: TestCluster) -> void:
 	_demo.call(&"enter", cluster.nodes()[0]["http"], "Wren")
 	await _client.entered
 	await _count_company()
-	for i in 3:
-		await _walk_to_ore()
-		_demo.call(&"gather")
-		await create_timer(1.2).timeout
+	for variant: int in [5, 6, 4]:
+		await _walk_to_ore(variant)
+		for i in 2:
+			await create_timer(1.1).timeout
+			_demo.call(&"gather")
 	_demo.call(&"say", "Good morning!")
 	await create_timer(0.7).timeout
 	await _take_on_each_screen("world")
@@ -69,20 +72,20 @@ func _count_company() -> void:
 	print("another player was on screen in %d of %d samples" % [seen, SAMPLES])
 
 
-## Holds the keys that lead to the nearest vein, for a while.
-func _walk_to_ore() -> void:
+## Holds the keys that lead to the nearest source of an item, for a while.
+func _walk_to_ore(variant: int) -> void:
 	for step in 120:
 		var way := Vector2.INF
 		for id in _client.world.entities:
 			var entity := _client.world.entities[id]
 			var look := Frontier.Look.decode(entity.look)
-			if entity.kind == Frontier.Kind.ORE and look.left > 0:
+			if entity.kind == Frontier.Kind.ORE and look.left > 0 and look.variant == variant:
 				var place := Vector2(entity.position.x, entity.position.z)
 				var there := place - _client.position / _client.units_per_metre
 				way = there if there.length() < way.length() else way
-		if way.length() < REACH_M:
+		if way.length() < REACH_M or not way.is_finite():
 			break
-		var direction := way.normalized()
+		var direction := way.normalized() * clampf(way.length() / 6.0, 0.4, 1.0)
 		Input.action_press("right", maxf(direction.x, 0.0))
 		Input.action_press("left", maxf(-direction.x, 0.0))
 		Input.action_press("down", maxf(direction.y, 0.0))
@@ -101,5 +104,6 @@ func _take_on_each_screen(name: String) -> void:
 
 
 func _take(name: String) -> void:
-	await RenderingServer.frame_post_draw
+	await process_frame
+	RenderingServer.force_draw()
 	root.get_texture().get_image().save_png(_folder.path_join(name + ".png"))
