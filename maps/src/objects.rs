@@ -159,7 +159,7 @@ pub(crate) fn read<'a>(
         let mut read = || {
             let mut look = Look::read(node, tilesets, &mut reading.marks)?;
             if let Some(source) = node.attribute("template") {
-                let path = map.path.parent().unwrap_or(Path::new("")).join(source);
+                let path = reading.path_of(source, map.path);
                 inherited += look.fill_from(templates.entry(path).or_insert_with_key(|path| template(path, reading)));
             }
             if let Some((tile, _)) = look.tile.clone() {

@@ -66,6 +66,12 @@ pub(crate) struct Reading<'a> {
 }
 
 impl Reading<'_> {
+    /// The path of a file that `from` refers to. Some tools on Windows write it with backslashes.
+    pub(crate) fn path_of(&self, source: &str, from: &Path) -> PathBuf {
+        let folder = from.parent().unwrap_or(Path::new(""));
+        if self.marks.is_first_reader { folder.join(source) } else { folder.join(source.replace('\\', "/")) }
+    }
+
     /// Parses a file whose root element must be `kind`, and gives it to `work`. A failure is recorded as a fault.
     pub(crate) fn with_file<T>(
         &mut self,

@@ -157,7 +157,7 @@ impl Tilesets {
 impl Tileset {
     /// A file is read once, however many templates name it.
     fn load(beside: &Path, source: &str, classes: &mut Classes, reading: &mut Reading<'_>) -> Rc<Self> {
-        let path = beside.parent().unwrap_or(Path::new("")).join(source);
+        let path = reading.path_of(source, beside);
         if let Some(known) = reading.tilesets.get(&path) {
             return known.clone();
         }

@@ -55,6 +55,7 @@ fn every_way_to_save_json_gives_the_map_of_the_xml() {
         json(),
         json().replace(TILESET, OLD_TILESET),
         json().replace(TILESET, r#""source": "t.tsj""#),
+        json().replace(TILESET, r#""source": ".\\t.tsj""#),
         json().replace(GATE, r#""template": "gate.tj""#),
         json().replace(TILES, base64),
         json().replace(TILES, &chunks).replace(r#""infinite": false"#, r#""infinite": true"#),

@@ -262,7 +262,7 @@ impl Player {
         let now = self.clock.monotonic();
         let own = client.view.own();
         let here = [own.x, own.z];
-        let strolls = self.behaviour == Behaviour::Populate && self.number % 4 == 1 && self.number < 32;
+        let strolls = self.behaviour == Behaviour::Populate && self.number.is_multiple_of(4) && self.number < 32;
         let vein = match self.behaviour {
             Behaviour::Gather => nearest_vein(client, here, |_| true),
             Behaviour::Populate if !strolls => nearest_vein(client, here, has_ore),
