@@ -60,10 +60,12 @@ func _play(cluster: TestCluster) -> void:
 	await _until("speech is heard", func() -> bool: return lines.text.contains(": Good morning"))
 
 	await _shows_borders(cluster)
+	await _await_survey(cluster)
 	var owner := await cluster.owner_of(_client.world.region)
 	await _names_failure(cluster, "the region's owner", owner)
 	var edge := cluster.nodes()[cluster.edges().find(_client.figures()["edge"])]
 	(_demo.get("servers") as DemoServers).watch(edge["http"])
+	await _await_survey(cluster)
 	await _names_failure(cluster, "the edge, which also served the pages", edge)
 	await _fits_screens()
 
@@ -103,9 +105,8 @@ func _shows_borders(cluster: TestCluster) -> void:
 	await _until("a key hides them", func() -> bool: return not regions.visible)
 
 
-func _names_failure(cluster: TestCluster, role: String, node: Dictionary) -> void:
+func _await_survey(cluster: TestCluster) -> void:
 	var servers: DemoServers = _demo.get("servers")
-	var text: Label = _hud.get_node("%BannerText")
 	var now_ms := Time.get_ticks_msec()
 	await _until(
 		"every node answers",
@@ -113,7 +114,13 @@ func _names_failure(cluster: TestCluster, role: String, node: Dictionary) -> voi
 			var survey := servers.latest
 			return survey.asked_ms > now_ms and survey.uptimes_ms.size() == cluster.nodes().size()
 	)
-	await process_frame
+	# A pause is compared with the survey that was known at the last frame before it.
+	var frames := _client.world.frames
+	await _until("a frame follows", func() -> bool: return _client.world.frames > frames)
+
+
+func _names_failure(cluster: TestCluster, role: String, node: Dictionary) -> void:
+	var text: Label = _hud.get_node("%BannerText")
 	_hud.banner("")
 	cluster.kill(node)
 	var wanted := "Server %d failed, back after *.? s, nothing lost" % node["id"]
