@@ -79,6 +79,8 @@ pub struct NodeSettings {
     pub seed: u64,
     /// Regions of the world.
     pub grid: GridConfig,
+    /// Vaults of the world.
+    pub vaults: u32,
     /// This node was part of the world before: with an empty data folder it founds none.
     pub world_exists: bool,
     /// A world that has other rules than this build is waited for until it has these; else the node ends.
@@ -210,6 +212,7 @@ impl NodeSettings {
             edge_tls,
             seed: config.world.seed,
             grid: config.world.grid,
+            vaults: config.world.vault_count(),
             world_exists: config.world.exists,
             awaits_rules: false,
             replaces: false,

@@ -159,6 +159,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
             reader: world.map_reader,
         }),
         grid: Some(world.grid),
+        vaults: world.vaults,
         animals: Some(world.animals),
         edition: Some(world.edition),
         ..Asked::default()

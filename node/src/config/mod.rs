@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 
 use marchland_edge::{NamedBy, Network, Proxies};
 use marchland_proto::net::{Role, TlsFiles};
+use marchland_router_core::VAULTS_MAX;
 use marchland_types::{NodeId, WorldId, limits, text};
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +28,7 @@ pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::realm::{RealmAddress, RealmConfig};
-pub use self::world::{DemoEdition, GroundConfig, Reader, WorldConfig};
+pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -442,6 +443,8 @@ impl NodeConfig {
             "world.map defines its own terrain: remove world.ground.open",
         )?;
         self.world.reader()?;
+        let vaults = format!("world.vaults must be between 1 and {VAULTS_MAX}");
+        check((1..=VAULTS_MAX).contains(&self.world.vault_count()), &vaults)?;
         self.world.grid.validate().map_err(|reason| format!("world.grid {reason}"))?;
         let nodes: BTreeSet<_> = self.members.iter().map(|m| m.node).collect();
         check(nodes.len() == self.members.len(), "members lists a node twice")?;
@@ -592,7 +595,7 @@ mod tests {
     #[test]
     fn relations_are_checked_and_named() {
         type Break = fn(&mut NodeConfig);
-        let cases: [(Break, &str); 27] = [
+        let cases: [(Break, &str); 28] = [
             (|c| c.members = (1..=9).map(|node| MemberConfig { node, ..c.members[0].clone() }).collect(), "at most 7"),
             (|c| c.members = (1..=3).map(|node| MemberConfig { node, ..c.members[0].clone() }).collect(), "different"),
             (|c| c.members[0].node = 0, "members[].node"),
@@ -621,6 +624,7 @@ mod tests {
                 "world.map",
             ),
             (|c| c.world.map_reader = Some(3), "world.map_reader must be between 1 and 2"),
+            (|c| c.world.vaults = Some(0), "world.vaults must be between 1 and 64"),
             (|c| c.world.name.clear(), "world.name"),
             (|c| c.node = 0, "node"),
             (|c| c.cluster = "a b".into(), "cluster"),

@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::GridConfig;
 
+/// Vaults of a world that does not choose a number.
+pub const DEFAULT_VAULTS: u32 = 4;
+
 /// The world that this cluster runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -32,6 +35,9 @@ pub struct WorldConfig {
     /// The regions of a new world. A node that is later configured with another grid does not start.
     #[serde(default)]
     pub grid: GridConfig,
+    /// The groups that store logged-out characters. A node that is later configured with another number does not start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vaults: Option<u32>,
     /// Grazing animals in each region of the demo. Used only when the world is created.
     #[serde(default)]
     pub animals: u32,
@@ -59,10 +65,17 @@ impl WorldConfig {
             map: None,
             map_reader: None,
             grid: GridConfig::default(),
+            vaults: None,
             animals: 0,
             edition: DemoEdition::default(),
             exists: false,
         }
+    }
+
+    /// The number of vaults.
+    #[must_use]
+    pub fn vault_count(&self) -> u32 {
+        self.vaults.unwrap_or(DEFAULT_VAULTS)
     }
 
     /// The reader for [`WorldConfig::map`].

@@ -19,9 +19,6 @@ use crate::members::{LocalRoutes, Members};
 use crate::seams::Seams;
 use crate::settings::NodeSettings;
 
-/// Vaults of a new world.
-pub(super) const VAULTS: u32 = 4;
-
 /// What is needed to open a replica and keep it in service. A [`super::Hosted`] must not hold it, because it leads back
 /// to the registry.
 pub(crate) struct Context<S: Seams> {
@@ -66,7 +63,7 @@ impl<S: Seams> Context<S> {
             parameters: served.parameters.clone(),
             map: first_map.told_to(region, None),
             map_epoch: first_map.epoch().0,
-            vaults: VAULTS,
+            vaults: settings.vaults,
         }
     }
 

@@ -34,7 +34,7 @@ use marchland_types::{GroupId, ReplicaId};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::context::{Context, VAULTS};
+use super::Context;
 use crate::clocks::NodeClock;
 use crate::members::incarnation::propose_directory_genesis;
 use crate::seams::Seams;
@@ -73,7 +73,7 @@ pub(crate) async fn found_world<S: Seams>(
 ) {
     let Context { settings, first_map: map, raft, fatal, .. } = &*context;
     let (id, voters) = (directory.group().id(), settings.voters());
-    let vaults = (1..=VAULTS).map(|number| GroupId::vault(settings.world, number));
+    let vaults = (1..=settings.vaults).map(|number| GroupId::vault(settings.world, number));
     let others: Vec<_> = vaults.chain(map.regions().iter().map(|region| region.group)).collect();
     let genesis = DirectoryGenesis {
         world: settings.world.0,
@@ -82,7 +82,7 @@ pub(crate) async fn found_world<S: Seams>(
         plans: [id].iter().chain(&others).map(|group| plan(*group, &voters)).collect(),
         map: map.regions().iter().map(MapRegion::record).collect(),
         token_key: Bytes::copy_from_slice(&settings.token_key),
-        vaults: VAULTS,
+        vaults: settings.vaults,
     };
     let founding = Founding {
         realm,

@@ -341,6 +341,12 @@ pub(crate) fn is_of_another_map(founded: usize, world: &DirectoryGenesis, config
     (world.map != configured && !has_moved) || founded != configured.len()
 }
 
+/// Whether a world has another number of vaults than a node is configured for. A character's vault depends on it.
+pub(crate) fn has_other_vaults(world: &DirectoryGenesis, configured: u32) -> bool {
+    // A world without vaults keeps logged-out characters in its regions.
+    world.vaults != 0 && world.vaults != configured
+}
+
 /// Makes the world, if this replica leads a directory that has none. Ends when the world is there. A node that is
 /// configured for another map than the world was made with would open other groups than the rest, and stops.
 pub(crate) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
@@ -360,6 +366,13 @@ pub(crate) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
                 fatal.send_replace(Some(format!(
                     "the world was created with a different map ({has} regions) from the one this node is configured \
                      for ({told}): check world.grid and world.ground"
+                )));
+                return;
+            }
+            Ok(Some((_, world))) if has_other_vaults(&world, genesis.vaults) => {
+                fatal.send_replace(Some(format!(
+                    "the world was created with {} vaults, but this node is configured for {}: set world.vaults = {0}",
+                    world.vaults, genesis.vaults
                 )));
                 return;
             }

@@ -68,6 +68,9 @@ pub struct ClusterFile {
     /// The regions of each.
     #[serde(default)]
     pub grid: GridConfig,
+    /// The vaults of each, if their number was chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vaults: Option<u32>,
     /// Animals of each region.
     #[serde(default)]
     pub animals: u32,
@@ -171,8 +174,10 @@ pub(super) struct Claimed {
 }
 
 impl ClusterFile {
-    fn new(plan: &ClusterPlan, entropy: &impl Entropy) -> Self {
-        Self {
+    /// A new cluster as it is asked for.
+    fn new(asked: &Asked, entropy: &impl Entropy) -> Result<(Self, ClusterPlan), LayoutError> {
+        let plan = asked.clone().afresh()?;
+        let cluster = Self {
             format: FORMAT,
             cluster: format!("dev-{:08x}", entropy.next_u64() as u32),
             nodes: plan.nodes,
@@ -182,9 +187,11 @@ impl ClusterFile {
             map: plan.map.clone(),
             grid: plan.grid,
             animals: plan.animals,
-            edition: None,
+            vaults: asked.vaults,
+            edition: Some(asked.edition.unwrap_or_default()),
             base_port: plan.base_port,
-        }
+        };
+        Ok((cluster, plan))
     }
 
     /// `None` if there is none.
@@ -273,8 +280,8 @@ impl Claimed {
         let file = asked.data.join("cluster.toml");
         if !file.exists() {
             // Whatever is wrong with the order is told before a folder is made for it.
-            let plan = asked.clone().afresh()?;
-            ClusterFile::new(&plan, entropy).node_configs(plan.tls)?;
+            let (cluster, plan) = ClusterFile::new(&asked, entropy)?;
+            cluster.node_configs(plan.tls)?;
             create_dir(&asked.data)?;
             let entries = std::fs::read_dir(&asked.data).and_then(Iterator::collect::<Result<Vec<_>, _>>);
             let entries = entries.map_err(|e| at(&asked.data, e))?;
@@ -294,11 +301,7 @@ impl Claimed {
                 let plan = asked.of(&found, serves_by_tls(&data))?;
                 (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), ..found }, plan)
             }
-            None => {
-                let edition = Some(asked.edition.unwrap_or_default());
-                let plan = asked.afresh()?;
-                (ClusterFile { edition, ..ClusterFile::new(&plan, entropy) }, plan)
-            }
+            None => ClusterFile::new(&asked, entropy)?,
         };
         let nodes = cluster.node_configs(plan.tls)?;
         Ok(Self { data, cluster, nodes, claim, is_new })
@@ -420,6 +423,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             map: cluster.map.as_ref().map(|map| map.file.clone()),
             map_reader: cluster.map.as_ref().and_then(|map| map.reader),
             grid: cluster.grid,
+            vaults: cluster.vaults,
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
             ..WorldConfig::new(id.0, name)

@@ -47,7 +47,7 @@ const RESTART_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
     If the data folder already contains a cluster, it keeps its map, ports and TLS setting unless you give new \
-    ones. The nodes, worlds, grid, terrain, animals and edition cannot be changed after the first run.")]
+    ones. The nodes, worlds, grid, vaults, terrain, animals and edition cannot be changed after the first run.")]
 pub struct UpArgs {
     /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]
@@ -62,6 +62,9 @@ pub struct UpArgs {
     /// regions. [default: 1x1]
     #[arg(long, value_name = "WxH")]
     pub grid: Option<GridConfig>,
+    /// Number of vaults, the groups that store logged-out characters, at most 64. [default: 4]
+    #[arg(long, value_name = "N")]
+    pub vaults: Option<u32>,
     /// Number of grazing animals per region, at most 10,000. [default: 0]
     #[arg(long, value_name = "N")]
     pub animals: Option<u32>,
@@ -155,6 +158,7 @@ impl UpArgs {
             map: self.own_map.clone(),
             changes_map: self.upgrade,
             grid: self.grid,
+            vaults: self.vaults,
             animals: self.animals,
             edition: self.edition,
             base_port: self.base_port,

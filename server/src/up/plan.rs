@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::layout::{ClusterFile, LayoutError};
 use serde::{Deserialize, Serialize};
 
-use crate::config::{DemoEdition, FOUNDERS_MAX, GridConfig, GroundConfig};
+use crate::config::{DEFAULT_VAULTS, DemoEdition, FOUNDERS_MAX, GridConfig, GroundConfig};
 
 /// Nodes of all worlds together: their ports lie a hundred apart by kind.
 const NODES_MAX: u32 = 99;
@@ -58,6 +58,8 @@ pub struct Asked {
     pub changes_map: bool,
     /// The regions of each.
     pub grid: Option<GridConfig>,
+    /// The vaults of each.
+    pub vaults: Option<u32>,
     /// Animals of each region.
     pub animals: Option<u32>,
     /// The edition of the demo.
@@ -102,6 +104,7 @@ impl From<&ClusterPlan> for Asked {
             map: plan.map.clone(),
             changes_map: false,
             grid: Some(plan.grid),
+            vaults: None,
             animals: Some(plan.animals),
             edition: Some(DemoEdition::Classic),
             base_port: Some(plan.base_port),
@@ -141,6 +144,7 @@ impl Asked {
             same(data, "map", Some(OwnMap::describe(self.map.as_ref())), OwnMap::describe(found.map.as_ref()))?;
         }
         same(data, "grid", self.grid, found.grid)?;
+        same(data, "vaults", self.vaults, found.vaults.unwrap_or(DEFAULT_VAULTS))?;
         same(data, "animals", self.animals, found.animals)?;
         same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
         let plan = ClusterPlan {

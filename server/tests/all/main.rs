@@ -10,5 +10,6 @@ mod maps;
 mod replay;
 mod start;
 mod template_lints;
+mod vaults;
 mod waits;
 mod wording;

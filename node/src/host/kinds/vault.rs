@@ -12,7 +12,6 @@ use marchland_types::{CutNumber, GroupId};
 
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
-use crate::host::context::VAULTS;
 use crate::host::reconcile::{Kind, Opened};
 use crate::host::registry::pieces;
 use crate::host::{Context, Hosted};
@@ -28,7 +27,7 @@ struct Replica<S: Seams> {
 #[tonic::async_trait]
 impl<S: Seams> Kind for Vaults<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
-        Ok((1..=VAULTS).map(|number| GroupId::vault(self.0.settings.world, number)).collect())
+        Ok((1..=self.0.settings.vaults).map(|number| GroupId::vault(self.0.settings.world, number)).collect())
     }
 
     async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {

@@ -200,6 +200,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         edge_tls: None,
         seed,
         grid,
+        vaults: marchland_node::config::DEFAULT_VAULTS,
         world_exists: false,
         awaits_rules: plot.awaits_rules,
         checks_determinism: false,
