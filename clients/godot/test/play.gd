@@ -25,6 +25,7 @@ var _restorations := 0
 # How Ada sees Bea.
 var _watch: LeapWatch
 var _bea_paces := false
+var _bea_is_pacing := false
 var _is_over := false
 var _began_ms := Time.get_ticks_msec()
 
@@ -206,11 +207,13 @@ func _survives_its_owner() -> void:
 ## Bea goes to and fro until she is told to stop.
 func _pace_bea() -> void:
 	_bea_paces = true
+	_bea_is_pacing = true
 	var from := _bea.position
 	var to := _free_place_near(from)
 	while _bea_paces and not _is_over:
 		await _follow(_bea, _way_between(_bea.position, to), "the other end")
 		await _follow(_bea, _way_between(_bea.position, from), "where she was")
+	_bea_is_pacing = false
 
 
 func _never_leapt(when: String) -> void:
@@ -219,6 +222,8 @@ func _never_leapt(when: String) -> void:
 
 
 func _survives_its_edge() -> void:
+	# If Bea walked while Ada has no connection, Ada would rightly see her jump afterwards.
+	await _until("Bea finishes her round", func() -> bool: return not _bea_is_pacing)
 	var before := await _items()
 	var edge := _edge_of_ada()
 	var own: Dictionary = {}
