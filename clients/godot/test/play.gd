@@ -65,8 +65,9 @@ func _play() -> void:
 	await _survives_its_edge()
 	await _leaves_and_comes_back()
 	_never_leapt("at any other time")
-	print("play: ok")
-	_done(0)
+	if not _is_over:
+		print("play: ok")
+		_done(0)
 
 
 func _client() -> MarchlandClient:

@@ -15,6 +15,7 @@ func _initialize() -> void:
 		_nobody_moves_during_a_pause,
 		_a_teleported_entity_jumps,
 		_a_fast_entity_and_a_late_update_glide,
+		_a_walk_during_a_lost_connection_is_no_teleport,
 		_a_correction_glides_and_a_jump_does_not,
 		_the_server_uses_up_what_was_predicted,
 	]:
@@ -200,6 +201,21 @@ func _a_fast_entity_and_a_late_update_glide() -> void:
 	_check(_count_between(_drawn_along([2.0, 4.0, 6.0]), 2.0, 6.0) > 15, "an arrow jumps")
 	var late := _drawn_along([0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 2.25])
 	_check(_count_between(late, 0.25, 2.25) > 5, "a walker whose updates were late jumps")
+
+
+func _a_walk_during_a_lost_connection_is_no_teleport() -> void:
+	for distance: float in [2.5, 20.0]:
+		_drawn_along([0.25])
+		var motion := PackedByteArray([2, 1, 1, 0, 0, 0, 0, 0, 0, 0])
+		motion.encode_u16(3, roundi(distance * 64))
+		var drawn: Array[float] = []
+		for now in range(10300, 11600, 10):
+			if now == 11200:
+				_world.apply(_frame(now, motion), now)
+			_world.advance(now)
+			drawn.append(_world.entities[11].position.x)
+		var glides := _count_between(drawn, 0.25, distance) > 0
+		_check(glides == (distance < 5.0), "%.1f m in a second: glides is %s" % [distance, glides])
 
 
 func _told(x: float, move_seq := 0, move_left_ms := 0) -> MarchlandMessages.SelfStateMessage:

@@ -58,6 +58,9 @@ var _has_news := false
 var _behind := Vector3.ZERO
 var _shown_ms := 0.0
 var _walk_m_per_ms := 0.0
+# The last gap between frames, and its end.
+var _unseen_ms := 0.0
+var _unseen_until_ms := -1.0
 # In quanta. Shorter steps are never teleports.
 var _short_step_squared := 0.0
 
@@ -94,6 +97,12 @@ func change_look(to: PackedByteArray) -> void:
 		look = to
 		decoded_look = null
 		look_changed.emit()
+
+
+## No frames came for a while, in which it may have walked far. For the addon.
+func was_unseen(for_ms: float, until_ms: float) -> void:
+	_unseen_ms = for_ms
+	_unseen_until_ms = until_ms
 
 
 ## It is out of view. For the addon.
@@ -160,6 +169,8 @@ func _is_jump(by: Vector3i, since_ms: float, server_ms: float) -> bool:
 	var passed_ms := server_ms - _times[_newest]
 	if passed_ms > LATE_MAX_MS:
 		passed_ms = server_ms - since_ms
+	if server_ms == _unseen_until_ms:
+		passed_ms = maxf(passed_ms, _unseen_ms)
 	if length_m <= _walk_m_per_ms * (passed_ms + JUMP_SLACK_MS):
 		return false
 	var previous_m := _places[_newest].distance_to(_places[(_newest + KEPT - 1) % KEPT])

@@ -51,6 +51,9 @@ func apply(frame: MarchlandMessages.FrameMessage, now_ms: float) -> bool:
 	clock.hear(frame.server_ms, now_ms, frame.time_rate)
 	# The moves in this frame began no earlier than the previous frame.
 	var since := before if _server_ms - before <= GAP_MS else _server_ms - 50
+	if since != before:
+		for id in entities:
+			entities[id].was_unseen(_server_ms - before, _server_ms)
 
 	var gone: Array[MarchlandEntity] = []
 	if frame.full:
