@@ -138,7 +138,9 @@ impl Marks {
 
     /// The mark in the class of a tile or object.
     pub(crate) fn of_class(&mut self, class: &str) -> Option<Mark> {
-        self.of_name(class, || Marking::Class(shortened(class)))
+        let mark = self.of_name(class, || Marking::Class(shortened(class)));
+        // A class like "wall_torch" names a thing on a wall.
+        mark.filter(|mark| !matches!(mark, Mark::Wall(cause) if cause.is_guess()) || words(class).len() == 1)
     }
 
     fn of_name(&mut self, name: &str, marking: impl FnOnce() -> Marking) -> Option<Mark> {

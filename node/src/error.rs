@@ -68,10 +68,34 @@ pub enum NodeError {
     /// The configuration, or a file that it names, cannot be used.
     #[error(transparent)]
     Settings(#[from] SettingsError),
+    /// The world exists, and is not the one that the node is configured for.
+    #[error(transparent)]
+    Shape(#[from] OtherShape),
     /// The game refuses the world that is configured. The text is the game's own.
     #[error("{0}")]
     Game(String),
     /// The node had failed before it was stopped; see [`crate::Node::fatal`].
     #[error("{0}")]
     Failed(String),
+}
+
+/// What is fixed when a world is created, and differs in a node's configuration or map.
+#[derive(Debug, thiserror::Error)]
+pub enum OtherShape {
+    /// The world's size in metres, and that of the node's map.
+    #[error(
+        "the world measures {} by {} m, but its map or terrain now measures {} by {} m. Even an upgrade cannot resize \
+         a world: restore the size, or start a new world in another data folder",
+        .0[0], .0[1], .1[0], .1[1]
+    )]
+    Size([f32; 2], [f32; 2]),
+    /// The number of regions that the world began with, and the node's.
+    #[error(
+        "the world was created with a different map ({0} regions) from the one this node is configured for ({1}): \
+         check world.grid and world.ground"
+    )]
+    Grid(usize, usize),
+    /// The world's number of vaults, and the node's. A character's vault depends on it.
+    #[error("the world was created with {0} vaults, but this node is configured for {1}: set world.vaults = {0}")]
+    Vaults(u32, u32),
 }

@@ -44,7 +44,7 @@ mod process;
 
 pub use admin::{Metrics, NodeAdmin, Pages};
 pub use clocks::NodeClock;
-pub use error::{NodeError, SettingsError};
+pub use error::{NodeError, OtherShape, SettingsError};
 pub use game::{play, served};
 pub use leadership::handover::HandedOver;
 pub use lifecycle::{Node, signals};

@@ -202,6 +202,8 @@ func _last_yaw() -> int:
 
 func _the_client_works_outside_the_tree() -> void:
 	root.remove_child(_client)
+	var early := await _client.act(1)
+	_check(early.reason().contains("not in the world"), early.reason())
 	await _enter_and_acknowledge()
 	_client.walk = Vector2.RIGHT
 	await _expect_walking("it walks outside the tree")

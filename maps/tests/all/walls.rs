@@ -129,6 +129,8 @@ fn markings_that_are_left_out_are_reported() {
         assert_eq!(rows(&map).join("/"), ONE_WALL, "{words}");
         assert!(matches!(&report.warnings[..], [only] if only.to_string().contains(words)), "{words}: {report:?}");
     }
+    let torch = objects("a", r#"<object type="wall_torch" x="8" y="8" width="9" height="9"/>"#);
+    assert_eq!(load(&map("", &torch)).report.warnings, [Warning::NoWalls]);
     for name in ["no collision", "NonCollidable", "wallpaper"] {
         assert_eq!(load(&map("", &one(&format!(r#"name="{name}""#), "", 2))).report.warnings, [Warning::NoWalls]);
     }

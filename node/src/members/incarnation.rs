@@ -41,7 +41,7 @@ use marchland_types::{Incarnation, NodeId, ReplicaId, planted};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::error::NodeError;
+use crate::error::{NodeError, OtherShape};
 use crate::members::{Members, stored};
 use crate::seams::Seams;
 use crate::settings::NodeSettings;
@@ -335,16 +335,27 @@ pub(crate) async fn founded<K: KeyedStore>(
     Ok(world.map(|world| (if founded == 0 { world.map.len() } else { founded }, world)))
 }
 
-/// Whether a world began with another map than a node is configured for. Its borders may have moved since.
-pub(crate) fn is_of_another_map(founded: usize, world: &DirectoryGenesis, configured: &[Neighbour]) -> bool {
-    let has_moved = world.map_epoch > 1;
-    (world.map != configured && !has_moved) || founded != configured.len()
-}
-
-/// Whether a world has another number of vaults than a node is configured for. A character's vault depends on it.
-pub(crate) fn has_other_vaults(world: &DirectoryGenesis, configured: u32) -> bool {
+/// Checks that a world began with the regions and vaults that a node is configured for. Its borders may have moved
+/// since.
+pub(crate) fn check_shape(
+    (founded, world): &(usize, DirectoryGenesis),
+    map: &[Neighbour],
+    vaults: u32,
+) -> Result<(), OtherShape> {
+    let size = |map: &[Neighbour]| map.iter().fold([0.0_f32; 2], |[x, z], one| [x.max(one.max_x), z.max(one.max_z)]);
+    let differs = world.map != map && world.map_epoch <= 1;
+    let same_cuts = |axis: fn(&Neighbour) -> f32| {
+        let first = |map: &[Neighbour]| map.iter().filter(|one| axis(one) == 0.0).count();
+        first(&world.map) == first(map)
+    };
+    if differs && same_cuts(|one| one.min_x) && same_cuts(|one| one.min_z) && size(&world.map) != size(map) {
+        return Err(OtherShape::Size(size(&world.map), size(map)));
+    }
+    if differs || *founded != map.len() {
+        return Err(OtherShape::Grid(*founded, map.len()));
+    }
     // A world without vaults keeps logged-out characters in its regions.
-    world.vaults != 0 && world.vaults != configured
+    if world.vaults != 0 && world.vaults != vaults { Err(OtherShape::Vaults(world.vaults, vaults)) } else { Ok(()) }
 }
 
 /// Makes the world, if this replica leads a directory that has none. Ends when the world is there. A node that is
@@ -361,22 +372,12 @@ pub(crate) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
             return;
         }
         match founded(service.view()).await {
-            Ok(Some((has, world))) if is_of_another_map(has, &world, &genesis.map) => {
-                let told = genesis.map.len();
-                fatal.send_replace(Some(format!(
-                    "the world was created with a different map ({has} regions) from the one this node is configured \
-                     for ({told}): check world.grid and world.ground"
-                )));
+            Ok(Some(world)) => {
+                if let Err(other) = check_shape(&world, &genesis.map, genesis.vaults) {
+                    fatal.send_replace(Some(other.to_string()));
+                }
                 return;
             }
-            Ok(Some((_, world))) if has_other_vaults(&world, genesis.vaults) => {
-                fatal.send_replace(Some(format!(
-                    "the world was created with {} vaults, but this node is configured for {}: set world.vaults = {0}",
-                    world.vaults, genesis.vaults
-                )));
-                return;
-            }
-            Ok(Some(_)) => return,
             Ok(None) if matches!(role, Role::Leader(_)) => {
                 // Two leaders may both try: the first one makes it.
                 match service.order(Body::Genesis(genesis.clone())).await {

@@ -15,7 +15,7 @@ use prost::Message;
 
 use crate::config::WorldConfig;
 use crate::game::served::AnyServed;
-use crate::members::incarnation::{has_other_vaults, is_of_another_map};
+use crate::members::incarnation::check_shape;
 use crate::seams::Production;
 
 /// What the backup's directory says of its world.
@@ -60,19 +60,11 @@ pub fn check(
     if let Some(group) = described.groups.iter().find(|group| !present.contains(group)) {
         bail!("the backup lacks {group}");
     }
-    ensure!(
-        !has_other_vaults(&genesis, world.vault_count()),
-        "world.vaults must be {}, as in the backup",
-        genesis.vaults
-    );
     let founded = if described.founded == 0 { genesis.map.len() } else { described.founded };
     let first_map = served.first_map(id, world.grid).map_err(anyhow::Error::msg)?;
     let configured: Vec<_> = first_map.regions().iter().map(MapRegion::record).collect();
-    ensure!(
-        !is_of_another_map(founded, &genesis, &configured),
-        "the backup's map differs from the one this node is configured for"
-    );
-    Ok(())
+    check_shape(&(founded, genesis), &configured, world.vault_count())
+        .context("the backup's map differs from the one this node is configured for, or its vaults do")
 }
 
 pub(super) fn same_hash(state: &GroupState, hash: u64) -> anyhow::Result<()> {

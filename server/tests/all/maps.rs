@@ -95,6 +95,11 @@ fn a_world_keeps_the_walls_of_its_map_reader_until_it_is_upgraded() {
         assert!(!wall && printed.contains("warning: ") && printed.contains("version 2 finds 2 solid"), "{printed}");
     }
     assert!(replays(&old));
+    // A refused resize must leave the world ready for the next upgrade.
+    std::fs::write(old.join("larger.tmx"), town().replace("value=\"2\"", "value=\"3\"")).unwrap();
+    let refused = up(&old, &["--data", "cluster", "--upgrade", "--map", "larger.tmx"]);
+    let told = String::from_utf8_lossy(&refused.stderr);
+    assert!(told.contains("measures 8 by 6 m, but its map or terrain now measures 12 by 9 m"), "{told}");
     for options in [&["--upgrade"][..], &[]] {
         let (wall, printed) = has_wall(&old, options, || {});
         assert!(wall && printed.contains("4x3 tiles, 2 solid, from the property `collides`"), "{printed}");

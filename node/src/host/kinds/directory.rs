@@ -12,6 +12,7 @@ use marchland_router::{
     AtCut, Audited, ClientOptions, Directory, DirectoryOptions, DirectoryService, Issuer, KeyedMachine, RealmClient,
     report_to_realm,
 };
+use marchland_router_core::MapRegion;
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CutNumber, GroupId};
 use tokio::task::JoinSet;
@@ -23,6 +24,7 @@ use crate::host::reconcile::{Kind, Opened};
 use crate::host::registry::pieces;
 use crate::host::sleepers::Sleepers;
 use crate::host::{Context, Hosted};
+use crate::members::incarnation::{check_shape, founded};
 use crate::operations::{Operate, Operations};
 use crate::seams::Seams;
 
@@ -52,6 +54,11 @@ impl<S: Seams> Kind for Directories<S> {
         let asked = (Some(realm.clone() as Arc<dyn Issuer>), settings.accounts.clone());
         let (store, options) = (keyed.namespace(group), DirectoryOptions::default());
         let directory = Directory::open(raft, group.world(), store, told, asked, &members.replicas(), options).await?;
+        // Before any region is opened: an entry in a region's log would prevent a later upgrade.
+        if let Some(world) = founded(directory.view()).await? {
+            let map: Vec<_> = self.0.first_map.regions().iter().map(MapRegion::record).collect();
+            check_shape(&world, &map, settings.vaults)?;
+        }
         let operations = Operations::<S> {
             directory: directory.service(),
             raft: raft.clone(),

@@ -214,6 +214,7 @@ func act(code: int, body: PackedByteArray, reply: MarchlandReply) -> void:
 	if _has_begun:
 		inputs.add_action(code, body, reply, _now_ms)
 	else:
+		reply.was_sent = false
 		reply.complete(MarchlandCode.UNAVAILABLE, PackedByteArray())
 
 
