@@ -6,6 +6,7 @@
 use futures::future::try_join_all;
 use marchland_proto::cluster::{SeedCharactersReply, SeedCharactersRequest};
 use marchland_proto::codes::Code;
+use marchland_proto::storage::GroupHosts;
 use marchland_types::{GroupId, GroupKind};
 use serde::Serialize;
 use std::time::Duration;
@@ -110,8 +111,13 @@ pub async fn seed(
 async fn groups(cluster: &AdminCluster) -> Option<(GroupId, Vec<GroupId>)> {
     for node in &cluster.nodes {
         let Ok(status) = node.status().await else { continue };
-        let all = || status.groups.iter().map(|group| GroupId(group.group));
-        let of = |kind| all().filter(move |group| group.kind() == Some(kind));
+        // A node of a placed world has only some vaults, and says which there are once it has the table.
+        let all: Vec<_> = match (&status.placement, status.roster.is_some_and(|roster| roster.placed)) {
+            (Some(table), _) => table.groups.iter().map(GroupHosts::id).collect(),
+            (None, true) => continue,
+            (None, false) => status.groups.iter().map(|group| GroupId(group.group)).collect(),
+        };
+        let of = |kind| all.iter().copied().filter(move |group| group.kind() == Some(kind));
         let vaults: Vec<_> = of(GroupKind::Vault).collect();
         if let (Some(directory), false) = (of(GroupKind::Directory).next(), vaults.is_empty()) {
             return Some((directory, vaults));

@@ -17,6 +17,7 @@ use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusReply};
 use marchland_proto::codes::Code;
 use marchland_proto::role::ReplicaRole;
+use marchland_proto::storage::GroupHosts;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -114,6 +115,20 @@ pub enum UpgradeError {
         /// The new rules.
         rules: Rules,
     },
+    /// In a placed world, the nodes with the new build do not host every region.
+    #[error(
+        "{regions} regions have no replica on a node with rules {rules}: also start the new build, with \
+         --await-rules, on nodes {}",
+        .nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
+    )]
+    Uncovered {
+        /// How many regions lack one.
+        regions: usize,
+        /// The new rules.
+        rules: Rules,
+        /// Nodes that host all of those regions between them.
+        nodes: Vec<u32>,
+    },
     /// The new rules cannot take a region over.
     #[error("rules {rules} cannot take over {group}: {reason}")]
     Untaken {
@@ -143,9 +158,39 @@ impl Look {
         self.said().flat_map(move |node| node.groups.iter().filter(is_region).map(move |replica| (node, replica)))
     }
 
+    /// The regions in the newest table, if the world is placed.
+    fn placed_regions(&self) -> impl Iterator<Item = &GroupHosts> {
+        let table = self.said().filter_map(|node| node.placement.as_ref()).max_by_key(|table| table.epoch);
+        table.into_iter().flat_map(|table| &table.groups).filter(|entry| entry.id().kind() == Some(GroupKind::Region))
+    }
+
+    /// Fails if some of these placed regions have no host with the new rules, and names further nodes to upgrade.
+    fn check_covered(&self, groups: &[GroupId], rules: Rules) -> Result<(), UpgradeError> {
+        let has_rules = |node: &&StatusReply| node.rules.as_ref().map(Rules::from) == Some(rules);
+        let mut new: BTreeSet<u32> = self.said().filter(has_rules).map(|node| node.node).collect();
+        let old: Vec<_> = self.placed_regions().filter(|entry| groups.binary_search(&entry.id()).is_ok()).collect();
+        let mut bare: Vec<_> = old.iter().filter(|entry| !entry.hosts.iter().any(|host| new.contains(host))).collect();
+        let (regions, mut nodes) = (bare.len(), Vec::new());
+        // A region stands still from the moment that its last host with the old rules is replaced.
+        let stops = |new: &BTreeSet<u32>, node: u32| {
+            old.iter().any(|entry| entry.hosts.iter().all(|host| *host == node || new.contains(host)))
+        };
+        while let Some(node) = bare.first().and_then(|first| {
+            let covers = |node: u32| bare.iter().filter(|entry| entry.hosts.contains(&node)).count();
+            first.hosts.iter().copied().max_by_key(|node| (!stops(&new, *node), covers(*node)))
+        }) {
+            bare.retain(|entry| !entry.hosts.contains(&node));
+            new.insert(node);
+            nodes.push(node);
+        }
+        nodes.sort_unstable();
+        if regions == 0 { Ok(()) } else { Err(UpgradeError::Uncovered { regions, rules, nodes }) }
+    }
+
     /// The rules of every region, as far as a replica that applies knows them, or else as one that waits does.
     fn regions(&self) -> BTreeMap<GroupId, Option<Rules>> {
         let mut regions: BTreeMap<GroupId, (bool, u64, Option<Rules>)> = BTreeMap::new();
+        regions.extend(self.placed_regions().map(|entry| (entry.id(), Default::default())));
         for (_, replica) in self.replicas() {
             let known = (!replica.awaits_rules, replica.applied_index, replica.rules.as_ref().map(Rules::from));
             let best = regions.entry(GroupId(replica.group)).or_default();
@@ -222,6 +267,7 @@ pub async fn upgrade(
     let rules = look.wanted(&regions, like)?;
     let old: Vec<GroupId> =
         regions.iter().filter(|(_, had)| had.is_some_and(|had| had != rules)).map(|(group, _)| *group).collect();
+    look.check_covered(&old, rules)?;
     try_all(cluster, &look, &old, rules).await?;
     let mut upgraded =
         Upgraded { rules, regions: regions.len() as u64, changed: 0, longest_still_ms: 0, kept: Vec::new() };

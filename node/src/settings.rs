@@ -81,6 +81,8 @@ pub struct NodeSettings {
     pub grid: GridConfig,
     /// Vaults of the world.
     pub vaults: u32,
+    /// Replicas of each region and vault of a new world. `None`: one on every node.
+    pub replicas: Option<u32>,
     /// This node was part of the world before: with an empty data folder it founds none.
     pub world_exists: bool,
     /// A world that has other rules than this build is waited for until it has these; else the node ends.
@@ -213,6 +215,7 @@ impl NodeSettings {
             seed: config.world.seed,
             grid: config.world.grid,
             vaults: config.world.vault_count(),
+            replicas: config.world.replicas,
             world_exists: config.world.exists,
             awaits_rules: false,
             replaces: false,
@@ -222,11 +225,6 @@ impl NodeSettings {
             accounts: None,
             admin_token,
         })
-    }
-
-    /// Members of every group of the world: the founding incarnation of each node.
-    pub(super) fn voters(&self) -> BTreeSet<ReplicaId> {
-        self.members.keys().map(|node| ReplicaId::new(*node, Incarnation::FIRST)).collect()
     }
 
     /// Members of the realm: the founding incarnation of each of its hosts.

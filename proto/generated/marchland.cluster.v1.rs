@@ -751,7 +751,7 @@ pub struct RegisterNodeRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
-    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7")]
+    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
     pub what: ::core::option::Option<operate_request::What>,
 }
 /// Nested message and enum types in `OperateRequest`.
@@ -775,7 +775,66 @@ pub mod operate_request {
         /// passed on to the region's owner, not to the directory's leader
         #[prost(message, tag = "7")]
         Call(super::RegionCall),
+        /// the current epoch of the placement
+        #[prost(bool, tag = "8")]
+        Placement(bool),
+        /// between nodes: this node's replicas of regions
+        #[prost(message, tag = "9")]
+        Reports(super::ReportRequest),
     }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportRequest {
+    /// empty: all that this node leads
+    #[prost(uint32, repeated, tag = "1")]
+    pub regions: ::prost::alloc::vec::Vec<u32>,
+    #[prost(bool, tag = "2")]
+    pub census: bool,
+}
+/// One replica of a region, as its node sees it.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RegionReport {
+    #[prost(uint32, tag = "1")]
+    pub region: u32,
+    /// a node; 0: none is known
+    #[prost(uint32, tag = "2")]
+    pub leader: u32,
+    #[prost(uint64, tag = "3")]
+    pub term: u64,
+    #[prost(bool, tag = "4")]
+    pub halted: bool,
+    #[prost(bool, tag = "5")]
+    pub asleep: bool,
+    #[prost(uint32, tag = "6")]
+    pub players: u32,
+    #[prost(uint32, tag = "7")]
+    pub entities: u32,
+    #[prost(uint32, tag = "8")]
+    pub step_us: u32,
+    #[prost(uint32, tag = "9")]
+    pub entry_bytes: u32,
+    #[prost(uint64, tag = "10")]
+    pub handoffs: u64,
+    /// absent: not asked for, or the replica has no state
+    #[prost(message, optional, tag = "11")]
+    pub census: ::core::option::Option<RegionCensus>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RegionCensus {
+    #[prost(message, optional, tag = "1")]
+    pub model: ::core::option::Option<super::super::storage::v1::Genesis>,
+    #[prost(uint64, tag = "2")]
+    pub map_epoch: u64,
+    /// a sample of positions: east, south, east, south, ...
+    #[prost(float, repeated, tag = "3")]
+    pub players: ::prost::alloc::vec::Vec<f32>,
+    #[prost(float, repeated, tag = "4")]
+    pub entities: ::prost::alloc::vec::Vec<f32>,
+    /// entities that are still to be handed off after a change of the map
+    #[prost(uint64, tag = "5")]
+    pub leaving: u64,
+    #[prost(bool, tag = "6")]
+    pub has_timers: bool,
 }
 /// Runs an admin command of the game in one region. A caller may repeat the request: the command runs at most once.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -845,6 +904,10 @@ pub struct OperateReply {
     pub version: u32,
     #[prost(message, optional, tag = "7")]
     pub call: ::core::option::Option<CallAnswer>,
+    #[prost(uint64, tag = "8")]
+    pub placement_epoch: u64,
+    #[prost(message, repeated, tag = "9")]
+    pub reports: ::prost::alloc::vec::Vec<RegionReport>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -864,6 +927,9 @@ pub struct WorldLook {
     /// what the balancer would do, or why nothing
     #[prost(string, tag = "7")]
     pub advice: ::prost::alloc::string::String,
+    /// wanted for each region; 0: one on every node
+    #[prost(uint32, tag = "8")]
+    pub replicas: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RegionLook {
@@ -890,6 +956,9 @@ pub struct RegionLook {
     /// of players: east, south, east, south, ...
     #[prost(float, repeated, tag = "10")]
     pub positions: ::prost::alloc::vec::Vec<f32>,
+    /// nodes
+    #[prost(uint32, repeated, tag = "11")]
+    pub hosts: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupNote {
@@ -1083,6 +1152,9 @@ pub struct StatusReply {
     pub lineage_of: u32,
     #[prost(message, repeated, tag = "42")]
     pub refusals: ::prost::alloc::vec::Vec<RefusalStatus>,
+    /// absent: every node hosts every group
+    #[prost(message, optional, tag = "43")]
+    pub placement: ::core::option::Option<super::super::storage::v1::Placement>,
 }
 /// A recent connection between this node and another one that either of them refused.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1419,7 +1491,7 @@ pub struct Greeting {
     #[prost(fixed64, tag = "7")]
     pub expected_folder: u64,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeLook {
     #[prost(message, optional, tag = "1")]
     pub card: ::core::option::Option<super::super::storage::v1::NodeCard>,
@@ -1441,6 +1513,21 @@ pub struct NodeLook {
     pub roster_epoch: u64,
     #[prost(bool, tag = "9")]
     pub disk_full: bool,
+    /// the newest version of orders that it knows; 0: at most 2
+    #[prost(uint32, tag = "10")]
+    pub version: u32,
+    /// of its build
+    #[prost(message, optional, tag = "11")]
+    pub rules: ::core::option::Option<RulesId>,
+    /// some region here has other rules than its build
+    #[prost(bool, tag = "12")]
+    pub awaits_rules: bool,
+    /// moving groups that it leads, whose membership is as wanted
+    #[prost(message, repeated, tag = "13")]
+    pub settled: ::prost::alloc::vec::Vec<super::super::storage::v1::GroupEpoch>,
+    /// open replicas of regions and vaults
+    #[prost(uint32, tag = "14")]
+    pub replicas: u32,
 }
 /// The sending end of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

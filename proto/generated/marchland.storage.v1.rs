@@ -440,7 +440,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -476,6 +476,8 @@ pub mod directory_entry {
         Step(super::OperationStep),
         #[prost(message, tag = "16")]
         Revival(super::Revival),
+        #[prost(message, tag = "17")]
+        Placed(super::PlacementUpdate),
     }
 }
 /// Sign-ins that came at once. Each is decided for itself, in this order.
@@ -548,6 +550,11 @@ pub struct DirectoryGenesis {
     /// how many the world has, each with its plan; 0: characters that log out stay with their region
     #[prost(uint32, tag = "7")]
     pub vaults: u32,
+    /// of a world that is placed from the start. Stored with the operations, as is the roster
+    #[prost(message, optional, tag = "8")]
+    pub placement: ::core::option::Option<Placement>,
+    #[prost(message, optional, tag = "9")]
+    pub roster: ::core::option::Option<Roster>,
 }
 /// Many characters at once, dormant in their vaults: `first`, `first + 1`, ... Character n is called by the prefix with n in
 /// decimal behind it, and so is its account. The vaults are told separately (VaultSeed).
@@ -816,7 +823,7 @@ pub struct OperationOrder {
     /// of a direct change that is a call: the command and its arguments, in words
     #[prost(string, tag = "16")]
     pub command: ::prost::alloc::string::String,
-    #[prost(oneof = "operation_order::Change", tags = "5, 6, 7, 8, 9, 10, 12")]
+    #[prost(oneof = "operation_order::Change", tags = "5, 6, 7, 8, 9, 10, 12, 17, 18")]
     pub change: ::core::option::Option<operation_order::Change>,
 }
 /// Nested message and enum types in `OperationOrder`.
@@ -838,6 +845,10 @@ pub mod operation_order {
         Nodes(super::NodeChange),
         #[prost(message, tag = "12")]
         Direct(super::DirectChange),
+        #[prost(message, tag = "17")]
+        Replicas(super::ReplicaCount),
+        #[prost(message, tag = "18")]
+        Replica(super::ReplicaMove),
     }
 }
 /// What a command has changed by itself. It is only recorded, for the audit.
@@ -922,6 +933,90 @@ pub struct RegionMove {
     /// for the audit, by the leader: the owner at the time of the order; 0: not known
     #[prost(uint32, tag = "3")]
     pub from: u32,
+}
+/// Gives every region and vault this many replicas. The first such order makes the world a placed one.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReplicaCount {
+    #[prost(uint32, tag = "1")]
+    pub replicas: u32,
+    /// absent: unchanged
+    #[prost(uint32, optional, tag = "2")]
+    pub repair_after_s: ::core::option::Option<u32>,
+}
+/// Moves one replica of a group to another node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReplicaMove {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// 0: a replica is added
+    #[prost(uint32, tag = "2")]
+    pub from: u32,
+    /// 0: a replica is removed
+    #[prost(uint32, tag = "3")]
+    pub to: u32,
+}
+/// Which nodes host each group of a placed world.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Placement {
+    /// raised by every change
+    #[prost(uint64, tag = "1")]
+    pub epoch: u64,
+    /// wanted for each region and vault
+    #[prost(uint32, tag = "2")]
+    pub replicas: u32,
+    /// a node that is silent for this long loses its replicas
+    #[prost(uint32, tag = "3")]
+    pub repair_after_s: u32,
+    /// sorted by group. Of the directory: its voters; every other node is a learner
+    #[prost(message, repeated, tag = "4")]
+    pub groups: ::prost::alloc::vec::Vec<GroupHosts>,
+}
+/// Every voter of the group is among `hosts` or `former`.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GroupHosts {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// the wanted voters. A host's place in the list is its rank in elections
+    #[prost(uint32, repeated, tag = "2")]
+    pub hosts: ::prost::alloc::vec::Vec<u32>,
+    /// keep their replicas until the membership matches `hosts`
+    #[prost(uint32, repeated, tag = "3")]
+    pub former: ::prost::alloc::vec::Vec<u32>,
+    /// the host that should lead
+    #[prost(uint32, tag = "4")]
+    pub owner: u32,
+    /// the membership is not known to match `hosts` yet
+    #[prost(bool, tag = "5")]
+    pub moving: bool,
+    /// of the last change of `hosts`
+    #[prost(uint64, tag = "6")]
+    pub epoch: u64,
+    /// until then, the planner makes only necessary moves
+    #[prost(uint64, tag = "7")]
+    pub pinned_until_ms: u64,
+}
+/// From the directory's leader: what it has observed and decided. Outdated parts are ignored.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct PlacementUpdate {
+    /// the membership matches the hosts of this epoch
+    #[prost(message, repeated, tag = "1")]
+    pub settled: ::prost::alloc::vec::Vec<GroupEpoch>,
+    #[prost(message, repeated, tag = "2")]
+    pub owners: ::prost::alloc::vec::Vec<PreferredOwner>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GroupEpoch {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    #[prost(uint64, tag = "2")]
+    pub epoch: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PreferredOwner {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    #[prost(uint32, tag = "2")]
+    pub node: u32,
 }
 /// What is left out stays as it is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1030,6 +1125,9 @@ pub struct DirectoryOperations {
     /// the highest of any order
     #[prost(uint32, tag = "12")]
     pub version: u32,
+    /// absent while every node hosts every group
+    #[prost(message, optional, tag = "13")]
+    pub placement: ::core::option::Option<Placement>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct VaultEntry {
@@ -1356,6 +1454,9 @@ pub struct Roster {
     /// drawn by every restore, recovery and fork; 0 for a world that has had none
     #[prost(fixed64, tag = "5")]
     pub lineage: u64,
+    /// the world has a Placement: a node's state says only whether it may host replicas
+    #[prost(bool, tag = "6")]
+    pub placed: bool,
 }
 /// The first entry of a directory after `marchland restore` or `marchland recover`.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -30,6 +30,7 @@ pub use generated::storage::v1 as storage;
 
 pub mod codes;
 pub mod net;
+mod placement;
 pub mod records;
 pub mod role;
 

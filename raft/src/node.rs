@@ -9,7 +9,7 @@ use marchland_proto::cluster::RaftError;
 use marchland_proto::cluster::RaftRefusal;
 use marchland_proto::net::{ClusterSecurity, Transport};
 use marchland_storage::raft_log::{LogOp, RaftLog};
-use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, planted};
+use marchland_types::{GroupId, LogIndex, NodeId, Position, ReplicaId, Term, planted};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -105,6 +105,18 @@ struct Slots {
 enum Slot {
     Opening,
     Open(Arc<GroupInner>),
+}
+
+/// Holds a group's slot while it is being opened. It frees the slot if that fails or is cancelled.
+struct Entered<'a>(&'a NodeInner, GroupId);
+
+impl Drop for Entered<'_> {
+    fn drop(&mut self) {
+        let by_id = &mut self.0.slots().by_id;
+        if matches!(by_id.get(&self.1), Some(Slot::Opening)) {
+            by_id.remove(&self.1);
+        }
+    }
 }
 
 impl NodeInner {
@@ -323,7 +335,7 @@ impl RaftNode {
         self.0.links.descriptors.are_short()
     }
 
-    /// Every group that the log knows, open or not, sorted: a node opens all of them at its start.
+    /// Every group that the log knows, open or not, sorted.
     #[must_use]
     pub fn known_groups(&self) -> Vec<GroupId> {
         self.0.log.groups()
@@ -351,7 +363,7 @@ impl RaftNode {
     /// A group whose log is empty waits to be initialised, or to be added as a learner.
     pub fn open_group<'a>(&'a self, id: GroupId, machine: Arc<dyn Machine>) -> BoxFuture<'a, Result<Group, OpenError>> {
         Box::pin(async move {
-            self.enter(id)?;
+            let _entered = self.enter(id)?;
             self.finish(id, self.0.open(id, machine).await).await
         })
     }
@@ -366,7 +378,7 @@ impl RaftNode {
         peers: &'a [ReplicaId],
     ) -> BoxFuture<'a, Result<Group, OpenError>> {
         Box::pin(async move {
-            self.enter(id)?;
+            let _entered = self.enter(id)?;
             let opened = match self.0.open(id, machine.clone()).await {
                 // Planted: the log is cleared like the store, and the replica goes on under its id.
                 Err(OpenError::StateLost { .. }) if planted!("log-cleared-id-kept") => {
@@ -393,7 +405,7 @@ impl RaftNode {
         peers: &[ReplicaId],
         discard: impl FnOnce() -> Result<(), MachineFault>,
     ) -> Result<Group, OpenError> {
-        self.enter(id)?;
+        let _entered = self.enter(id)?;
         let purged = self.0.log.state(id).purged.map_or(LogIndex(0), |purged| purged.index);
         let opened = match self.fetch_any(id, peers, purged).await {
             Ok((peer, snapshot)) => {
@@ -455,7 +467,7 @@ impl RaftNode {
         Err(OpenError::NoSnapshot { group: id, reason })
     }
 
-    fn enter(&self, id: GroupId) -> Result<(), OpenError> {
+    fn enter(&self, id: GroupId) -> Result<Entered<'_>, OpenError> {
         if *self.0.closing.borrow() {
             return Err(OpenError::Stopping(id));
         }
@@ -464,19 +476,12 @@ impl RaftNode {
             return Err(OpenError::AlreadyOpen(id));
         }
         slots.by_id.insert(id, Slot::Opening);
-        Ok(())
+        Ok(Entered(&self.0, id))
     }
 
     async fn finish(&self, id: GroupId, opened: Result<Arc<GroupInner>, OpenError>) -> Result<Group, OpenError> {
-        let group = match opened {
-            Ok(group) => group,
-            Err(error) => {
-                self.0.forget(id);
-                return Err(error);
-            }
-        };
+        let group = opened?;
         if *self.0.closing.borrow() {
-            self.0.forget(id);
             group.stop().await;
             return Err(OpenError::Stopping(id));
         }
@@ -490,12 +495,39 @@ impl RaftNode {
     /// Forgets log and vote of a group whose replica left it for good. The group must be closed here.
     pub fn forget_group(&self, id: GroupId) -> BoxFuture<'_, Result<(), OpenError>> {
         Box::pin(async move {
-            self.enter(id)?;
+            let _entered = self.enter(id)?;
             let store = LogStore::new(id, self.0.log.clone(), self.0.fatal.clone());
             let done = store.perform(LogOp::Forget).await;
-            self.0.forget(id);
             done.map_err(|e| OpenError::Recovery { group: id, reason: e.to_string() })
         })
+    }
+
+    /// Purges the committed entries of a closed group whose state is about to be deleted.
+    ///
+    /// The vote and the rest of the log stay. A node that returns to the group has the same replica id, so it must
+    /// keep its promises. It is then a replica that has lost its state: see [`RaftNode::rebuild_group`].
+    pub fn retire_group(&self, id: GroupId) -> BoxFuture<'_, Result<(), OpenError>> {
+        Box::pin(async move {
+            let _entered = self.enter(id)?;
+            let store = LogStore::new(id, self.0.log.clone(), self.0.fatal.clone());
+            // A crash may bring back an uncommitted entry in the place of the marked one.
+            let is_logged = |mark: &Position| {
+                self.0.log.entries(id, mark.index..mark.index.next()).iter().any(|entry| entry.position == *mark)
+            };
+            let op = match store.state().committed.filter(is_logged) {
+                // Planted: a replica that leaves its group forgets its vote.
+                _ if planted!("vote-forgotten") => LogOp::Forget,
+                Some(committed) => LogOp::Purge(committed),
+                None => return Ok(()),
+            };
+            store.perform(op).await.map_err(|e| OpenError::Recovery { group: id, reason: e.to_string() })
+        })
+    }
+
+    /// The term of a group's saved vote, whether or not the group is open.
+    #[must_use]
+    pub fn voted_term(&self, id: GroupId) -> Option<Term> {
+        Some(Term(record::to_vote(&self.0.log.state(id).vote?).ok()?.leader_id.term))
     }
 
     /// An open group.

@@ -34,6 +34,12 @@ pub trait AddressBook: Send + Sync + 'static {
     fn hosts_realm(&self, _node: NodeId) -> bool {
         false
     }
+
+    /// This node's place among the hosts of a group, if they are not all nodes. Hosts then stand for election in that
+    /// order, whatever their numbers are.
+    fn rank(&self, _group: GroupId) -> Option<u64> {
+        None
+    }
 }
 
 /// Whether a pair of node and incarnation may speak.
@@ -240,16 +246,20 @@ impl NodeOptions {
         Probe::new(longest, longest * 2)
     }
 
+    fn rank(&self, group: GroupId) -> u64 {
+        (self.addresses.rank(group).unwrap_or(u64::from(self.node.0)) + u64::from(group.serial())) % RANKS
+    }
+
     /// How long a follower of a group that wakes waits for its leader, before its election timer starts.
     pub(crate) fn patience(&self, group: GroupId) -> Duration {
-        let rank = (u64::from(self.node.0) + u64::from(group.serial())) % RANKS;
+        let rank = self.rank(group);
         Duration::from_millis(self.timings.election_ms + rank * 2 * self.timings.election_step_ms)
     }
 
     /// The library's configuration for this node's replica of a group.
     pub(crate) fn config(&self, group: GroupId) -> Result<Arc<Config>, BadOptions> {
         let t = &self.timings;
-        let rank = (u64::from(self.node.0) + u64::from(group.serial())) % RANKS;
+        let rank = self.rank(group);
         let election_timeout_min = t.election_ms + rank * t.election_step_ms;
         let election_timeout_max = election_timeout_min + t.election_step_ms;
         Config {

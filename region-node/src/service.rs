@@ -13,12 +13,12 @@ use futures::{Stream, StreamExt};
 use marchland_proto::cluster::regions_server::{Regions, RegionsServer};
 use marchland_proto::cluster::{
     CompareCode, CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, EdgeToRegion, GhostAnswer,
-    GhostRequest, GroupOwner, NodeToEdge,
+    GhostRequest, GroupOwner, NodeToEdge, RegionBatch, RegionGone,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
 use marchland_types::limits::{CHANNEL_MESSAGES_MAX, CLUSTER_MESSAGE_MAX_BYTES};
-use marchland_types::{GroupId, NodeId, Tick, point};
+use marchland_types::{GroupId, NodeId, ReplicaId, Tick, point};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::RoutesBuilder;
@@ -45,11 +45,16 @@ impl Default for RegionsServiceOptions {
     }
 }
 
-/// A node's groups that are no regions. Their messages come by the same call.
+/// The groups other than this node's regions. Messages for its keyed groups come by the same call.
 #[tonic::async_trait]
 pub trait OtherGroups: Send + Sync {
     /// Takes messages; `None` when they are for none of these groups.
     async fn deliver(&self, peer: &PeerIdentity, message: DeliverRequest) -> Option<DeliverAnswer>;
+
+    /// A replica on another node, of a region that has none here.
+    fn host_of(&self, _region: GroupId) -> Option<ReplicaId> {
+        None
+    }
 }
 
 #[derive(Default)]
@@ -134,31 +139,38 @@ impl RegionsService {
     /// Hands what an edge sent to its regions. A group that is not here, or not of the peer's worlds, is refused.
     #[allow(clippy::result_large_err)]
     fn take(&self, edge: EdgeId, peer: &PeerIdentity, message: EdgeToNode) -> Result<bool, Status> {
-        let mut long = false;
+        let (mut long, mut answer) = (false, NodeToEdge::default());
         let asks = message.regions.iter().any(is_question);
         for part in message.regions {
             let group = GroupId(part.group);
             if !peer.may(Role::Edge, group.world()) {
                 return Err(Status::permission_denied(format!("{peer} is not an edge of world {}", group.world())));
             }
-            // A group that is not here: the edge has an old map, and asks another node when it hears nothing.
             if let Some(region) = self.region(group) {
                 long |= region.backlog().is_long();
                 region.edge_message(edge, part);
+            } else if let Some(host) = self.host_of(group).filter(|_| !is_question(&part)) {
+                // Without a hint, the edge asks the next node after half a second of silence.
+                let gone = Some(RegionGone { leader: host.0 });
+                answer.regions.push(RegionBatch { group: group.0, gone, ..RegionBatch::default() });
             }
         }
-        if asks {
-            self.answer(edge);
+        if asks || !answer.regions.is_empty() {
+            self.answer(edge, answer);
         }
         Ok(long)
     }
 
+    fn host_of(&self, region: GroupId) -> Option<ReplicaId> {
+        self.others.as_ref()?.host_of(region)
+    }
+
     /// Lets an edge know that this node is there, whatever its regions have to say: one that halts says nothing.
-    fn answer(&self, edge: EdgeId) {
+    fn answer(&self, edge: EdgeId, answer: NodeToEdge) {
         let edges = self.shared.edges.read().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, out)) = edges.get(&edge) {
             // A stream that is full has answers enough.
-            let _ = out.try_send(NodeToEdge::default());
+            let _ = out.try_send(answer);
         }
     }
 
@@ -266,7 +278,7 @@ impl Regions for RegionsService {
             }
             let shown = match (self.region(group), post.batch) {
                 (Some(region), Some(batch)) => region.shown(batch, post.players),
-                (None, _) => Err(None),
+                (None, _) => Err(self.host_of(group)),
                 (Some(_), None) => return Err(Status::invalid_argument("the post has no ghost batch")),
             };
             if let Err(leader) = shown {

@@ -1,9 +1,10 @@
 //! A running cluster, as `up` and the measurements see it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
-use marchland_admin::client::{AdminCluster, AdminEndpoint, ClusterView, ask_all, cluster_status};
-use marchland_admin::health::WorldHealth;
+use marchland_admin::client::{AdminCluster, AdminEndpoint, ClusterView, ask_all};
+use marchland_admin::health::{Finding, WorldHealth};
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
 
 pub use crate::bots::player_tls;
@@ -23,11 +24,18 @@ impl Cluster {
             key: ready.admin_key.clone(),
             denied: None,
         };
-        let endpoint = AdminEndpoint {
-            addresses: ready.nodes.iter().map(|n| n.grpc.clone()).collect(),
-            security: ClusterSecurity::load(&files)?,
-            token: ready.admin_token.clone(),
-        };
+        Self::at(ready.nodes.iter().map(|n| n.grpc.clone()).collect(), &files, ready.admin_token.clone())
+    }
+
+    /// These nodes of the cluster whose folder `up` has made.
+    pub(crate) fn in_folder(data: &Path, addresses: Vec<String>) -> anyhow::Result<Self> {
+        let [authority, certificate, key] = ["authority.pem", "admin.pem", "admin.key"].map(|name| data.join(name));
+        let token = marchland_types::text::read(&data.join("admin.token"))?.trim().to_owned();
+        Self::at(addresses, &TlsFiles { authority, certificate, key, denied: None }, token)
+    }
+
+    fn at(addresses: Vec<String>, files: &TlsFiles, token: String) -> anyhow::Result<Self> {
+        let endpoint = AdminEndpoint { addresses, security: ClusterSecurity::load(files)?, token };
         Ok(Self { nodes: endpoint.connect(&TokioTransport)? })
     }
 
@@ -38,7 +46,8 @@ impl Cluster {
 
     /// Whether every node is ready, and every region has an owner; otherwise what is missing.
     pub async fn ready(&self) -> Result<(), String> {
-        let view = cluster_status(&self.nodes).await;
+        let words = ask_all(&self.nodes).await;
+        let view = words.view();
         let mut owned = BTreeMap::new();
         for node in &view.nodes {
             let Some(status) = &node.status else {
@@ -51,6 +60,16 @@ impl Cluster {
             for group in status.groups.iter().filter(|group| group.is_region()) {
                 *owned.entry(group.group.clone()).or_insert(false) |= group.owner;
             }
+        }
+        // The nodes of a placed world are ready whatever their regions do.
+        let is_unready = |finding: &Finding| {
+            matches!(
+                finding,
+                Finding::Down { .. } | Finding::Degraded { .. } | Finding::NoMajority { .. } | Finding::NotBegun { .. }
+            )
+        };
+        if let Some(told) = words.health().findings.into_iter().find(|told| is_unready(&told.finding)) {
+            return Err(told.cause);
         }
         match owned.iter().find(|(_, owned)| !**owned) {
             Some((group, _)) => Err(format!("{group} has no owner")),

@@ -54,6 +54,10 @@ pub struct RecoverArgs {
     /// Configuration file of the surviving node.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
+    /// Data folder of another surviving node, or a copy of it. Repeat for each. Every group is taken from the folder
+    /// that has the most of it. A placed world needs at least one host of every group.
+    #[arg(long, value_name = "DIR")]
+    survivor: Vec<PathBuf>,
     /// Perform the recovery. Without this flag, the command only reports what would be lost.
     #[arg(long)]
     accept_loss: bool,
@@ -160,6 +164,8 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         }),
         grid: Some(world.grid),
         vaults: world.vaults,
+        nodes: world.replicas,
+        replicas: world.replicas,
         animals: Some(world.animals),
         edition: Some(world.edition),
         ..Asked::default()
@@ -170,7 +176,16 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
 pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     keep_files_private();
     let config = NodeConfig::load(&args.config)?;
-    let lost: Vec<_> = block_on(revival::recover(&config, args.accept_loss))?.iter().map(ToString::to_string).collect();
+    let (lost, sources) = block_on(revival::recover_with(&config, &args.survivor, args.accept_loss))?;
+    let lost: Vec<_> = lost.iter().map(ToString::to_string).collect();
+    if !args.survivor.is_empty() {
+        sources.copied.iter().for_each(|(group, node)| println!("{group}: from node {node}"));
+        let doubtful: Vec<_> = sources.doubtful.iter().map(ToString::to_string).collect();
+        match doubtful.is_empty() {
+            true => println!("A majority of every group survives, so nothing is lost."),
+            false => println!("No majority survives of: {}. Only these can lose changes.", doubtful.join(", ")),
+        }
+    }
     let (node, lost) = (config.node, if lost.is_empty() { "none".to_owned() } else { lost.join(", ") });
     if !args.accept_loss {
         bail!(

@@ -80,6 +80,22 @@ pub enum Fact {
         /// The machines at their addresses.
         machines: Vec<String>,
     },
+    /// The leader of a placed group has other voters than before, committed or not.
+    Voters {
+        /// The group.
+        group: GroupId,
+        /// The leader's term.
+        term: Term,
+        /// The nodes that vote.
+        nodes: BTreeSet<NodeId>,
+    },
+    /// A running node has closed a replica.
+    Closed {
+        /// Its group.
+        group: GroupId,
+        /// The node.
+        node: NodeId,
+    },
     /// A replica owns its group's region from here on, or does so no more.
     Owns {
         /// The group.
@@ -292,6 +308,8 @@ impl fmt::Display for Fact {
             Self::Members { node, replicas, machines } => {
                 write!(f, "node {node} has {} members, on {}", replicas.len(), machines.join(" "))
             }
+            Self::Voters { group, term, nodes } => write!(f, "{group} has the voters {nodes:?} in term {term}"),
+            Self::Closed { group, node } => write!(f, "node {node} has closed {group}"),
             Self::Owns { group, replica, owns: true } => write!(f, "{replica} owns {group}"),
             Self::Owns { group, replica, owns: false } => write!(f, "{replica} owns {group} no more"),
             Self::Joined { client, resumed, attach } => {
@@ -343,6 +361,7 @@ impl Fact {
         match self {
             Self::Leads { .. } | Self::Leaderless { .. } => "leader",
             Self::Bound { .. } | Self::Members { .. } => "folder",
+            Self::Voters { .. } | Self::Closed { .. } => "placement",
             Self::Owns { .. } => "owner",
             Self::Applied { .. } => "applied",
             Self::StateHash { .. } => "state",

@@ -18,8 +18,10 @@ use marchland_types::{Incarnation, NodeId, point};
 
 use crate::disk::{Disk, LOCK_FILE, create_dir_synced, is_refusal, read_small_file, replace_file};
 
-/// Format of the folder as a whole.
-pub const FOLDER_FORMAT_VERSION: u32 = 1;
+/// The newest format of the folder as a whole. Format 2 is that of a placed world, whose folders lack some groups.
+pub const FOLDER_FORMAT_VERSION: u32 = 2;
+/// A new folder has this format, so that earlier releases can read it until its world is placed.
+const FIRST_FORMAT: u32 = 1;
 
 const RECORD_FILE: &str = "node";
 const RECORD_MAX_BYTES: u64 = 4096;
@@ -157,7 +159,7 @@ impl FolderOwner {
         if !disk.exists(&path.join(RECORD_FILE)).map_err(io)? {
             return Err(FolderError::Absent { path: path.to_owned() });
         }
-        let Record { node, id, incarnation, anew } = read_record(disk, path)?;
+        let Record { node, id, incarnation, anew, .. } = read_record(disk, path)?;
         Ok(Self { node, id, incarnation, is_anew: anew.is_some() })
     }
 
@@ -199,6 +201,17 @@ pub fn checkpoints_dir(folder: &Path) -> PathBuf {
     folder.join("checkpoints")
 }
 
+/// Gives a running node's folder the format of a placed world, which earlier releases refuse.
+pub fn mark_placed<D: Disk>(disk: &D, path: &Path) -> Result<(), FolderError> {
+    let record = read_record(disk, path)?;
+    if record.format == FOLDER_FORMAT_VERSION {
+        return Ok(());
+    }
+    let text = Record { format: FOLDER_FORMAT_VERSION, ..record }.encode();
+    replace_file(disk, &path.join(RECORD_FILE), text.as_bytes())
+        .map_err(|source| FolderError::Io { path: path.to_owned(), source })
+}
+
 fn read_record<D: Disk>(disk: &D, path: &Path) -> Result<Record, FolderError> {
     let bytes = read_small_file(disk, &path.join(RECORD_FILE), RECORD_MAX_BYTES)
         .map_err(|source| FolderError::Io { path: path.to_owned(), source })?;
@@ -221,6 +234,7 @@ pub struct DataFolder<D: Disk> {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Record {
+    format: u32,
     node: NodeId,
     id: FolderId,
     incarnation: Option<Incarnation>,
@@ -241,8 +255,8 @@ impl Record {
     fn encode(&self) -> String {
         let incarnation = self.incarnation.map_or(0, |incarnation| incarnation.0);
         let mut text = format!(
-            "{TITLE}\nformat {FOLDER_FORMAT_VERSION}\nnode {}\nfolder {}\nincarnation {incarnation}\n",
-            self.node, self.id
+            "{TITLE}\nformat {}\nnode {}\nfolder {}\nincarnation {incarnation}\n",
+            self.format, self.node, self.id
         );
         if let Some(Anew { aside, moved }) = &self.anew {
             text += &format!("anew {} {aside}\n", if *moved { MOVED } else { MOVING });
@@ -273,8 +287,13 @@ fn decode(bytes: &[u8]) -> Result<Record, DecodeError> {
     let incarnation: u32 = value("incarnation").and_then(|text| text.parse().ok()).ok_or(damaged("no incarnation"))?;
     let anew = value("anew").and_then(|text| text.split_once(' '));
     let anew = anew.map(|(state, aside)| Anew { aside: aside.to_owned(), moved: state == MOVED });
-    let record =
-        Record { node: NodeId(node), id, incarnation: (incarnation != 0).then_some(Incarnation(incarnation)), anew };
+    let record = Record {
+        format,
+        node: NodeId(node),
+        id,
+        incarnation: (incarnation != 0).then_some(Incarnation(incarnation)),
+        anew,
+    };
     if record.encode().as_bytes() != bytes {
         return Err(damaged("checksum"));
     }
@@ -304,7 +323,7 @@ impl<D: Disk> DataFolder<D> {
             holds_nothing_else(&disk, path)?;
             let mut id = FolderId::default();
             entropy.fill(&mut id.0);
-            Record { node, id, incarnation: None, anew: None }
+            Record { format: FIRST_FORMAT, node, id, incarnation: None, anew: None }
         };
         if record.node != node {
             return Err(FolderError::OtherNode { path: path.to_owned(), found: record.node, expected: node });
@@ -352,8 +371,7 @@ impl<D: Disk> DataFolder<D> {
         let mut id = FolderId::default();
         entropy.fill(&mut id.0);
         let path = self.path.join(&aside);
-        self.record =
-            Record { node: self.record.node, id, incarnation: None, anew: Some(Anew { aside, moved: false }) };
+        self.record = Record { id, incarnation: None, anew: Some(Anew { aside, moved: false }), ..self.record };
         self.save()?;
         self.finish_moving()?;
         Ok(path)
@@ -578,7 +596,7 @@ mod tests {
         disk.set_capacity_bytes(None);
         // "format 1" becomes "format 3".
         disk.rot(&path.join("node"), TITLE.len() as u64 + 8, b'1' ^ b'3').unwrap();
-        assert!(matches!(open(&disk, path, 3), Err(FolderError::NewerVersion { found: 3, supported: 1, .. })));
+        assert!(matches!(open(&disk, path, 3), Err(FolderError::NewerVersion { found: 3, supported: 2, .. })));
         disk.rot(&path.join("node"), TITLE.len() as u64 + 8, b'1' ^ b'3').unwrap();
         disk.rot(&path.join("node"), TITLE.len() as u64 + 25, 1).unwrap();
         assert!(matches!(open(&disk, path, 3), Err(FolderError::Damaged { .. })));

@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
-use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{RegionMove, ReplicaCount};
 use marchland_types::text;
 
 use self::backups::{BackupArgs, BackupCommand};
@@ -193,6 +193,20 @@ enum AdminCommand {
 
 #[derive(Clone, Debug, Subcommand)]
 enum WorldCommand {
+    /// Keep this many replicas of each region and vault, instead of one on every node. The world can then grow to 64
+    /// nodes. Replicas are moved while people play. Every node must be running a release that has this command.
+    #[command(after_help = "Example:\n  \
+        marchland admin --ready-file r.json world replicas 3\n\n\
+        Three replicas tolerate one failed node, five tolerate two, and seven tolerate three.")]
+    Replicas {
+        /// 3, 5 or 7.
+        replicas: u32,
+        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h. [default: 5m, or as set before]
+        #[arg(long, value_name = "TIME", value_parser = operations::seconds)]
+        repair_after: Option<u32>,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
     /// Upgrade a running world to the rules and content of another build. At least one node must be running that build,
     /// started with `--await-rules`. The new rules are first tested on a copy of every region; then each region in turn
     /// pauses briefly and resumes with them. Players stay connected.
@@ -411,6 +425,10 @@ impl AdminArgs {
             }
             AdminCommand::World { command: WorldCommand::Upgrade { like, reason } } => {
                 terminal.upgrade(*like, reason).await
+            }
+            AdminCommand::World { command: WorldCommand::Replicas { replicas, repair_after, order } } => {
+                let wanted = ReplicaCount { replicas: *replicas, repair_after_s: *repair_after };
+                terminal.order(Change::Replicas(wanted), order).await
             }
             AdminCommand::Map(args) => terminal.map(args).await,
         }

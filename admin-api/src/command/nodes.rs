@@ -8,16 +8,17 @@ use clap::{Args, Subcommand};
 use marchland_proto::storage::NodeChange;
 use marchland_proto::storage::operation_order::Change;
 
+use super::Outcome;
 use super::operations::{Ended, OrderArgs, Terminal};
-use super::output::table;
+use super::output::{put, table};
 use crate::operations::{self, MemberView, Membership};
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum NodeCommand {
     /// List the world's nodes, and running nodes that can be added.
     List,
-    /// Add a node: give it a replica of every group, then make it a voter. The node must be running with `join = true`.
-    /// Also undoes a drain.
+    /// Add a node, which must be running with `join = true`. It gets a replica of every group, or its share of them
+    /// after `world replicas`. Also undoes a drain.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json node add 4")]
     Add {
         node: NonZeroU32,
@@ -58,7 +59,12 @@ impl Leaver {
 impl<W: Write> Terminal<'_, W> {
     pub(super) async fn node(&mut self, command: &NodeCommand) -> Ended {
         let (change, order) = match command {
-            NodeCommand::List => return self.print(&operations::nodes(self.cluster).await?, |nodes| listed(nodes)),
+            NodeCommand::List => {
+                let nodes = operations::nodes(self.cluster).await?;
+                let replicas = if self.json { None } else { operations::world(self.cluster).await?.replicas };
+                put(self.out, self.json, &nodes, |nodes| listed(nodes, replicas))?;
+                return Ok(Outcome::Well);
+            }
             NodeCommand::Add { node, order } => (NodeChange { add: node.get(), ..NodeChange::default() }, order),
             NodeCommand::Drain(old) => old.change(0, false),
             NodeCommand::Remove(old) => old.change(0, true),
@@ -68,23 +74,27 @@ impl<W: Write> Terminal<'_, W> {
     }
 }
 
-fn listed(nodes: &[MemberView]) -> String {
-    let mut rows = table(&["node", "state", "zone", "address", "regions led", "players"]);
+fn listed(nodes: &[MemberView], replicas: Option<u32>) -> String {
+    let mut rows = table(&["node", "state", "zone", "address", "replicas", "regions led", "players"]);
     let mut zones = BTreeMap::<&str, usize>::new();
     for node in nodes {
-        let [led, players] =
-            [node.regions_led, node.players].map(|n| if node.answers { n.to_string() } else { "no response".into() });
+        let [hosted, led, players] = [node.replicas, node.regions_led, node.players]
+            .map(|n| if node.answers { n.to_string() } else { "no response".into() });
         rows.add_row([
             &node.node.to_string(),
             &format!("{:?}", node.state).to_lowercase(),
             &node.zone,
             &node.grpc,
+            &hosted,
             &led,
             &players,
         ]);
         *zones.entry(&node.zone).or_default() += usize::from(node.state == Membership::Active);
     }
     let voters: usize = zones.values().sum();
+    if let Some(replicas) = replicas {
+        return format!("{rows}\n\n{voters} active, with {replicas} replicas of each region and vault\n");
+    }
     let vital = zones.iter().filter(|(zone, count)| !zone.is_empty() && **count * 2 >= voters);
     let warnings: String = vital.map(|(zone, _)| format!("; the world stops if zone {zone:?} fails")).collect();
     format!("{rows}\n\n{voters} voting, quorum is {}{warnings}\n", voters / 2 + 1)

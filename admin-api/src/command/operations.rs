@@ -1,6 +1,7 @@
 //! The commands `region list | split | merge`, `operation`, `balancer` and `dashboard`.
 
 use std::io::Write;
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand, value_parser};
@@ -41,7 +42,7 @@ pub(super) struct OrderArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum ShapeCommand {
-    /// List every region with its area, owner and load.
+    /// List every region with its area, owner, hosts and load.
     List,
     /// Split off part of a region's area into another region. Without --x or --z, divide the load evenly.
     #[command(after_help = "Example:\n  marchland admin --ready-file r.json region split --region 1 --x 96 --dry-run")]
@@ -55,6 +56,23 @@ pub(super) enum ShapeCommand {
         /// Split along a west-east line, this many metres south.
         #[arg(long, allow_negative_numbers = true)]
         z: Option<f32>,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+    /// Move one replica of a region to another node, in a world with `world replicas`. Players stay connected.
+    #[command(
+        after_help = "Example:\n  marchland admin --ready-file r.json region move-replica --region 1 --from 2 --to 5"
+    )]
+    MoveReplica {
+        /// Region number.
+        #[arg(long)]
+        region: u32,
+        /// The host that gives its replica up.
+        #[arg(long, value_name = "NODE")]
+        from: NonZeroU32,
+        /// The new host.
+        #[arg(long, value_name = "NODE")]
+        to: NonZeroU32,
         #[command(flatten)]
         order: OrderArgs,
     },
@@ -87,7 +105,7 @@ pub(super) enum OperationCommand {
     Show { id: u64 },
     /// Wait for an operation to finish. Exit code 0: done. 1: failed, cancelled, or still running after an hour.
     Watch { id: u64 },
-    /// Cancel a membership change, or an operation that has not changed the map yet.
+    /// Cancel a membership change, a replica's move, or an operation that has not changed the map yet.
     Cancel {
         id: u64,
         #[command(flatten)]
@@ -111,7 +129,7 @@ pub(super) enum BalancerCommand {
         #[command(flatten)]
         order: OrderArgs,
     },
-    /// Pause the balancer. It resumes automatically.
+    /// Pause the balancer, and all replica moves other than repairs and drains. It resumes automatically.
     Pause {
         /// Duration, such as 30s, 10m, 2h or 1d.
         #[arg(value_name = "TIME", value_parser = seconds)]
@@ -135,7 +153,7 @@ pub(super) enum DashboardCommand {
     SignOut,
 }
 
-fn seconds(text: &str) -> Result<u32, &'static str> {
+pub(super) fn seconds(text: &str) -> Result<u32, &'static str> {
     let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
     [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)]
         .into_iter()
@@ -199,6 +217,9 @@ impl<W: Write> Terminal<'_, W> {
             ShapeCommand::List => self.print(&operations::world(self.cluster).await?, regions),
             ShapeCommand::Split { region, x, z, ref order } => {
                 self.order(Change::Split(RegionSplit { region, line: x.map(Line::X).or(z.map(Line::Z)) }), order).await
+            }
+            ShapeCommand::MoveReplica { region, from, to, ref order } => {
+                self.order(operations::replica_move(region, from.get(), to.get()), order).await
             }
             ShapeCommand::Merge { region, into, ref order } => {
                 self.order(Change::Merge(RegionMerge { region, into }), order).await
@@ -311,12 +332,13 @@ fn audit(operations: &[OperationView]) -> String {
 }
 
 fn regions(world: &WorldView) -> String {
-    let mut rows = table(&["region", "area", "owner", "players", "entities", "step", "entry", "load"]);
+    let mut rows = table(&["region", "area", "owner", "hosts", "players", "entities", "step", "entry", "load"]);
     for region in &world.regions {
         rows.add_row([
             region.ground.region.to_string(),
             extent(&region.ground),
             region.owner.map_or("none".to_owned(), |node| format!("node {node}")),
+            region.hosts.iter().map(u32::to_string).collect::<Vec<_>>().join(","),
             region.players.to_string(),
             region.entities.to_string(),
             format!("{} µs", region.step_us),

@@ -1,9 +1,11 @@
 //! The input of the health checks: facts about a node, collected locally or from its status response.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use marchland_proto::cluster::{GroupStatus, StatusReply};
 use marchland_proto::role::ReplicaRole;
+use marchland_proto::storage::Placement;
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, WorldId};
 
 use super::{Certificate, Refusal};
@@ -55,6 +57,10 @@ pub struct NodeFacts {
     pub wall_ms: Option<u64>,
     /// Why it says that it is not ready. Counts only where no other fact explains it: a newer node may know more than this build.
     pub says_not_ready: Option<String>,
+    /// Whether its world has placed each group on some of its nodes.
+    pub is_placed: bool,
+    /// The table that says where. An edge has none.
+    pub placement: Option<Arc<Placement>>,
     /// Its world, and the lineage of its replicas.
     pub lineage: Option<(WorldId, u64)>,
     /// Recent connections with other nodes that either side refused.
@@ -212,6 +218,8 @@ impl From<&StatusReply> for NodeFacts {
             backup_age: said.backup_ms_ago.map(Duration::from_millis),
             wall_ms: is_full.then_some(said.wall_ms),
             says_not_ready: (!said.ready).then(|| said.not_ready_because.clone()),
+            is_placed: said.roster.as_ref().is_some_and(|roster| roster.placed),
+            placement: said.placement.clone().map(Arc::new),
             lineage: said.lineage.map(|lineage| (WorldId(said.lineage_of), lineage)),
             refusals: said.refusals.iter().map(Refusal::from).collect(),
         }

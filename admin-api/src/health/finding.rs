@@ -89,6 +89,16 @@ pub enum Finding {
         /// For how long; absent where no majority was seen yet.
         for_ms: Option<u64>,
     },
+    /// Fewer than a majority of the hosts of these groups are running. The rest of a placed world goes on.
+    Down {
+        /// Which groups.
+        groups: Groups,
+    },
+    /// These groups of a placed world have fewer running replicas than are wanted.
+    Degraded {
+        /// Which groups.
+        groups: Groups,
+    },
     /// A replica stopped for good.
     Failed {
         /// The group that it is about.
@@ -268,6 +278,7 @@ impl Finding {
         match self {
             Self::Starts { .. }
             | Self::NoMajority { .. }
+            | Self::Down { .. }
             | Self::Failed { .. }
             | Self::Halted { .. }
             | Self::Diverged { .. }
@@ -284,6 +295,7 @@ impl Finding {
             | Self::MixedLineages { .. }
             | Self::NotReady { .. } => Level::NotServed,
             Self::RealmAway
+            | Self::Degraded { .. }
             | Self::Stranger(_)
             | Self::AwaitsRules { .. }
             | Self::Silent { .. }
@@ -305,6 +317,8 @@ impl Finding {
         match self {
             Self::Starts { .. } => "the node has not started yet".into(),
             Self::NoMajority { groups, .. } => format!("no majority: {groups}"),
+            Self::Down { groups } => format!("stopped without a majority: {groups}"),
+            Self::Degraded { groups } => format!("a replica is missing: {groups}"),
             Self::Failed { group, .. } => format!("{group} stopped on this node"),
             Self::Halted { group, entry, .. } => format!("{group} is halted at entry {entry}"),
             Self::Diverged { groups } => format!("a replica differs from the others: {groups}"),
@@ -348,6 +362,8 @@ impl Finding {
                 let since = for_ms.map_or_else(String::new, |ms| format!(", for {}", time(ms)));
                 format!("{groups}: no leader backed by a majority of replicas{since}")
             }
+            Self::Down { groups } => format!("{groups}: stopped, because most of their hosts are down"),
+            Self::Degraded { groups } => format!("{groups}: at risk, with fewer running replicas than are wanted"),
             Self::Failed { group, reason } => format!("{group} stopped: {reason}"),
             Self::Halted { group, entry, reason } => format!("{group} is halted at entry {entry}: {reason}"),
             Self::Diverged { groups } => format!("{groups}: this replica's state differs from the others"),
@@ -418,6 +434,15 @@ impl Finding {
                     .into()
             }
             Self::NoMajority { .. } => "Start the nodes that are down, or repair the network between them.".into(),
+            Self::Down { .. } => {
+                "Start their hosts, which `region list` shows. If those are lost for good, use `marchland recover`."
+                    .into()
+            }
+            Self::Degraded { .. } => {
+                "Start the nodes that are down. Otherwise the replicas are rebuilt on other nodes after the repair \
+                 time, or at once after marchland admin … node remove NODE."
+                    .into()
+            }
             Self::Failed { .. } => "Restart the node. If it happens again, keep the data folder and report it.".into(),
             Self::Halted { group, entry, .. } if group.kind() == Some(GroupKind::Region) => {
                 let region = group.serial();

@@ -53,14 +53,22 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     } else if node.is_outside {
         findings.push(Finding::Outside);
     } else {
-        judge_groups(&node.groups, node.edge.as_ref().is_some_and(shows_regions), &mut findings);
+        // In a placed world the node's players are in regions all over it, so one that stops says nothing of the node.
+        let common = node.groups.iter().filter(|replica| !is_placed(node, replica));
+        judge_groups(common, node.edge.as_ref().is_some_and(shows_regions), &mut findings);
+        findings.extend(judge_placed(node, |_| true).into_iter().filter(|finding| finding.level() == Level::AtRisk));
         if node.is_registered == Some(false) {
             // Before that nobody can sign in, and a folder that is lost would be taken for one that never was.
             findings.push(Finding::Unregistered);
         }
         // What is wrong with the groups explains why no owner is heard.
         if is_served(&findings) {
-            findings.extend(node.edge.as_ref().and_then(judge_edge));
+            findings.extend(
+                node.edge
+                    .map(|edge| EdgeFacts { unserved: edge.unserved.filter(|_| !node.is_placed), ..edge })
+                    .as_ref()
+                    .and_then(judge_edge),
+            );
         }
         // A refusal explains the silence of a peer.
         let is_refused = |peer: &PeerFacts| strangers.clone().any(|refusal| refusal.peer == peer.node.0);
@@ -88,6 +96,24 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     findings
 }
 
+fn is_placed(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
+    node.is_placed && !matches!(replica.group.kind(), Some(GroupKind::Realm | GroupKind::Directory))
+}
+
+/// What is wrong with some of a node's regions and vaults in a placed world.
+pub(super) fn judge_placed(node: &NodeFacts, is_meant: impl Fn(GroupId) -> bool) -> Vec<Finding> {
+    // A replica that is arriving or leaving is expected to lag, or to hear no leader.
+    let is_settled = |replica: &ReplicaFacts| {
+        let entry = node.placement.as_ref().and_then(|table| table.get(replica.group));
+        let votes = || replica.voters.iter().any(|voter| voter.node() == node.node);
+        entry.is_some_and(|entry| entry.hosts.contains(&node.node.0) && (!entry.moving || votes()))
+    };
+    let placed = node.groups.iter().filter(|own| is_placed(node, own) && is_meant(own.group) && is_settled(own));
+    let mut findings = Vec::new();
+    judge_groups(placed, false, &mut findings);
+    findings
+}
+
 /// Whether a clock is so far ahead or behind that it is told of.
 pub(super) fn is_off(ahead_ms: i64) -> bool {
     u128::from(ahead_ms.unsigned_abs()) > CLOCK_OFF.as_millis()
@@ -99,7 +125,7 @@ fn shows_regions(edge: &EdgeFacts) -> bool {
 }
 
 /// `shown`: players of this node's edge are served. A region that stands still in a replica that only follows then goes on elsewhere.
-fn judge_groups(groups: &[ReplicaFacts], shown: bool, findings: &mut Vec<Finding>) {
+fn judge_groups<'a>(groups: impl Iterator<Item = &'a ReplicaFacts>, shown: bool, findings: &mut Vec<Finding>) {
     let (mut rebuilding, mut diverged, mut no_majority) = (Vec::new(), Vec::new(), Vec::new());
     let (mut not_begun, mut still, mut behind) = (Vec::new(), Vec::new(), Vec::new());
     let (mut awaits, mut nobody_has, mut refused) = (Vec::new(), Vec::new(), None);

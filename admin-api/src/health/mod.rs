@@ -13,6 +13,7 @@ pub mod facts;
 mod finding;
 mod judge;
 mod lineage;
+mod placed;
 mod rejection;
 mod world;
 

@@ -6,7 +6,8 @@ use marchland_types::{GroupId, GroupKind, LogIndex, NodeId};
 use serde::Serialize;
 
 use super::facts::{NodeFacts, ReplicaState};
-use super::judge::{LAG_MAX_ENTRIES, is_off};
+use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
+use super::placed::Quorums;
 use super::{Finding, Groups, Level, Lineages, Rejection, is_served, judge_node};
 
 /// One node's answer.
@@ -78,10 +79,13 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
     let mixed = Lineages::mixed(words.iter().filter_map(|word| Some((&*word.address, word.said.as_ref().ok()?))));
     let (is_mixed, mut serving, mut notices) = (!mixed.is_empty(), 0, Vec::new());
     mixed.into_iter().for_each(|lineages| tell(&mut told, None, Finding::MixedLineages { lineages }));
+    let quorums = Quorums::of(&facts);
     for node in &facts {
         let mut findings = judge_node(node);
         findings.retain_mut(is_news);
         serving += usize::from(is_served(&findings));
+        let placed = judge_placed(node, |group| !quorums.is_down(group));
+        findings.extend(placed.into_iter().filter(|finding| finding.level() == Level::NotServed));
         if is_mixed {
             // These follow from it, and their remedies would mislead.
             findings.retain(|finding| {
@@ -110,6 +114,7 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
             tell(&mut told, None, finding);
         }
     }
+    quorums.findings().filter(|_| !is_mixed).for_each(|finding| tell(&mut told, None, finding));
     for (node, finding) in behind(&facts).into_iter().filter(|_| !is_mixed).chain(clocks(words)) {
         // Its own word counts more: it knows its leader, or whose clock it is.
         let is_known = |told: &Told| {
@@ -130,7 +135,7 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
         nodes: words.len(),
         answered: facts.len(),
         serving,
-        may_fail: may_fail(&facts),
+        may_fail: may_fail(&facts, &quorums),
         backup_ms_ago: backup_ms_ago(&facts),
         findings: told,
         notices,
@@ -176,9 +181,13 @@ fn line(health: &WorldHealth) -> String {
 }
 
 /// How many nodes may fail before the first group of a world has no majority.
-fn may_fail(facts: &[&NodeFacts]) -> usize {
+fn may_fail(facts: &[&NodeFacts], placed: &Quorums) -> usize {
     let mut running: BTreeMap<GroupId, (usize, usize)> = BTreeMap::new();
-    for replica in facts.iter().flat_map(|node| &node.groups).filter(|r| r.group.kind() != Some(GroupKind::Realm)) {
+    for replica in facts
+        .iter()
+        .flat_map(|node| &node.groups)
+        .filter(|r| r.group.kind() != Some(GroupKind::Realm) && !placed.has(r.group))
+    {
         let (voters, there) = running.entry(replica.group).or_default();
         *voters = (*voters).max(replica.voters.len());
         *there += usize::from(matches!(
@@ -186,7 +195,12 @@ fn may_fail(facts: &[&NodeFacts]) -> usize {
             ReplicaState::Runs | ReplicaState::Halted { .. } | ReplicaState::AwaitsRules { .. }
         ));
     }
-    running.values().map(|(voters, there)| there.saturating_sub(voters / 2 + 1)).min().unwrap_or(0)
+    running
+        .values()
+        .map(|(voters, there)| there.saturating_sub(voters / 2 + 1))
+        .chain(placed.spare())
+        .min()
+        .unwrap_or(0)
 }
 
 /// A node that was down during a backup knows only an earlier one, so each world counts with its newest.
@@ -210,10 +224,12 @@ fn behind(facts: &[&NodeFacts]) -> Vec<(NodeId, Finding)> {
         *known = (*known).max(replica.committed);
     }
     let lag = |node: &&NodeFacts| {
+        let is_moving =
+            |group| node.placement.as_ref().and_then(|table| table.get(group)).is_some_and(|entry| entry.moving);
         let lags: BTreeMap<GroupId, u64> = node
             .groups
             .iter()
-            .filter(|replica| replica.state == ReplicaState::Runs)
+            .filter(|replica| replica.state == ReplicaState::Runs && !is_moving(replica.group))
             .map(|replica| (replica.group, committed[&replica.group].0.saturating_sub(replica.applied.0)))
             .filter(|(_, lag)| *lag > LAG_MAX_ENTRIES)
             .collect();

@@ -17,7 +17,9 @@ use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, Operat
 use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{BalancerChange, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit};
+use marchland_proto::storage::{
+    BalancerChange, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit, ReplicaCount,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -150,6 +152,8 @@ enum Wanted {
     Split { region: u32, x: Option<f32>, z: Option<f32> },
     Merge { region: u32, into: u32 },
     Move { region: u32, to: Option<u32> },
+    MoveReplica { region: u32, from: u32, to: u32 },
+    Replicas { replicas: u32, repair_after_s: Option<u32> },
     Cancel { id: u64 },
     Nodes { add: Option<u32>, drain: Option<u32>, remove: Option<u32>, ignore_zones: Option<bool> },
     Balancer { mode: Option<Mode>, players_max: Option<u32>, pause_s: Option<u32> },
@@ -177,6 +181,8 @@ async fn order(
             forget: remove.is_some(),
             ignore_zones: ignore_zones.unwrap_or(false),
         }),
+        Wanted::MoveReplica { region, from, to } => crate::operations::replica_move(region, from, to),
+        Wanted::Replicas { replicas, repair_after_s } => Change::Replicas(ReplicaCount { replicas, repair_after_s }),
         Wanted::Cancel { id } => Change::Cancel(id),
         Wanted::Balancer { mode, players_max, pause_s } => {
             Change::Balancer(BalancerChange { mode: mode.map(Into::into), players_max, pause_s })

@@ -8,7 +8,9 @@ use std::time::Duration;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
 use marchland_proto::codes::Code;
-use marchland_proto::storage::OperationOrder;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{OperationOrder, ReplicaMove};
+use marchland_types::{GroupId, RegionId, WorldId};
 use tokio::time::{Instant, sleep, timeout};
 
 pub use self::view::{
@@ -68,6 +70,12 @@ pub(crate) async fn ask_until(cluster: &AdminCluster, what: What, end: Instant) 
         sleep(PAUSE).await;
     }
     Err(OperateError::Unknown(said.unwrap_or(silence)))
+}
+
+/// The move of a region's replica. The directory's leader fills in the world.
+#[must_use]
+pub fn replica_move(region: u32, from: u32, to: u32) -> Change {
+    Change::Replica(ReplicaMove { group: GroupId::region(WorldId(0), RegionId(region)).0, from, to })
 }
 
 /// Begins an operation, or only shows it. The order needs a key, because it may reach the directory twice.

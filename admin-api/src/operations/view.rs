@@ -7,8 +7,9 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     BalancerMode, DirectChange, EntrySkipped, NodeChange, NodeState, Operation, OperationState, RegionMerge,
-    RegionMove, RegionSplit, RulesChanged,
+    RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
 };
+use marchland_types::GroupId;
 use serde::{Deserialize, Serialize};
 
 use crate::map::RegionGround;
@@ -43,6 +44,19 @@ pub fn describe(change: Option<Change>) -> String {
         Change::Nodes(NodeChange { add: 0, remove, forget: false, .. }) => format!("drain node {remove}"),
         Change::Nodes(NodeChange { add: 0, remove, .. }) => format!("remove node {remove}"),
         Change::Nodes(NodeChange { add, remove, .. }) => format!("replace node {remove} with node {add}"),
+        Change::Replicas(ReplicaCount { replicas, repair_after_s }) => {
+            let repair = repair_after_s.map(|after_s| format!(", repaired after {after_s} s")).unwrap_or_default();
+            format!("keep {replicas} replicas{repair}")
+        }
+        Change::Replica(ReplicaMove { group, from: 0, to }) => {
+            format!("add a replica of {} on node {to}", GroupId(group))
+        }
+        Change::Replica(ReplicaMove { group, from, to: 0 }) => {
+            format!("remove the replica of {} from node {from}", GroupId(group))
+        }
+        Change::Replica(ReplicaMove { group, from, to }) => {
+            format!("move a replica of {} from node {from} to node {to}", GroupId(group))
+        }
         Change::Cancel(id) => format!("cancel operation {id}"),
         Change::Balancer(wanted) => {
             let parts = [
@@ -77,6 +91,8 @@ pub enum Kind {
     Skip,
     Seed,
     Call,
+    Replicas,
+    MoveReplica,
     /// Of a later version.
     Other,
 }
@@ -134,6 +150,8 @@ impl From<Operation> for OperationView {
             Some(Change::Cancel(_)) => Kind::Cancel,
             Some(Change::Balancer(_)) => Kind::Balancer,
             Some(Change::Nodes(_)) => Kind::Nodes,
+            Some(Change::Replicas(_)) => Kind::Replicas,
+            Some(Change::Replica(_)) => Kind::MoveReplica,
             Some(Change::Direct(DirectChange { what: Some(what) })) => match what {
                 What::Moved(_) => Kind::Move,
                 What::MapEpoch(_) => Kind::Map,
@@ -197,6 +215,7 @@ pub struct RegionView {
     #[serde(flatten)]
     pub ground: RegionGround,
     pub owner: Option<u32>,
+    pub hosts: Vec<u32>,
     pub players: u32,
     pub entities: u32,
     pub step_us: u32,
@@ -213,6 +232,7 @@ impl From<RegionLook> for RegionView {
         let RegionLook {
             ground,
             owner,
+            hosts,
             players,
             entities,
             step_us,
@@ -224,7 +244,19 @@ impl From<RegionLook> for RegionView {
         } = look;
         let (ground, owner) = (RegionGround::from(&ground.unwrap_or_default()), Some(owner).filter(|node| *node != 0));
         let positions = positions.as_chunks().0.to_vec();
-        Self { ground, owner, players, entities, step_us, entry_bytes, load_percent, handoffs, asleep, positions }
+        Self {
+            ground,
+            owner,
+            hosts,
+            players,
+            entities,
+            step_us,
+            entry_bytes,
+            load_percent,
+            handoffs,
+            asleep,
+            positions,
+        }
     }
 }
 
@@ -233,6 +265,7 @@ pub struct WorldView {
     pub map_epoch: u64,
     pub regions: Vec<RegionView>,
     pub spares: Vec<u32>,
+    pub replicas: Option<u32>,
     pub balancer: BalancerView,
 }
 
@@ -243,9 +276,10 @@ impl From<WorldLook> for WorldView {
             BalancerMode::Suggest => Mode::Suggest,
             BalancerMode::Automatic => Mode::Automatic,
         };
-        let WorldLook { map_epoch, regions, spares, players_max, paused_s, advice, .. } = look;
+        let WorldLook { map_epoch, regions, spares, players_max, paused_s, advice, replicas, .. } = look;
+        let replicas = Some(replicas).filter(|count| *count > 0);
         let balancer = BalancerView { mode, players_max, paused_s, advice };
-        Self { map_epoch, regions: regions.into_iter().map(Into::into).collect(), spares, balancer }
+        Self { map_epoch, regions: regions.into_iter().map(Into::into).collect(), spares, replicas, balancer }
     }
 }
 
@@ -267,6 +301,7 @@ pub struct MemberView {
     pub grpc: String,
     pub ws: String,
     pub answers: bool,
+    pub replicas: u32,
     pub regions_led: u32,
     pub players: u32,
 }
@@ -280,8 +315,18 @@ impl From<NodeLook> for MemberView {
             NodeState::Leaving => Membership::Leaving,
             NodeState::Drained => Membership::Drained,
         };
-        let NodeLook { card, answers, regions_led, players, .. } = look;
+        let NodeLook { card, answers, replicas, regions_led, players, .. } = look;
         let card = card.unwrap_or_default();
-        Self { node: card.node, state, zone: card.zone, grpc: card.grpc, ws: card.ws, answers, regions_led, players }
+        Self {
+            node: card.node,
+            state,
+            zone: card.zone,
+            grpc: card.grpc,
+            ws: card.ws,
+            answers,
+            replicas,
+            regions_led,
+            players,
+        }
     }
 }

@@ -9,6 +9,7 @@
 //! over. A loss is looked at once more, at another cut: what is lost stays lost.
 //!
 //! Regions, vaults and the directory must answer. So must the realm, if the nodes that were asked are all of its hosts.
+//! In a placed world the table says which groups there are, and a node that votes in none of them may be down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::InspectCode;
 use marchland_proto::codes::Code;
 use marchland_proto::role::ReplicaRole;
+use marchland_proto::storage::GroupHosts;
 use marchland_types::{CutNumber, GroupId, GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
 
@@ -154,9 +156,17 @@ pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -
 pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
     let mut survey = Survey { nodes: BTreeMap::new(), groups: BTreeMap::new(), present: BTreeMap::new() };
     let (mut seen, mut realm_hosts) = (BTreeSet::new(), BTreeSet::new());
-    let mut facts = Vec::new();
+    let (mut facts, mut standbys, mut silence) = (Vec::new(), Vec::new(), None);
     for node in &cluster.nodes {
-        let status = node.status().await?;
+        let status = match node.status().await {
+            Err(error @ CallError::NoAnswer { .. }) => {
+                silence.get_or_insert(error);
+                continue;
+            }
+            status => status?,
+        };
+        let is_placed = status.placement.is_some();
+        seen.extend(status.placement.iter().flat_map(|table| &table.groups).map(GroupHosts::id));
         facts.push((node.address(), NodeFacts::from(&status)));
         survey.nodes.insert(NodeId(status.node), node);
         for replica in status.groups {
@@ -173,11 +183,24 @@ pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyE
                 realm_hosts.extend(replica.voters.iter().chain(&replica.learners).map(|id| ReplicaId(*id).node()));
             }
             survey.present.insert((group, ReplicaId(replica.replica)), (replica.diverged, replica.fault));
+            if is_placed && group.kind() == Some(GroupKind::Directory) && replica.learners.contains(&replica.replica) {
+                standbys.push((group, ReplicaId(replica.replica)));
+            }
             if owned {
-                let replicas = replica.voters.iter().chain(&replica.learners).map(|id| ReplicaId(*id)).collect();
+                // A replica that is being moved in has nothing to show yet. The directory's learners are added below.
+                let learners = replica.learners.iter().filter(|_| !is_placed);
+                let replicas = replica.voters.iter().chain(learners).map(|id| ReplicaId(*id)).collect();
                 survey.groups.insert(group, Described { owner: NodeId(status.node), replicas });
             }
         }
+    }
+    for (group, replica) in standbys {
+        survey.groups.entry(group).and_modify(|described| described.replicas.extend([replica]));
+    }
+    let of_world = survey.groups.iter().filter(|(group, _)| **group != GroupId::realm());
+    let is_needed = of_world.flat_map(|(_, group)| &group.replicas).any(|id| !survey.nodes.contains_key(&id.node()));
+    if let Some(error) = silence.filter(|_| is_needed || facts.iter().all(|(_, node)| node.placement.is_none())) {
+        return Err(error.into());
     }
     if let Some(lineages) = Lineages::mixed(facts.iter().map(|(address, node)| (*address, node))).pop() {
         return Err(VerifyError::MixedLineages(lineages));

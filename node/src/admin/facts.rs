@@ -47,6 +47,8 @@ impl<C: Clock> NodeAdmin<C> {
             backup_age: self.last_backup.age(self.clock.wall_ms()),
             wall_ms: Some(self.clock.wall_ms()),
             says_not_ready: None,
+            is_placed: self.members.is_placed(),
+            placement: self.members.registry.placement(),
             lineage: self.members.lineage(),
             refusals: self.members.refusals.all(),
         }

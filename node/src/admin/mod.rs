@@ -17,7 +17,7 @@ use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToke
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply, MoveOwnerReply,
-    OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply,
+    OperateReply, OperateRequest, RulesId, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply,
     TakeCutReply,
 };
 use marchland_proto::codes::Code;
@@ -73,6 +73,8 @@ pub(crate) struct Groups {
     pub(crate) raft: RaftNode,
     /// The record of a new character, for those that are created by the thousand; or why there is none.
     pub(crate) template: Result<Bytes, String>,
+    /// The rules of this build.
+    pub(crate) rules: RulesId,
 }
 
 /// A node's own view of itself. It is there before the node has started, and says what that waits for.

@@ -21,13 +21,6 @@ fn refuse(code: Code, reason: impl ToString) -> ChangeRulesReply {
 }
 
 impl<C: Clock> NodeAdmin<C> {
-    /// Those of this node's build; `None` where it has no region.
-    pub(crate) fn build_rules(&self) -> Option<RulesId> {
-        let region =
-            self.groups.get().and_then(|_| self.replicas.all().into_iter().find_map(|(_, hosted)| hosted.region()))?;
-        Some(region.rules().borrow().build)
-    }
-
     pub(crate) async fn rules(&self, request: ChangeRulesRequest) -> ChangeRulesReply {
         let group = GroupId(request.group);
         let Some(wanted) = request.rules.map(|rules| RulesId::from((rules.rules_version, rules.content_hash))) else {

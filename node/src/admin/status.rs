@@ -13,7 +13,6 @@ use marchland_types::seam::Clock;
 use marchland_types::{LogIndex, NodeId};
 
 use super::{Groups, NodeAdmin};
-use crate::host::wire_rules;
 
 impl<C: Clock> NodeAdmin<C> {
     pub(super) fn status_reply(&self) -> StatusReply {
@@ -65,7 +64,8 @@ impl<C: Clock> NodeAdmin<C> {
                 .map(|c| CertificateStatus { of: c.of as u32, begins_ms: c.begins_ms, ends_ms: c.ends_ms })
                 .collect(),
             clock_ahead_ms: facts.clock_ahead_ms,
-            rules: self.build_rules().map(wire_rules),
+            rules: self.groups.get().map(|groups| groups.rules),
+            placement: facts.placement.as_deref().cloned(),
             peers: facts
                 .peers
                 .iter()

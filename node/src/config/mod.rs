@@ -28,7 +28,7 @@ pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::realm::{RealmAddress, RealmConfig};
-pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig};
+pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -340,7 +340,9 @@ pub enum TokensFor {
     Anyone,
 }
 
-/// Most nodes that bootstrap a world: each gets a replica of every group.
+/// Most nodes of a placed world.
+pub const NODES_MAX: usize = marchland_router_core::roster::ROSTER_MAX;
+/// Most nodes that bootstrap a world in which each gets a replica of every group.
 pub const FOUNDERS_MAX: usize = marchland_router_core::REPLICAS_MAX;
 /// Longest election timeout, and step between two. Far more than is useful, and no sum of them overflows.
 const ELECTION_MAX_MS: u64 = 3_600_000;
@@ -448,17 +450,22 @@ impl NodeConfig {
         self.world.grid.validate().map_err(|reason| format!("world.grid {reason}"))?;
         let nodes: BTreeSet<_> = self.members.iter().map(|m| m.node).collect();
         check(nodes.len() == self.members.len(), "members lists a node twice")?;
-        check(!nodes.is_empty() && nodes.len() <= 9, "members must list 1 to 9 nodes")?;
+        check(!nodes.is_empty() && nodes.len() <= NODES_MAX, &format!("members must list 1 to {NODES_MAX} nodes"))?;
+        if let Some(replicas) = self.world.replicas {
+            let founders = if self.may_bootstrap() { nodes.len() } else { NODES_MAX };
+            check_replicas(replicas, founders).map_err(|why| format!("world.replicas: {why}"))?;
+        }
+        let hosts_everything = self.may_bootstrap() && self.world.replicas.is_none();
         check(!nodes.contains(&0), "members[].node must be at least 1")?;
         check(
-            nodes.len() <= FOUNDERS_MAX || !self.may_bootstrap(),
+            nodes.len() <= FOUNDERS_MAX || !hosts_everything,
             &format!(
-                "members must list at most {FOUNDERS_MAX} nodes to bootstrap a world; if the world exists, set \
-                 `world.exists = true`"
+                "members must list at most {FOUNDERS_MAX} nodes to bootstrap a world, unless `world.replicas` is set; \
+                 if the world exists, set `world.exists = true`"
             ),
         )?;
         check(
-            nodes.len() % 2 == 1 || !self.may_bootstrap(),
+            nodes.len() % 2 == 1 || !hosts_everything,
             "members must list an odd number of nodes to bootstrap a world; to join an existing world, set `join = \
              true`",
         )?;

@@ -5,12 +5,19 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 pub use marchland_maps::Reader;
+use marchland_proto::storage::ReplicaCount;
+use marchland_router_core::placement::{Misplaced, check_count};
 use serde::{Deserialize, Serialize};
 
 use super::GridConfig;
 
 /// Vaults of a world that does not choose a number.
 pub const DEFAULT_VAULTS: u32 = 4;
+
+/// Checks that a new world of `nodes` nodes can keep this many replicas of each group.
+pub fn check_replicas(replicas: u32, nodes: usize) -> Result<(), Misplaced> {
+    check_count(ReplicaCount { replicas, repair_after_s: None }, nodes)
+}
 
 /// The world that this cluster runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -38,6 +45,9 @@ pub struct WorldConfig {
     /// The groups that store logged-out characters. A node that is later configured with another number does not start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vaults: Option<u32>,
+    /// Replicas of each region and vault: 3, 5 or 7. Absent: one on every node. Used only when the world is created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
     /// Grazing animals in each region of the demo. Used only when the world is created.
     #[serde(default)]
     pub animals: u32,
@@ -66,6 +76,7 @@ impl WorldConfig {
             map_reader: None,
             grid: GridConfig::default(),
             vaults: None,
+            replicas: None,
             animals: 0,
             edition: DemoEdition::default(),
             exists: false,

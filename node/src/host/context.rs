@@ -1,19 +1,24 @@
 //! The parts of a node that its replicas share.
 
+use std::collections::BTreeSet;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use marchland_edge::Edge;
+use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::Genesis;
 use marchland_raft::RaftNode;
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::{PeerDelivery, Peers};
 use marchland_router_core::RegionMap;
 use marchland_storage::checkpoint::Checkpoints;
-use marchland_types::RegionId;
+use marchland_types::{GroupId, RegionId, ReplicaId};
 use tokio::sync::watch;
 
+use super::Replicas;
 use super::front::Front;
 use crate::clocks::NodeClock;
+use crate::error::NodeError;
 use crate::game::served::AnyServed;
 use crate::members::{LocalRoutes, Members};
 use crate::seams::Seams;
@@ -37,6 +42,7 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) checkpoints: Checkpoints<S::Disk>,
     pub(crate) delivery: Arc<PeerDelivery<S::Transport, LocalRoutes>>,
     pub(crate) front: Front<S::Keyed, NodeClock<S::Clock>>,
+    pub(crate) replicas: Replicas,
     pub(crate) regions: RegionsService,
     pub(crate) ghosts: GhostPosts,
     pub(crate) edge: Arc<OnceLock<Edge>>,
@@ -46,6 +52,8 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) stopping: watch::Sender<bool>,
     /// Signalled when some kind may want other groups than before.
     pub(crate) wanted_changed: watch::Sender<()>,
+    /// The newest epoch of the placement that is known to be on disk.
+    pub(crate) durable_epoch: AtomicU64,
     /// Whether the groups that the node starts with are all open.
     pub(crate) is_open: watch::Sender<bool>,
 }
@@ -65,6 +73,17 @@ impl<S: Seams> Context<S> {
             map_epoch: first_map.epoch().0,
             vaults: settings.vaults,
         }
+    }
+
+    /// The rules of this build.
+    pub(crate) fn rules(&self) -> RulesId {
+        RulesId { rules_version: self.served.game.rules_version(), content_hash: self.served.game.content_hash() }
+    }
+
+    /// The replicas that bootstrap a group, as far as the directory here has recorded them.
+    pub(super) async fn founders(&self, group: GroupId) -> Result<BTreeSet<ReplicaId>, NodeError> {
+        let Some(directory) = self.front.directories().get(group.world()) else { return Ok(BTreeSet::new()) };
+        Ok(directory.view().plan(group).await?.unwrap_or_default().replicas.into_iter().map(ReplicaId).collect())
     }
 
     /// Runs `work` until the node stops.

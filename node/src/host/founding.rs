@@ -13,6 +13,8 @@
 //! Of n members, the (k mod n)-th initialises vault or region k and becomes its first leader. If all did so at once,
 //! the vote would split. The others step in if that member does not succeed.
 //!
+//! In a placed world, each vault and region is initialised by its own hosts when they open it ([`found_later`]).
+//!
 //! Only pristine groups wait, and only on nodes with the first incarnation. An existing world waits for nothing, and
 //! keeps running while the realm is down.
 
@@ -24,13 +26,14 @@ use bytes::Bytes;
 use futures::future::OptionFuture;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::net::Transport;
-use marchland_proto::storage::{DirectoryGenesis, GroupPlan, RealmGenesis, RealmWorld, realm_entry};
+use marchland_proto::storage::{DirectoryGenesis, GroupPlan, RealmGenesis, RealmWorld, Roster, realm_entry};
 use marchland_raft::{Group, GroupStatus, Role, TURNS};
 use marchland_router::{DirectoryService, ReadError, RealmClient, RealmError, RealmService};
 use marchland_router_core::MapRegion;
+use marchland_router_core::placement::planner::first_table;
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, ReplicaId};
+use marchland_types::{GroupId, Incarnation, ReplicaId};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -71,18 +74,28 @@ pub(crate) async fn found_world<S: Seams>(
     directory: Arc<DirectoryService<Group, S::Keyed, NodeClock<S::Clock>>>,
     realm: Arc<RealmClient<S::Transport>>,
 ) {
-    let Context { settings, first_map: map, raft, fatal, .. } = &*context;
-    let (id, voters) = (directory.group().id(), settings.voters());
+    let Context { settings, first_map: map, raft, members, fatal, .. } = &*context;
+    let (id, nodes) = (directory.group().id(), Vec::from_iter(settings.members.keys().copied()));
     let vaults = (1..=settings.vaults).map(|number| GroupId::vault(settings.world, number));
     let others: Vec<_> = vaults.chain(map.regions().iter().map(|region| region.group)).collect();
+    let groups = || [id].into_iter().chain(others.iter().copied());
+    let placement = settings.replicas.map(|replicas| first_table(replicas, &nodes, groups()));
+    let founders = |group: GroupId| -> BTreeSet<_> {
+        let hosts = placement.as_ref().and_then(|table| table.get(group));
+        let hosts = hosts.map_or_else(|| nodes.clone(), |entry| entry.nodes().collect());
+        hosts.into_iter().map(|node| ReplicaId::new(node, Incarnation::FIRST)).collect()
+    };
+    let (voters, is_placed) = (founders(id), placement.is_some());
     let genesis = DirectoryGenesis {
         world: settings.world.0,
         name: settings.world_name.clone(),
         map_epoch: map.epoch().0,
-        plans: [id].iter().chain(&others).map(|group| plan(*group, &voters)).collect(),
+        plans: groups().map(|group| plan(group, &founders(group))).collect(),
         map: map.regions().iter().map(MapRegion::record).collect(),
         token_key: Bytes::copy_from_slice(&settings.token_key),
         vaults: settings.vaults,
+        roster: is_placed.then(|| Roster { epoch: 1, nodes: members.entries(), placed: true, ..Roster::default() }),
+        placement,
     };
     let founding = Founding {
         realm,
@@ -90,10 +103,10 @@ pub(crate) async fn found_world<S: Seams>(
         world: RealmWorld {
             world: settings.world.0,
             name: settings.world_name.clone(),
-            nodes: settings.members.keys().map(|node| node.0).collect(),
+            nodes: voters.iter().map(|voter| voter.node().0).collect(),
             plan: Some(plan(id, &voters)),
         },
-        others: others.into_iter().filter_map(|group| raft.group(group)).collect(),
+        others: others.into_iter().filter_map(|group| raft.group(group)).filter(|_| !is_placed).collect(),
         own: raft.replica(),
         voters,
         fatal: fatal.clone(),
@@ -130,7 +143,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
     fn needed(mut self) -> Option<Self> {
         self.others.retain(|group| is_pristine(&group.status()));
         let any = is_pristine(&self.directory.group().status()) || !self.others.is_empty();
-        any.then_some(self)
+        (any && self.voters.contains(&self.own)).then_some(self)
     }
 
     /// Initialises what is pristine, in order. Ends when everything has been initialised, here or by others.
@@ -204,6 +217,9 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
             let Some(members) = plans.get(&group.id()) else {
                 return Err(Unfounded(format!("{} has no plan in the directory", group.id())));
             };
+            if !members.contains(&self.own) {
+                continue;
+            }
             let turn = members.iter().nth(group.id().serial() as usize % members.len().max(1));
             let is_own = turn == Some(&self.own);
             if is_own { &mut own } else { &mut others }.push((group.clone(), members.clone()));
@@ -225,7 +241,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
     }
 }
 
-/// Initialises the group of a region that a split made, unless another member does. Members take turns, as above.
+/// Initialises a placed group, or one that a split made, unless another member does. Members take turns, as above.
 pub(crate) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own: ReplicaId) {
     let first = group.id().serial() as usize % members.len().max(1);
     // A replica that is not in the plan replaces a lost one, and is taken in by the leader.
@@ -235,7 +251,7 @@ pub(crate) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own:
     if is_pristine(&group.status()) {
         sleep(OPENED_WITHIN + LED_WITHIN * turn as u32).await;
         if let Err(Unfounded(reason)) = initialise(group.clone(), members).await {
-            tracing::error!(group = %group.id(), reason, "cannot initialise a new region on this node");
+            tracing::error!(group = %group.id(), reason, "cannot initialise a new group on this node");
         }
     }
 }

@@ -16,13 +16,14 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, peer_of};
 use marchland_raft::Group;
 use marchland_region::OtherGroups;
-use marchland_router::{Directories, RealmSlot, Registry};
+use marchland_router::{Directories, RealmSlot};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, WorldId};
+use marchland_types::{GroupId, ReplicaId, WorldId};
 use tonic::{Request, Response, Status};
 
 use super::Replicas;
+use crate::members::Members;
 
 /// Routes calls to this node's keyed groups, and answers callers who ask before the world exists.
 pub(crate) struct Front<K, C> {
@@ -31,7 +32,7 @@ pub(crate) struct Front<K, C> {
     realm: RealmSlot<Group, K, C>,
     /// The world of this node, if its directory was led before this start. Not set until the log is open.
     past: Arc<OnceLock<Option<WorldId>>>,
-    registry: Registry,
+    members: Members,
 }
 
 impl<K, C> Clone for Front<K, C> {
@@ -41,19 +42,19 @@ impl<K, C> Clone for Front<K, C> {
             replicas: self.replicas.clone(),
             realm: self.realm.clone(),
             past: self.past.clone(),
-            registry: self.registry.clone(),
+            members: self.members.clone(),
         }
     }
 }
 
 impl<K: KeyedStore, C: Clock> Front<K, C> {
-    pub(crate) fn new(registry: Registry, replicas: Replicas) -> Self {
+    pub(crate) fn new(members: Members, replicas: Replicas) -> Self {
         Self {
             directories: Directories::default(),
             replicas,
             realm: RealmSlot::default(),
             past: Arc::default(),
-            registry,
+            members,
         }
     }
 
@@ -63,7 +64,7 @@ impl<K: KeyedStore, C: Clock> Front<K, C> {
     }
 
     /// The log is open, and shows that this world was made, if any. Nobody may take that for unborn, though its
-    /// directory is not open yet: a node that lost its folder would found it anew.
+    /// directory is not open yet: a node that lost its folder would bootstrap it again.
     pub(crate) fn knows_its_past(&self, world: Option<WorldId>) {
         // Called once in a node's life.
         let _ = self.past.set(world);
@@ -108,7 +109,7 @@ impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
             return Ok(Response::new(RegisterReply { code: Code::Unborn as u32, reason, ..RegisterReply::default() }));
         }
         let reply = self.directories.register(request).await?;
-        Ok(reply.map(|reply| RegisterReply { roster: Some(self.registry.roster().clone()), ..reply }))
+        Ok(reply.map(|reply| RegisterReply { roster: Some(self.members.registry.roster().clone()), ..reply }))
     }
 }
 
@@ -116,5 +117,9 @@ impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
 impl<K: KeyedStore, C: Clock> OtherGroups for Front<K, C> {
     async fn deliver(&self, peer: &PeerIdentity, message: DeliverRequest) -> Option<DeliverAnswer> {
         self.replicas.get(GroupId(message.to_group))?.deliver(peer, message).await
+    }
+
+    fn host_of(&self, region: GroupId) -> Option<ReplicaId> {
+        self.members.hint(region)
     }
 }

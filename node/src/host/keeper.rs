@@ -63,15 +63,17 @@ pub(crate) struct Keeper<T> {
 }
 
 /// Opens a group. One whose state is lost gets a peer's before it takes part, and waits for a peer that has one.
+/// In a placed world it returns `None` instead of waiting, because the node's other groups have other hosts.
 pub(crate) async fn open_with_state(
     raft: &RaftNode,
     group: marchland_types::GroupId,
     machine: Arc<dyn Machine>,
     members: &Members,
-) -> Result<Group, OpenError> {
+) -> Result<Option<Group>, OpenError> {
     let mut attempt: u32 = 0;
     loop {
-        match raft.rebuild_group(group, machine.clone(), &members.replicas()).await {
+        match raft.rebuild_group(group, machine.clone(), &members.sources(group)).await {
+            Err(OpenError::NoSnapshot { .. }) if members.is_placed() => return Ok(None),
             Err(error @ OpenError::NoSnapshot { .. }) => {
                 if attempt.is_multiple_of(TELL_EVERY) {
                     tracing::warn!(%group, %error, "local state is lost; waiting for a snapshot from a peer");
@@ -79,7 +81,7 @@ pub(crate) async fn open_with_state(
                 attempt = attempt.wrapping_add(1);
                 sleep(RETRY_PAUSE).await;
             }
-            opened => return opened,
+            opened => return opened.map(Some),
         }
     }
 }

@@ -50,6 +50,9 @@ impl<T: Transport> Neighbours<T> {
                     // One that panicked has said so; its node is shown no more until this one restarts.
                     let Ok((node, answer)) = ended else { continue };
                     busy.remove(&node);
+                    if answer.is_none() {
+                        told.retain(|_, owner| *owner != node);
+                    }
                     for owner in answer.into_iter().flat_map(|answer| answer.elsewhere) {
                         told.remove(&GroupId(owner.group));
                         if owner.leader != 0 {
@@ -62,7 +65,7 @@ impl<T: Transport> Neighbours<T> {
             sleep(GATHER).await;
             let mut by_node: BTreeMap<NodeId, Vec<GhostPost>> = BTreeMap::new();
             for post in this.posts.take() {
-                if let Some(node) = this.show_here(&post, &told) {
+                if let Some(node) = this.show_here(&post, &mut told) {
                     by_node.entry(node).or_default().push(post);
                 }
             }
@@ -80,22 +83,19 @@ impl<T: Transport> Neighbours<T> {
     }
 
     /// Shows it to the owner if that is here; else tells which node to try.
-    fn show_here(&self, post: &GhostPost, told: &BTreeMap<GroupId, NodeId>) -> Option<NodeId> {
+    fn show_here(&self, post: &GhostPost, told: &mut BTreeMap<GroupId, NodeId>) -> Option<NodeId> {
         let group = GroupId(post.to_group);
         let batch = post.batch.clone()?;
         if let Some(region) = self.regions.region(group) {
-            return match region.shown(batch, post.players.clone()) {
-                Ok(()) => None,
-                // The raft group knows best; nobody leads at the moment otherwise.
-                Err(leader) => {
-                    let leads = leader.or_else(|| self.raft.group(group).and_then(|group| group.status().leader));
-                    leads.map(ReplicaId::node).filter(|node| *node != self.raft.replica().node())
-                }
-            };
+            let leader = region.shown(batch, post.players.clone()).err()?;
+            // The raft group knows best. A replica that is just joining it knows nothing yet.
+            if let Some(leader) = leader.or_else(|| self.raft.group(group).and_then(|group| group.status().leader)) {
+                return Some(leader.node()).filter(|node| *node != self.raft.replica().node());
+            }
         }
-        told.get(&group)
-            .copied()
-            .or_else(|| self.members.inside().into_iter().find(|node| *node != self.raft.replica().node()))
+        let node = told.get(&group).copied().or_else(|| self.members.hint(group).map(ReplicaId::node))?;
+        told.insert(group, node);
+        Some(node)
     }
 
     async fn send(&self, node: NodeId, address: &str, posts: Vec<GhostPost>) -> Option<GhostAnswer> {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt};
 use marchland_types::GroupId;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::registry::{Hosted, Replicas};
@@ -18,8 +17,8 @@ pub(super) trait Kind: Send + Sync + 'static {
     /// The groups of this kind that belong on this node.
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError>;
 
-    /// Restores a replica and starts its raft group.
-    async fn open(&self, group: GroupId) -> Result<Opened, NodeError>;
+    /// Restores a replica and starts its raft group. `None` if it needs a peer's state, and no peer has given one.
+    async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError>;
 
     /// Sorts the groups that are about to be opened, and returns how many to open at a time.
     fn schedule(&self, _groups: &mut Vec<GroupId>) -> usize {
@@ -44,6 +43,13 @@ impl Opened {
     }
 }
 
+/// Whether every wanted replica is open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reconciled {
+    Wholly,
+    Partly,
+}
+
 /// The tasks of each open replica of one kind.
 type Running = BTreeMap<GroupId, JoinSet<()>>;
 
@@ -65,7 +71,8 @@ impl Reconciler {
     }
 
     /// Closes the replicas that are no longer wanted, and opens the missing ones.
-    pub(super) async fn reconcile(&mut self) -> Result<(), NodeError> {
+    pub(super) async fn reconcile(&mut self) -> Result<Reconciled, NodeError> {
+        let mut reconciled = Reconciled::Wholly;
         for (kind, running) in &mut self.kinds {
             let mut wanted = kind.wanted().await?;
             let kept: BTreeSet<_> = wanted.iter().copied().collect();
@@ -81,21 +88,17 @@ impl Reconciler {
             let at_once = kind.schedule(&mut wanted);
             let opening: Vec<_> = wanted.iter().map(|group| kind.open(*group)).collect();
             let opened: Vec<_> = futures::stream::iter(opening).buffered(at_once).try_collect().await?;
-            for (group, Opened { hosted, serve }) in wanted.into_iter().zip(opened) {
+            for (group, opened) in wanted.into_iter().zip(opened) {
+                let Some(Opened { hosted, serve }) = opened else {
+                    reconciled = Reconciled::Partly;
+                    continue;
+                };
                 crate::metrics::begin_groups(&[group]);
                 self.replicas.insert(group, hosted);
                 serve(running.entry(group).or_default());
             }
         }
-        Ok(())
-    }
-
-    /// Reconciles after every change. It returns only with an error, or when the sender is gone.
-    pub(super) async fn follow(&mut self, changed: &mut watch::Receiver<()>) -> Result<(), NodeError> {
-        while changed.changed().await.is_ok() {
-            self.reconcile().await?;
-        }
-        Ok(())
+        Ok(reconciled)
     }
 
     /// Waits for all tasks. They end when the node stops and its raft groups shut down.
@@ -149,17 +152,20 @@ mod tests {
             Ok(self.wanted.lock().unwrap().iter().copied().map(GroupId).collect())
         }
 
-        async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+        async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError> {
+            if group.0 == 7 {
+                return Ok(None);
+            }
             if group.0 == 13 {
                 return Err(NodeError::Game("unlucky".into()));
             }
             let replica = Self { group: group.0, ..self.clone() };
             replica.note("open");
-            Ok(Opened::new(replica.clone(), |tasks| {
+            Ok(Some(Opened::new(replica.clone(), |tasks| {
                 replica.note("serve");
                 let task = Task(replica);
                 tasks.spawn(async move { std::future::pending::<()>().then(async |()| drop(task)).await });
-            }))
+            })))
         }
     }
 
@@ -183,7 +189,8 @@ mod tests {
         assert_eq!(kind.want(&mut reconciler, &[1, 2]).await, "");
         assert_eq!(kind.want(&mut reconciler, &[2, 3]).await, "stop 1, close 1, open 3, serve 3");
         assert_eq!(open(), [2, 3]);
-        assert_eq!(kind.want(&mut reconciler, &[1, 2, 3]).await, "open 1, serve 1");
+        assert_eq!(kind.want(&mut reconciler, &[7, 1, 2, 3]).await, "open 1, serve 1", "7 holds up no other");
+        assert_eq!(reconciler.reconcile().await.unwrap(), Reconciled::Partly);
         assert_eq!(kind.want(&mut reconciler, &[1, 2, 3, 13]).await, "unlucky");
         assert_eq!(open(), [1, 2, 3]);
     }

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use marchland_proto::cluster::MoveOwnerReply;
 use marchland_proto::codes::Code;
 use marchland_raft::{Group, ProposeError, RaftNode, Role};
-use marchland_types::{GroupKind, NodeId, ReplicaId};
+use marchland_types::{GroupId, GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// Time for all groups together.
@@ -26,6 +26,13 @@ const STALLED_ENTRIES: u64 = 20;
 const STALLED_FOR: Duration = Duration::from_secs(2);
 /// Time for one group that an operator moves.
 const MOVE_WITHIN: Duration = Duration::from_secs(3);
+
+/// Why a node cannot lead a group.
+pub(crate) fn no_replica(node: NodeId, group: GroupId) -> String {
+    format!(
+        "node {node} has no voting replica of {group}: see its hosts in `region list`, or use `region move-replica`"
+    )
+}
 
 /// Hands one group to the replica of a node, or to whoever is furthest.
 pub(crate) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerReply {
@@ -45,7 +52,7 @@ pub(crate) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerRe
         };
     };
     let Some(heir) = status.voters.iter().copied().find(|id| id.node() == node) else {
-        return answer(Code::Refused, status.leader, format!("node {node} has no voting replica of {}", group.id()));
+        return answer(Code::Refused, status.leader, no_replica(node, group.id()));
     };
     match group.transfer_leadership(heir).await {
         Ok(()) => answer(Code::Ok, Some(heir), String::new()),

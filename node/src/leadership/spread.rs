@@ -1,6 +1,7 @@
 //! Spreads the leadership of a world's regions evenly over its nodes.
 //!
-//! Of n nodes, region k prefers the (k mod n)-th. Any other leader hands over once the preferred node answers and has
+//! Of n nodes, region k prefers the (k mod n)-th. In a placed world, the table names the preferred node.
+//! Any other leader hands over once the preferred node answers and has
 //! caught up. This happens after the world is founded and when a failed node returns. A leader keeps a region that it
 //! was handed by a replica that is still running, because an operator or a filling disk caused that transfer. The
 //! exception lasts as long as that leadership.
@@ -12,8 +13,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use futures::future::join_all;
-use marchland_raft::{GroupStatus, RaftNode, Role};
-use marchland_types::{GroupId, GroupKind, LogIndex, ReplicaId, Term};
+use marchland_raft::{Group, GroupStatus, RaftNode, Role};
+use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, ReplicaId, Term};
 use tokio::time::{Instant, sleep};
 
 use crate::members::Members;
@@ -41,7 +42,9 @@ pub(crate) async fn spread(raft: RaftNode, members: Members) {
         let groups = raft.groups();
         let regions = || groups.iter().filter(|group| group.id().kind() == Some(GroupKind::Region));
         let nodes = Vec::from_iter(members.active());
-        if regions().nth(1).is_none() || nodes.is_empty() {
+        let table = members.registry.placement();
+        watched.retain(|group, _| groups.binary_search_by_key(group, Group::id).is_ok());
+        if regions().nth(1).is_none() && table.is_none() || nodes.is_empty() {
             continue;
         }
         let rarely = (regions().count() / AT_REST_AT_ONCE).clamp(*LOOKS_AT_REST.start(), *LOOKS_AT_REST.end());
@@ -52,9 +55,12 @@ pub(crate) async fn spread(raft: RaftNode, members: Members) {
                 continue;
             }
             let status = group.status();
-            let preferred = nodes[group.id().serial() as usize % nodes.len()];
+            let placed = table.as_ref().and_then(|table| table.get(group.id())).map(|entry| NodeId(entry.owner));
+            let preferred = placed.unwrap_or(nodes[group.id().serial() as usize % nodes.len()]);
             let to = status.voters.iter().copied().find(|voter| voter.node() == preferred);
-            let looked = watched.entry(group.id()).or_default().look(&status, Instant::now());
+            let leadership = watched.entry(group.id()).or_default();
+            leadership.prefer(placed);
+            let looked = leadership.look(&status, Instant::now());
             if let Some(to) = to.filter(|to| {
                 looked
                     && due.len() < AT_ONCE
@@ -89,6 +95,8 @@ struct Leadership {
     /// Whether it keeps the group, once that is decided.
     keeps: Option<bool>,
     not_before: Option<Instant>,
+    /// The preferred owner in the placement.
+    placed: Option<NodeId>,
 }
 
 impl Leadership {
@@ -118,6 +126,13 @@ impl Leadership {
             |(before, first, last): (_, Instant, Instant)| last >= first + SETTLED_AFTER && is_live(status, before);
         let keeps = *self.keeps.get_or_insert_with(|| self.before.is_some_and(given));
         !keeps
+    }
+
+    /// A new decision of the planner ends the exception for a group that was handed over.
+    fn prefer(&mut self, placed: Option<NodeId>) {
+        if std::mem::replace(&mut self.placed, placed).is_some_and(|before| Some(before) != placed) {
+            self.keeps = Some(false);
+        }
     }
 
     /// The preferred replica did not take it.

@@ -3,6 +3,7 @@
 pub mod signals;
 mod start;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use futures::StreamExt;
 use marchland_edge::{Edge, EdgeStats};
 use marchland_proto::net::ClusterSecurity;
 use marchland_raft::{Group, RaftNode};
-use marchland_types::GroupKind;
+use marchland_types::{GroupId, GroupKind, Term};
 use tokio::sync::{Mutex, oneshot, watch};
 use tokio::task::JoinSet;
 
@@ -134,6 +135,13 @@ impl<S: Seams> Node<S> {
     #[must_use]
     pub fn groups(&self) -> Vec<Group> {
         self.0.raft.as_ref().map(|raft| raft.groups().to_vec()).unwrap_or_default()
+    }
+
+    /// The term of its vote in every group that it hosts, or has hosted.
+    #[must_use]
+    pub fn votes(&self) -> BTreeMap<GroupId, Term> {
+        let Some(raft) = &self.0.raft else { return BTreeMap::new() };
+        raft.known_groups().into_iter().filter_map(|group| Some((group, raft.voted_term(group)?))).collect()
     }
 
     /// The seams that it runs on.

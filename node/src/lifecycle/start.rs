@@ -1,6 +1,7 @@
 //! The steps of a node's start. [`crate::Node::start_as`] has their order.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions, SessionConfig};
@@ -73,7 +74,7 @@ impl<'a, S: Seams> Start<'a, S> {
         let run = u64::from_le_bytes(run);
         let gate = Arc::new(NodeGate::new(source.members.clone(), seams.transport(), security.clone(), run));
         let security = security.with_gate(gate.clone());
-        let front = Front::new(source.members.registry.clone(), source.replicas.clone());
+        let front = Front::new(source.members.clone(), source.replicas.clone());
         if !settings.shard {
             front.knows_its_past(None);
         }
@@ -217,17 +218,19 @@ impl<'a, S: Seams> Start<'a, S> {
             checkpoints: storage.checkpoints.clone(),
             delivery: Arc::new(PeerDelivery::new(peers.clone(), routes)),
             front: self.front.clone(),
+            replicas: source.replicas.clone(),
             regions: self.regions.clone(),
             ghosts: self.ghosts.clone(),
             edge: source.edge.clone(),
             fatal: self.fatal.clone(),
             stopping: self.stopping.clone(),
             wanted_changed: watch::Sender::new(()),
+            durable_epoch: AtomicU64::new(0),
             is_open: watch::Sender::new(false),
         });
-        self.tasks.spawn(host::start(context.clone(), source.replicas.clone()).await?);
+        self.tasks.spawn(host::start(context.clone()).await?);
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
-        source.set_groups(Groups { raft: raft.clone(), template });
+        source.set_groups(Groups { raft: raft.clone(), template, rules: context.rules() });
         Ok(())
     }
 
@@ -261,7 +264,9 @@ impl<'a, S: Seams> Start<'a, S> {
         watchers.spawn(crate::leadership::idle_groups::let_rest(raft.clone()));
         watchers.spawn(crate::leadership::spread::spread(raft.clone(), members.clone()));
         watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), folder.id()));
-        watchers.spawn(keep_members(raft.clone(), registry.clone()));
+        let (replicas, known, world) = (source.replicas.clone(), members.clone(), settings.world);
+        let confirm = move || host::confirm(replicas.clone(), known.clone(), world);
+        watchers.spawn(keep_members(raft.clone(), registry.clone(), confirm));
         watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()));
         tasks.spawn(incarnation::register::<S>(
             peers.clone(),

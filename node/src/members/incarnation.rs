@@ -165,7 +165,7 @@ pub(crate) async fn learn<S: Seams>(
                 Heard::Issued(incarnation, roster) => {
                     roster
                         .iter()
-                        .filter(|roster| roster.lineage != 0)
+                        .filter(|roster| roster.lineage != 0 || roster.placed)
                         .for_each(|roster| members.registry.adopt(roster));
                     issued = Some(incarnation);
                     break;

@@ -9,23 +9,25 @@
 mod admission;
 pub(crate) mod gate;
 mod greeting;
+mod hosts;
 pub(crate) mod incarnation;
 mod refusals;
 mod runs;
 pub(crate) mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use marchland_edge::{EdgePeers, OtherEdge};
 use marchland_proto::storage::{MetNode, NodeCard, NodeState, Roster, RosterNode, Runs};
-use marchland_raft::{AddressBook, BoxFuture, FolderTag, RaftNode, Standing};
-use marchland_router::{Registry, Routes};
+use marchland_raft::{AddressBook, FolderTag, Standing};
+use marchland_router::Registry;
 use marchland_router_core::roster::{self, is_inside};
 use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, WorldId};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+pub(crate) use self::hosts::LocalRoutes;
 use self::refusals::Refusals;
 use crate::settings::NodeSettings;
 
@@ -36,6 +38,8 @@ pub(crate) struct Members {
     pub(crate) refusals: Refusals,
     settings: Arc<NodeSettings>,
     learnt: Arc<watch::Sender<Learnt>>,
+    /// How many hints were given for each group.
+    hinted: Arc<Mutex<BTreeMap<GroupId, usize>>>,
 }
 
 #[derive(Default)]
@@ -75,7 +79,13 @@ impl News {
 impl Members {
     pub(crate) fn new(settings: &NodeSettings) -> Self {
         let settings = Arc::new(settings.clone());
-        Self { registry: Registry::default(), refusals: Refusals::default(), settings, learnt: Arc::default() }
+        Self {
+            registry: Registry::default(),
+            refusals: Refusals::default(),
+            settings,
+            learnt: Arc::default(),
+            hinted: Arc::default(),
+        }
     }
 
     /// Raft starts as this replica.
@@ -101,7 +111,7 @@ impl Members {
         }
     }
 
-    /// Whether the world is known to have other nodes than it began with.
+    /// Whether the world has a roster: it is placed, or has other nodes than it began with.
     pub(crate) fn have_changed(&self) -> bool {
         self.registry.roster().epoch > 0
     }
@@ -238,27 +248,16 @@ impl AddressBook for Members {
         self.registry.folder(replica)
     }
 
+    fn rank(&self, group: GroupId) -> Option<u64> {
+        let table = self.registry.placement()?;
+        table.get(group)?.hosts.iter().position(|host| *host == self.own().0).map(|rank| rank as u64)
+    }
+
     fn hosts_realm(&self, node: NodeId) -> bool {
         let is_configured = || {
             self.settings.realm.contains_key(&node)
                 || (node == self.own() && self.settings.joins && self.own_the_realm())
         };
         roster::entry(&self.registry.roster(), node).map_or_else(is_configured, |entry| entry.realm)
-    }
-}
-
-/// Every group of the world is on the same nodes, this one among them: its own replica knows best who leads.
-pub(crate) struct LocalRoutes {
-    pub(crate) raft: RaftNode,
-    pub(crate) members: Members,
-}
-
-impl Routes for LocalRoutes {
-    fn members(&self, _group: GroupId) -> BoxFuture<'_, Vec<(NodeId, String)>> {
-        Box::pin(std::future::ready(self.members.addresses(self.members.inside())))
-    }
-
-    fn leader(&self, group: GroupId) -> Option<NodeId> {
-        self.raft.group(group)?.status().leader.map(ReplicaId::node)
     }
 }

@@ -14,7 +14,7 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
     BalancerMode, DirectoryOperations, Operation, OperationOrder, OperationState, OperationStep, RegionSplit,
 };
-use marchland_router_core::operation::change_of;
+use marchland_router_core::operation::{change_of, running_reshapes};
 use marchland_types::{NodeId, point};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -83,9 +83,9 @@ impl<S: Seams> Operations<S> {
         } else {
             *seen = Seen::default();
         }
-        Ok(match all.running.first().map(change_of) {
+        Ok(match running_reshapes(&all).chain(&all.running).next().map(change_of) {
             None => balances.then_some(BALANCE_EVERY),
-            Some(Some(Change::Nodes(_))) => Some(NODES_STEP_EVERY),
+            Some(Some(Change::Nodes(_) | Change::Replicas(_) | Change::Replica(_))) => Some(NODES_STEP_EVERY),
             Some(_) => Some(STEP_EVERY),
         })
     }
@@ -93,7 +93,7 @@ impl<S: Seams> Operations<S> {
     async fn hand_over(&self, operation: &Operation) {
         if let Some(Change::Relocate(wanted)) = change_of(operation)
             && let Some(group) = self.raft.group(self.group_id(wanted.region))
-            && self.facts(wanted.region).owner
+            && self.regions.region(group.id()).is_some_and(|region| region.facts().owner)
             && group.heirs().iter().any(|heir| heir.node().0 == wanted.to)
         {
             point!("operation.before_hand_over");
@@ -111,7 +111,10 @@ impl<S: Seams> Operations<S> {
         let prepares = operation.state() == OperationState::Preparing;
         let (patience, may_fail) = match change_of(operation) {
             Some(Change::Nodes(wanted)) if prepares && wanted.add != 0 && waited < EDGES_KNOW_AFTER => return Ok(()),
-            Some(Change::Nodes(_)) => (NODES_PATIENCE, true),
+            // The planner ends these. A large world may take hours.
+            Some(Change::Replicas(_)) => (Duration::MAX, false),
+            Some(Change::Nodes(_)) if !prepares && all.placement.is_some() => (Duration::MAX, false),
+            Some(Change::Nodes(_) | Change::Replica(_)) => (NODES_PATIENCE, true),
             _ => (PATIENCE, prepares),
         };
         let is_late = waited > patience;
@@ -146,7 +149,7 @@ impl<S: Seams> Operations<S> {
         all: &DirectoryOperations,
         before: Option<(Change, Instant)>,
     ) -> Result<Option<(Change, Instant)>, Unanswered> {
-        let advice = self.advice(&self.loads(&self.map().await?, all).await, all);
+        let advice = self.advice(&self.loads(&self.map().await?, all, &self.reports(false).await).await, all);
         // The best line, and the best region to move, shift with every step of the crowd.
         let (gist, stands) = match advice.change {
             None => return Ok(None),

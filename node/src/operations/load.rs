@@ -1,49 +1,25 @@
-//! The load of a world's regions, by their replicas on this node: for the balancer, for operators, and for orders that
-//! leave a choice open.
-
-use std::time::Duration;
+//! The load of a world's regions: for the balancer, for operators, and for orders that leave a choice open.
 
 use marchland_admin::health::REACHED_WITHIN;
 use marchland_admin::operations::describe;
-use marchland_proto::cluster::{RegionLook, WorldLook};
+use marchland_proto::cluster::{LookRequest, RegionLook, RegionReport, WorldLook};
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{BalancerMode, DirectoryOperations, OperationOrder};
-use marchland_region::{RegionFacts, Usage};
-use marchland_region_core::Census;
 use marchland_router_core::balancer::{
     self, Advice, Division, RegionLoad, SPLIT_ABOVE_PERCENT, load_percent, players_max,
 };
+use marchland_router_core::operation::running_reshapes;
+use marchland_router_core::roster::is_inside;
 use marchland_router_core::{MapRegion, RegionMap};
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, NodeId, RegionId, ReplicaId};
+use marchland_types::{NodeId, RegionId};
 
+use super::reports::Reports;
 use super::{Operations, Unanswered};
+use crate::leadership::handover::no_replica;
 use crate::seams::Seams;
 
-/// A region's worker may hang in a rule.
-const CENSUS_WITHIN: Duration = Duration::from_millis(500);
-
 impl<S: Seams> Operations<S> {
-    pub(super) fn group_id(&self, region: u32) -> GroupId {
-        GroupId::region(self.directory.world(), RegionId(region))
-    }
-
-    pub(super) fn owner(&self, region: u32) -> Option<NodeId> {
-        self.raft.group(self.group_id(region))?.status().leader.map(ReplicaId::node)
-    }
-
-    pub(super) fn facts(&self, region: u32) -> RegionFacts {
-        let mut facts = self.regions.region(self.group_id(region)).map(|region| region.facts()).unwrap_or_default();
-        if facts.asleep {
-            facts.usage = Usage { handoffs: facts.usage.handoffs, ..Usage::default() };
-        }
-        facts
-    }
-
-    pub(super) async fn census(&self, region: u32) -> Option<Census> {
-        tokio::time::timeout(CENSUS_WITHIN, self.regions.region(self.group_id(region))?.census()).await.ok()?
-    }
-
     /// Nodes that answer, and may own regions.
     fn nodes(&self) -> Vec<NodeId> {
         let active = self.members.active();
@@ -53,25 +29,34 @@ impl<S: Seams> Operations<S> {
 
     /// Divides the players, unless they are few and the step's time is what counts: then all entities.
     async fn division(&self, ground: &MapRegion, all: &DirectoryOperations) -> Option<Division> {
-        let (census, facts) = (self.census(ground.region.0).await, self.facts(ground.region.0));
-        let by_players = facts.sessions > players_max(all) / 2
-            || (facts.sessions > 1 && load_percent(0, 1, facts.usage.step_us, 0) <= SPLIT_ABOVE_PERCENT);
+        let RegionReport { players, step_us, census, .. } = self.report(ground.region.0, true).await;
+        let by_players =
+            players > players_max(all) / 2 || (players > 1 && load_percent(0, 1, step_us, 0) <= SPLIT_ABOVE_PERCENT);
         let crowd = census.map(|census| if by_players { census.players } else { census.entities });
-        balancer::divide(ground, &crowd.unwrap_or_default())
+        balancer::divide(ground, crowd.unwrap_or_default().as_chunks().0)
     }
 
-    pub(super) async fn loads(&self, map: &RegionMap, all: &DirectoryOperations) -> Vec<RegionLoad> {
-        let mut loads = Vec::new();
+    pub(super) async fn loads(&self, map: &RegionMap, all: &DirectoryOperations, reports: &Reports) -> Vec<RegionLoad> {
+        let (mut loads, nobody) = (Vec::new(), RegionReport::default());
         for ground in map.regions() {
-            let RegionFacts { sessions, usage, .. } = self.facts(ground.region.0);
-            let percent = load_percent(sessions, players_max(all), usage.step_us, usage.entry_bytes);
+            let report = reports.get(&ground.region.0).unwrap_or(&nobody);
+            let percent = load_percent(report.players, players_max(all), report.step_us, report.entry_bytes);
             let division = if percent > SPLIT_ABOVE_PERCENT { self.division(ground, all).await } else { None };
-            loads.push(RegionLoad { ground: *ground, owner: self.owner(ground.region.0), percent, division });
+            let owner = Some(NodeId(report.leader)).filter(|node| node.0 != 0);
+            loads.push(RegionLoad { ground: *ground, owner, hosts: self.voting_hosts(ground, all), percent, division });
         }
         loads
     }
 
-    fn paused_s(&self, all: &DirectoryOperations) -> u64 {
+    /// The nodes that can own a region.
+    fn voting_hosts(&self, ground: &MapRegion, all: &DirectoryOperations) -> Vec<NodeId> {
+        let placed = all.placement.as_ref().and_then(|table| table.get(ground.group));
+        let hosts =
+            placed.map_or_else(|| self.members.active(), |entry| entry.hosts.iter().copied().map(NodeId).collect());
+        hosts.into_iter().collect()
+    }
+
+    pub(super) fn paused_s(&self, all: &DirectoryOperations) -> u64 {
         all.paused_until_ms.saturating_sub(self.clock.wall_ms()).div_ceil(1000)
     }
 
@@ -89,13 +74,17 @@ impl<S: Seams> Operations<S> {
     pub(super) async fn complete(&self, mut order: OperationOrder) -> Result<OperationOrder, Unanswered> {
         let (map, all) = (self.map().await?, self.directory.view().operations().await?);
         if let Some(Change::Relocate(wanted)) = &mut order.change {
-            wanted.from = self.owner(wanted.region).map_or(0, |node| node.0);
+            wanted.from = self.owner(wanted.region).await.map_or(0, |node| node.0);
         }
         match &mut order.change {
             // While another operation runs, the directory refuses it for that.
-            Some(Change::Nodes(wanted)) if all.running.is_empty() => {
+            Some(Change::Nodes(wanted)) if running_reshapes(&all).next().is_none() => {
                 order.known = self.check_nodes(*wanted, &all).await?
             }
+            Some(Change::Replicas(_)) => {
+                order.known = self.members.entries().into_iter().filter(|entry| is_inside(entry.state())).collect()
+            }
+            Some(Change::Replica(wanted)) => self.check_replica_move(*wanted).await?,
             Some(Change::Split(split)) => {
                 if let (None, Some(ground)) = (split.line, map.region(RegionId(split.region))) {
                     split.line = self.division(ground, &all).await.map(|division| division.line);
@@ -105,8 +94,10 @@ impl<S: Seams> Operations<S> {
                 return Err(Unanswered::Refused("the world has only one node".into()));
             }
             Some(Change::Relocate(wanted)) if wanted.to == 0 => {
-                let mut loads = balancer::node_loads(&self.loads(&map, &all).await, &self.nodes());
-                loads.retain(|node, _| Some(*node) != self.owner(wanted.region));
+                let regions = self.loads(&map, &all, &self.reports(false).await).await;
+                let (mut loads, hosts) =
+                    (balancer::node_loads(&regions, &self.nodes()), self.members.hosts(self.group_id(wanted.region)));
+                loads.retain(|node, _| node.0 != wanted.from && hosts.contains(node));
                 let least = loads.into_iter().min_by_key(|(_, load)| *load).map(|(node, _)| node.0);
                 wanted.to =
                     least.ok_or_else(|| Unanswered::Unavailable("no other node responds: see `health`".into()))?;
@@ -116,6 +107,11 @@ impl<S: Seams> Operations<S> {
                     "node {} has no replicas of this world: see `node list`",
                     wanted.to
                 )));
+            }
+            Some(Change::Relocate(wanted))
+                if !self.members.hosts(self.group_id(wanted.region)).contains(&NodeId(wanted.to)) =>
+            {
+                return Err(Unanswered::Refused(no_replica(NodeId(wanted.to), self.group_id(wanted.region))));
             }
             Some(
                 Change::Relocate(_)
@@ -130,32 +126,37 @@ impl<S: Seams> Operations<S> {
         Ok(order)
     }
 
-    pub(super) async fn look(&self, with_positions: bool) -> Result<WorldLook, Unanswered> {
+    pub(super) async fn look(&self, request: LookRequest) -> Result<WorldLook, Unanswered> {
         let (map, all) = (self.map().await?, self.directory.view().operations().await?);
-        let loads = self.loads(&map, &all).await;
-        let mut regions = Vec::new();
-        for load in &loads {
-            let RegionFacts { sessions, entities, usage, asleep, .. } = self.facts(load.ground.region.0);
-            let census = if with_positions && sessions > 0 { self.census(load.ground.region.0).await } else { None };
-            regions.push(RegionLook {
+        let mut reports = match request.local && self.members.is_placed() {
+            true => self.recent_reports(request.positions).await,
+            false => self.reports(request.positions).await,
+        };
+        let loads = self.loads(&map, &all, &reports).await;
+        let look = |load: &RegionLoad| {
+            let report = reports.remove(&load.ground.region.0).unwrap_or_default();
+            RegionLook {
                 ground: Some(load.ground.record()),
-                owner: load.owner.map_or(0, |node| node.0),
-                players: sessions,
-                entities,
-                step_us: usage.step_us,
-                entry_bytes: usage.entry_bytes,
+                owner: report.leader,
+                hosts: load.hosts.iter().map(|node| node.0).collect(),
+                players: report.players,
+                entities: report.entities,
+                step_us: report.step_us,
+                entry_bytes: report.entry_bytes,
                 load_percent: load.percent,
-                handoffs: usage.handoffs,
-                asleep,
-                positions: census.map(|census| census.players.concat()).unwrap_or_default(),
-            });
-        }
+                handoffs: report.handoffs,
+                asleep: report.asleep,
+                positions: report.census.map(|census| census.players).unwrap_or_default(),
+            }
+        };
+        let regions = loads.iter().map(look).collect();
         let Advice { change, why } = self.advice(&loads, &all);
         Ok(WorldLook {
             map_epoch: map.epoch().0,
             regions,
             spares: all.spares.iter().map(|spare| spare.region).collect(),
             mode: all.mode,
+            replicas: all.placement.as_ref().map_or(0, |table| table.replicas),
             players_max: players_max(&all),
             paused_s: self.paused_s(&all),
             advice: format!("{}: {why}", describe(change)),

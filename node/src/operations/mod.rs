@@ -1,11 +1,14 @@
-//! Operations on a node: answers to operators here, the work in `driver.rs` and `steps.rs`, the load in `load.rs`,
-//! changes of nodes in `nodes.rs`.
+//! Operations on a node. This file answers operators.
 //!
-//! Every node has a replica of every region, so the directory's leader sees all that it needs without asking anybody.
+//! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
+//! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
+//! - `placement.rs` moves the replicas of a placed world.
 
 mod driver;
 mod load;
 mod nodes;
+mod placement;
+mod reports;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -17,7 +20,9 @@ use marchland_admin::operations::PAGE_MAX;
 use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
-use marchland_proto::cluster::{CallAnswer, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall};
+use marchland_proto::cluster::{
+    CallAnswer, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall, RulesId,
+};
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
@@ -28,8 +33,9 @@ use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
 use marchland_router_core::operation::{Objection, check_size, preview, version_of};
-use marchland_types::{NodeId, Tick, point};
+use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
+pub(crate) use self::reports::RecentReports;
 use self::steps::Next;
 use crate::clocks::NodeClock;
 use crate::members::Members;
@@ -88,6 +94,9 @@ pub(super) struct Operations<S: Seams> {
     pub(super) peers: Peers<S::Transport>,
     pub(super) members: Members,
     pub(super) clock: NodeClock<S::Clock>,
+    pub(super) recent: RecentReports,
+    /// The rules of this build.
+    pub(super) rules: RulesId,
 }
 
 impl<S: Seams> Operate for Operations<S> {
@@ -100,10 +109,13 @@ impl<S: Seams> Operate for Operations<S> {
             return Box::pin(std::future::ready(why.into()));
         }
         if let Some(What::Call(call)) = &request.what {
-            return match self.owner(call.region).filter(|owner| *owner != self.members.own()) {
-                Some(owner) => Box::pin(async move { self.ask(owner, request).await.unwrap_or_else(Into::into) }),
-                None => self.answer_here(request),
-            };
+            let region = call.region;
+            return Box::pin(async move {
+                match self.owner(region).await.filter(|owner| *owner != self.members.own()) {
+                    Some(owner) => self.ask(owner, request).await.unwrap_or_else(Into::into),
+                    None => self.answer_here(request).await,
+                }
+            });
         }
         if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
             return self.answer_here(request);
@@ -153,7 +165,7 @@ impl<S: Seams> Operations<S> {
 
     async fn reply(&self, request: OperateRequest) -> Result<OperateReply, Unanswered> {
         let mut reply = OperateReply::default();
-        let Some(what) = request.what else {
+        let Some(mut what) = request.what else {
             if self.regions.regions().iter().any(|region| region.rules().borrow().waits) {
                 return Err(Unanswered::Refused(format!(
                     "node {} has other rules than the world",
@@ -162,9 +174,18 @@ impl<S: Seams> Operations<S> {
             }
             return Ok(reply);
         };
-        if !matches!(what, What::Look(LookRequest { local: true, .. }) | What::Own(_) | What::Call(_)) {
+        if !matches!(
+            what,
+            What::Look(LookRequest { local: true, .. }) | What::Own(_) | What::Call(_) | What::Reports(_)
+        ) {
             let current = self.directory.group().read_barrier().await;
             current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
+        }
+        if let What::Order(order) | What::DryRun(order) = &mut what
+            && let Some(Change::Replica(wanted)) = &mut order.change
+            && GroupId(wanted.group).world() == WorldId(0)
+        {
+            wanted.group = self.group_id(GroupId(wanted.group).serial()).0;
         }
         match what {
             What::Order(order) => reply.operations.extend(self.order(order).await?),
@@ -175,8 +196,13 @@ impl<S: Seams> Operations<S> {
             What::Own(change) => reply.nodes.push(self.own_look(change).await?),
             What::Nodes(_) => reply.nodes = self.list_nodes().await,
             What::List(page) => reply.operations = self.list(page).await?,
-            What::Look(look) => reply.world = Some(self.look(look.positions).await?),
+            What::Look(look) => reply.world = Some(self.look(look).await?),
             What::Call(call) => reply.call = Some(self.call(call).await?),
+            What::Reports(request) => reply.reports = self.own_reports(request).await,
+            What::Placement(_) => {
+                reply.placement_epoch =
+                    self.directory.view().operations().await?.placement.map_or(0, |table| table.epoch)
+            }
         }
         Ok(reply)
     }
@@ -184,7 +210,13 @@ impl<S: Seams> Operations<S> {
     async fn call(&self, call: RegionCall) -> Result<CallAnswer, Unanswered> {
         let number = call.region;
         let Some(region) = self.regions.region(self.group_id(number)) else {
-            return Err(Objection::NoRegion(number).into());
+            return Err(
+                match self.members.registry.placement().is_some_and(|table| table.get(self.group_id(number)).is_some())
+                {
+                    true => Unanswered::Unavailable(format!("region {number} has no owner: see `health`")),
+                    false => Objection::NoRegion(number).into(),
+                },
+            );
         };
         let answer = region.call(call.order.unwrap_or_default(), call.since_tick.map(Tick)).await;
         answer.ok_or_else(|| Unanswered::Unavailable(format!("region {number} is not committing ticks: see `health`")))

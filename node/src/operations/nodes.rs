@@ -1,7 +1,6 @@
 //! Adding and draining nodes: the checks before an order, and when it may take its next step. The groups' leaders do
 //! the work, by the roster. Each node tells how far its own replicas are.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -9,14 +8,16 @@ use marchland_admin::health::REACHED_WITHIN;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{NodeLook, OperateRequest};
 use marchland_proto::storage::operation_step::Step;
-use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, RosterNode};
+use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
-use marchland_router_core::operation::Objection;
-use marchland_router_core::roster::{self, is_inside};
-use marchland_types::{GroupId, NodeId, planted};
+use marchland_router_core::operation::{ORDERS_VERSION, Objection, PLACEMENT_VERSION};
+use marchland_router_core::roster::{self, Unwise, is_inside};
+use marchland_types::{GroupId, GroupKind, NodeId, planted};
 use tokio::time::timeout;
 
+use super::placement::Looks;
 use super::{Operations, Unanswered};
+use crate::config::REALM_HOSTS;
 use crate::seams::Seams;
 
 /// Short, because operators wait for all nodes and some are known to be gone.
@@ -25,7 +26,12 @@ const LOOK_WITHIN: Duration = Duration::from_secs(1);
 impl<S: Seams> Operations<S> {
     pub(super) async fn own_look(&self, change: NodeChange) -> Result<NodeLook, Unanswered> {
         let (recorded, regions) = (self.directory.view().operations().await?.regions, self.regions.regions());
-        let (groups, registry) = (self.raft.groups(), &self.members.registry);
+        let (open, registry) = (self.raft.groups(), &self.members.registry);
+        let is_common = |group: &&Group| matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory));
+        // The table says how far the other groups of a placed world are.
+        let is_placed = self.members.is_placed();
+        let groups: Vec<_> = open.iter().filter(|group| !is_placed || is_common(group)).cloned().collect();
+        let unopened = if is_placed { 0 } else { recorded.saturating_sub(regions.len() as u32) };
         let roster_epoch = registry.roster().epoch;
         let is_settled = |group: &&Group| {
             let (status, seats) = (group.status(), registry.seats(group.id()));
@@ -36,7 +42,7 @@ impl<S: Seams> Operations<S> {
                 group.has_settled_members() && seats.get(&node).is_some_and(|seat| has_seat(&status, node, *seat))
             })
         };
-        let all = groups.len() as u32 + recorded.saturating_sub(regions.len() as u32);
+        let all = groups.len() as u32 + unopened;
         Ok(NodeLook {
             card: self.members.card(self.members.own()),
             state: self.members.state(self.members.own()).into(),
@@ -46,12 +52,17 @@ impl<S: Seams> Operations<S> {
             groups: all,
             unsettled: all - groups.iter().filter(is_settled).count() as u32,
             roster_epoch,
+            version: ORDERS_VERSION,
+            rules: Some(self.rules),
+            awaits_rules: regions.iter().any(|region| region.rules().borrow().waits),
+            settled: self.settled().await,
+            replicas: open.iter().filter(|group| !is_common(group)).count() as u32,
             disk_full: groups.first().is_some_and(Group::is_short_of_room),
         })
     }
 
     /// The looks of those that answer. A version that cannot change nodes does not.
-    async fn looks(&self, nodes: Vec<u32>, change: NodeChange) -> BTreeMap<u32, NodeLook> {
+    pub(super) async fn looks(&self, nodes: Vec<u32>, change: NodeChange) -> Looks {
         let ask = async |node| {
             if NodeId(node) == self.members.own() {
                 return Some((node, self.own_look(change).await.ok()?));
@@ -102,6 +113,9 @@ impl<S: Seams> Operations<S> {
             if look.disk_full {
                 return refuse(format!("the disk of node {add} is full: free some space first"));
             }
+            if all.placement.is_some() && look.version < PLACEMENT_VERSION {
+                return refuse(format!("node {add} runs an older version: update it first"));
+            }
             if realm && !self.members.own_the_realm() {
                 return refuse(format!(
                     "node {add} would host the realm: give it the same [realm] section as the other nodes"
@@ -109,11 +123,18 @@ impl<S: Seams> Operations<S> {
             }
             known.push(RosterNode { node: add, state: NodeState::Removed.into(), realm });
         }
+        if let Some(table) = &all.placement {
+            self.fit_placed(table, change, &mut known, &looks).map_err(Objection::from)?;
+        }
         let next = roster::begin(all.roster.as_ref(), &known, change).map_err(Objection::from)?;
         if self.members.hosts_realm(NodeId(remove)) && !self.members.own_the_realm() {
             return refuse(format!(
                 "node {remove} hosts the realm with nodes of other worlds: move it to another machine instead"
             ));
+        }
+        if all.placement.is_some() {
+            // The planner looks after zones, and changes each group only while it has a majority.
+            return Ok(known);
         }
         let cards = looks.values().filter_map(|look| look.card.clone()).filter(|card| !card.zone.is_empty());
         roster::check_zones(&next, change, &cards.map(|card| (card.node, card.zone)).collect())
@@ -129,7 +150,30 @@ impl<S: Seams> Operations<S> {
         Ok(known)
     }
 
-    fn is_gone(&self, node: u32) -> bool {
+    /// Checks that enough nodes remain in a placed world, and keeps the realm on three of them.
+    fn fit_placed(
+        &self,
+        table: &Placement,
+        change: NodeChange,
+        known: &mut [RosterNode],
+        looks: &Looks,
+    ) -> Result<(), Unwise> {
+        let stays = |entry: &RosterNode| entry.node != change.remove;
+        let remaining = known.iter().filter(|entry| stays(entry)).count();
+        if remaining < known.len() && remaining < table.replicas as usize {
+            return Err(Unwise::FewerThanReplicas(change.remove, table.replicas));
+        }
+        if self.members.own_the_realm() {
+            known.iter_mut().filter(|entry| !is_inside(entry.state())).for_each(|new| new.realm = false);
+            let missing = REALM_HOSTS.saturating_sub(known.iter().filter(|entry| stays(entry) && entry.realm).count());
+            let free =
+                known.iter_mut().rev().filter(|entry| stays(entry) && !entry.realm && looks.contains_key(&entry.node));
+            free.take(missing).for_each(|entry| entry.realm = true);
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_gone(&self, node: u32) -> bool {
         self.clock.peers().iter().any(|peer| peer.node.0 == node && peer.answered_ago > REACHED_WITHIN)
     }
 
@@ -142,6 +186,14 @@ impl<S: Seams> Operations<S> {
     ) -> Result<Step, String> {
         let NodeChange { add, remove, .. } = change;
         let now = all.roster.clone().unwrap_or_default();
+        let table = all.placement.as_ref();
+        // Planted: a node that was told to leave is taken to have left.
+        let left = table
+            .filter(|_| !prepares && !planted!("drained-too-early"))
+            .map_or(0, |table| table.on(NodeId(remove)).count());
+        if left > 0 {
+            return Err(format!("{left} replicas are still on node {remove}{}", self.why_still(all).await));
+        }
         let [before, after] =
             roster::voters(&now, change).map(|nodes| nodes.iter().map(|entry| entry.node).collect::<Vec<_>>());
         let looks = self
@@ -164,6 +216,10 @@ impl<S: Seams> Operations<S> {
             after.iter().filter(|node| **node == add || !self.is_gone(**node)).try_for_each(|node| settled(*node))?;
         }
         let note = match looks.get(&remove) {
+            _ if remove == 0 && table.is_some() => format!("{} nodes; the planner moves replicas to it", after.len()),
+            Some(NodeLook { replicas: left @ 1.., .. }) if table.is_some() => {
+                return Err(format!("{left} replicas are still open on node {remove}"));
+            }
             _ if remove == 0 => format!("{} nodes vote, {} may fail", after.len(), after.len().saturating_sub(1) / 2),
             Some(NodeLook { regions_led: 0, players: 0, .. }) => "0 regions led, 0 players; safe to stop".to_owned(),
             Some(look) => return Err(format!("{} regions led, {} players", look.regions_led, look.players)),

@@ -1,11 +1,13 @@
-//! Decides an operation's next step from its record and the replicas here. Nothing is remembered, so the next leader
+//! Decides an operation's next step from its record and the regions' reports. Nothing is remembered, so the next leader
 //! goes on where the last one stopped.
 
+use marchland_proto::cluster::RegionCensus as Census;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NewRegion, Operation, OperationState, RegionMerge};
-use marchland_region_core::{Census, ENTITIES_MAX};
+use marchland_region_core::ENTITIES_MAX;
 use marchland_router_core::operation::{change_of, holds};
+use marchland_router_core::placement::planner::hosts_of_new;
 use marchland_types::limits::SESSIONS_PER_REGION_MAX;
 use marchland_types::{Incarnation, NodeId, ReplicaId};
 
@@ -27,13 +29,15 @@ impl<S: Seams> Operations<S> {
             Some(Change::Split(split)) => self.finish([split.region, operation.spare], operation.map_epoch).await,
             Some(Change::Merge(merge)) if prepares => self.merge(merge).await,
             Some(Change::Merge(merge)) => self.finish([merge.region, merge.into], operation.map_epoch).await,
-            Some(Change::Relocate(wanted)) if self.owner(wanted.region) == Some(NodeId(wanted.to)) => {
+            Some(Change::Relocate(wanted)) if self.owner(wanted.region).await == Some(NodeId(wanted.to)) => {
                 Ok(Step::Done(String::new()))
             }
             Some(Change::Relocate(wanted)) => {
                 Err(format!("node {} has not taken region {} over", wanted.to, wanted.region))
             }
             Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
+            Some(Change::Replicas(_)) => self.next_of_count(all).await,
+            Some(Change::Replica(wanted)) => self.next_of_move(wanted),
             Some(Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_)) | None => {
                 Ok(Step::Failed("this version cannot carry it out".into()))
             }
@@ -43,14 +47,14 @@ impl<S: Seams> Operations<S> {
 
     /// A region that can hand off and take over, or what it lacks.
     async fn running(&self, region: u32) -> Result<Census, String> {
-        let status = self.raft.group(self.group_id(region)).map(|group| group.status());
-        let status =
-            status.filter(|status| status.leader.is_some()).ok_or_else(|| format!("region {region} has no owner"))?;
-        if status.halted.is_some() {
+        let report = self.report(region, true).await;
+        if report.leader == 0 {
+            return Err(format!("region {region} has no owner"));
+        }
+        if report.halted {
             return Err(format!("region {region} is halted"));
         }
-        let census = self.census(region).await.filter(|census| census.map_epoch.0 > 0);
-        census.ok_or_else(|| format!("region {region} does not run on node {}", self.raft.replica().node()))
+        report.census.filter(|census| census.map_epoch > 0).ok_or_else(|| format!("region {region} does not run yet"))
     }
 
     async fn find_spare(&self, region: u32, all: &DirectoryOperations) -> Result<Step, String> {
@@ -65,12 +69,18 @@ impl<S: Seams> Operations<S> {
         }
         let newest =
             |node: &NodeId| ReplicaId::new(*node, self.members.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
-        Ok(Step::Create(NewRegion { replicas: self.members.active().iter().map(newest).collect(), model: Some(model) }))
+        let hosts = match &all.placement {
+            Some(table) => {
+                hosts_of_new(table, &self.candidates(table, &self.live_looks().await), self.group_id(region))
+            }
+            None => self.members.active().into_iter().collect(),
+        };
+        Ok(Step::Create(NewRegion { replicas: hosts.iter().map(newest).collect(), model }))
     }
 
     async fn merge(&self, RegionMerge { region, into }: RegionMerge) -> Result<Step, String> {
-        let [one, other] = [region, into].map(|region| self.facts(region));
-        let (players, entities) = ((one.sessions + other.sessions) as usize, one.entities + other.entities);
+        let (one, other) = (self.report(region, false).await, self.report(into, false).await);
+        let (players, entities) = ((one.players + other.players) as usize, one.entities + other.entities);
         if players > SESSIONS_PER_REGION_MAX || entities > ENTITIES_MAX {
             return Ok(Step::Failed(format!(
                 "{players} players and {entities} entities do not fit: a region holds {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
@@ -80,7 +90,7 @@ impl<S: Seams> Operations<S> {
     }
 
     async fn redraw(&self, [from, to]: [u32; 2]) -> Result<Step, String> {
-        let rules = |census: Census| (census.model.rules_version, census.model.content_hash);
+        let rules = |census: Census| census.model.map(|model| (model.rules_version, model.content_hash));
         if rules(self.running(from).await?) != rules(self.running(to).await?) {
             return Err(format!("regions {from} and {to} have different rules: finish `world upgrade` first"));
         }
@@ -89,7 +99,7 @@ impl<S: Seams> Operations<S> {
 
     async fn finish(&self, [from, to]: [u32; 2], map_epoch: u64) -> Result<Step, String> {
         let (source, target) = (self.running(from).await?, self.running(to).await?);
-        if source.map_epoch.min(target.map_epoch).0 < map_epoch {
+        if source.map_epoch.min(target.map_epoch) < map_epoch {
             return Err(format!("region {from} or {to} has not taken the new map"));
         }
         match source.leaving {

@@ -6,9 +6,11 @@
 
 mod check;
 mod restore;
+mod survivors;
 mod undo;
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -32,6 +34,7 @@ use tokio::sync::oneshot;
 
 pub use self::check::check;
 pub use self::restore::restore;
+pub use self::survivors::Sources;
 pub use self::undo::FolderBefore;
 use crate::config::NodeConfig;
 use crate::members::{Members, stored};
@@ -112,8 +115,15 @@ impl<S: Seams> Stopped<S> {
         Ok(result.await??)
     }
 
-    /// Makes `own` the only voter. The other members get this state. Harmless to repeat, also after a crash.
-    async fn revive(&self, own: ReplicaId, floor: u32, others: NodeState) -> anyhow::Result<()> {
+    /// Makes `own` the only voter, after copying some groups from other folders. The other members get this state.
+    /// Harmless to repeat, also after a crash.
+    async fn revive(
+        &self,
+        own: ReplicaId,
+        floor: u32,
+        others: NodeState,
+        copied: &[(GroupId, &Self)],
+    ) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
         let seat = |entry: RosterNode| match NodeId(entry.node) == own.node() {
             true => {
@@ -123,11 +133,16 @@ impl<S: Seams> Stopped<S> {
         };
         let mut lineage = [0; 8];
         self.seams.entropy().fill(&mut lineage);
+        let placed = self.directory().operations().await?.placement.is_some();
         let nodes = members.entries().into_iter().map(seat).collect();
-        let roster = Roster { epoch: 1, nodes, floor, survivor: own.0, lineage: u64::from_le_bytes(lineage).max(1) };
+        let roster =
+            Roster { epoch: 1, nodes, floor, survivor: own.0, lineage: u64::from_le_bytes(lineage).max(1), placed };
         // First, so that no start of the node has the new logs without the floor.
         members.registry.adopt(&roster);
         stored::write(storage.folder.disk(), &settings.data, &members.stored(storage.folder.id()))?;
+        for (group, source) in copied {
+            self.copy_group(*group, source).await?;
+        }
         let revival = Revival {
             roster: Some(roster),
             folder_id: Bytes::copy_from_slice(&storage.folder.id().0),
@@ -155,6 +170,15 @@ pub type Reviving<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
 /// Has the world go on with this node alone. Returns the nodes that are given up; without `accept_loss` nothing
 /// changes.
 pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<Vec<NodeId>> {
+    Ok(recover_with(config, &[], accept_loss).await?.0)
+}
+
+/// [`recover`], taking each group from whichever of these data folders and the node's own has the most of it.
+pub async fn recover_with(
+    config: &NodeConfig,
+    survivors: &[PathBuf],
+    accept_loss: bool,
+) -> anyhow::Result<(Vec<NodeId>, Sources)> {
     let (stopped, own) = Stopped::open_member(Production::start()?, NodeSettings::from_config(config)?).await?;
     let members = &stopped.members;
     let (lost, security) = (&members.inside() - &[own.node()].into(), ClusterSecurity::load(&config.tls_files())?);
@@ -167,20 +191,35 @@ pub async fn recover(config: &NodeConfig, accept_loss: bool) -> anyhow::Result<V
              it first"
         );
     }
-    if accept_loss {
-        stopped.revive(own, stopped.floor().await?, NodeState::Removed).await?;
+    let (mut others, mut floor) = (Vec::new(), stopped.floor().await?);
+    for path in survivors {
+        let other = stopped.open_survivor(path).await.with_context(|| format!("cannot use {}", path.display()))?;
+        floor = floor.max(other.floor().await?);
+        others.push(other);
     }
-    stopped.storage.close().await;
-    Ok(lost.into_iter().collect())
+    let sources = stopped.choose_sources(&others).await?;
+    sources
+        .check_whole("Add a data folder of one of their hosts with --survivor. If none is left, restore a backup.")?;
+    if accept_loss {
+        let folder = |node: &NodeId| others.iter().find(|other| other.settings.node == *node);
+        let copied: Vec<_> = sources.copied.iter().filter_map(|(group, node)| Some((*group, folder(node)?))).collect();
+        stopped.revive(own, floor, NodeState::Removed, &copied).await?;
+    }
+    for folder in others.into_iter().chain([stopped]) {
+        folder.storage.close().await;
+    }
+    Ok((lost.into_iter().collect(), sources))
 }
 
 /// Makes a separate world of a copy of a data folder, with the name and the members of `settings`. Returns its lineage.
 pub async fn fork<S: Seams>(seams: S, settings: NodeSettings) -> anyhow::Result<u64> {
     let (mut stopped, own) = Stopped::open_member(seams, NodeSettings { joins: false, ..settings }).await?;
+    let remedy = "A node of a placed world has only some groups. Copy such a world with `backup` and `restore`.";
+    stopped.choose_sources(&[]).await?.check_whole(remedy)?;
     let floor = stopped.floor().await?;
     // The copy must not keep the original's nodes and addresses.
     stopped.members = Members::new(&stopped.settings);
-    stopped.revive(own, floor, NodeState::Active).await?;
+    stopped.revive(own, floor, NodeState::Active, &[]).await?;
     // The original's backups are not the copy's.
     let (disk, last_backup) = (stopped.seams.disk(), stopped.settings.data.join(crate::storage::last_backup::FILE));
     if disk.exists(&last_backup)? {

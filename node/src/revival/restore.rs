@@ -63,7 +63,7 @@ async fn fill(
         stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
     }
     let own = ReplicaId::new(config.node_id(), Incarnation(stopped.floor().await?));
-    stopped.revive(own, own.incarnation().0, NodeState::Active).await?;
+    stopped.revive(own, own.incarnation().0, NodeState::Active, &[]).await?;
     stopped.storage.folder.set_incarnation(own.incarnation())?;
     RealDisk.remove(&data.join(UNFINISHED))?;
     RealDisk.sync_dir(data)?;

@@ -7,6 +7,7 @@
 //! DATA/admin.{pem,key,token}   what operators' tools present
 //! DATA/token.key               signs sign-in tokens
 //! DATA/node-K/node.toml, node.{pem,key}, node.log, data/
+//! DATA/node-K/added            marks a node that `up --add-node` has added
 //! DATA/node-K/players.{pem,key}  what players are shown, with --tls
 //! ```
 //!
@@ -29,14 +30,16 @@ use marchland_types::{NodeId, WorldId, text};
 use serde::{Deserialize, Serialize};
 
 use super::claim::{Claim, no_node_runs, ports_are_free};
+use super::plan::NODES_MAX;
 pub use super::plan::{Asked, ClusterPlan, OwnMap};
 use crate::config::{
-    AdminConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig, MemberConfig,
-    NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor,
-    WorldConfig,
+    self, AdminConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig,
+    MemberConfig, NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig,
+    TlsConfig, TokensFor, WorldConfig,
 };
 
 const FORMAT: u32 = 1;
+const ADDED: &str = "added";
 /// Mode of the folder: it has secrets, logs, and what players own.
 const OWNER_ALONE: u32 = 0o700;
 /// What players may call this machine when they connect by TLS. The first one is for clients that ask for it whatever the address is.
@@ -52,7 +55,7 @@ pub struct ClusterFile {
     pub format: u32,
     /// Name of the cluster, random.
     pub cluster: String,
-    /// Number of nodes, of all worlds together.
+    /// Number of nodes that it began with, of all worlds together.
     pub nodes: u32,
     /// Names of the worlds, in the order of their numbers.
     #[serde(default)]
@@ -71,6 +74,9 @@ pub struct ClusterFile {
     /// The vaults of each, if their number was chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vaults: Option<u32>,
+    /// Replicas of each region and vault, if the worlds were placed from the start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
     /// Animals of each region.
     #[serde(default)]
     pub animals: u32,
@@ -102,7 +108,12 @@ pub enum LayoutError {
     #[error(
         "{path} contains a cluster with {what} {found}, but you asked for {expected}: omit the option or use another \
          --data folder{}",
-        if *what == "map" { ", or add --upgrade to give the world this map" } else { "" }
+        match *what {
+            "map" => ", or add --upgrade to give the world this map",
+            "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
+            "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
+            _ => "",
+        }
     )]
     OtherShape {
         /// Which folder.
@@ -188,6 +199,7 @@ impl ClusterFile {
             grid: plan.grid,
             animals: plan.animals,
             vaults: asked.vaults,
+            replicas: asked.replicas,
             edition: Some(asked.edition.unwrap_or_default()),
             base_port: plan.base_port,
         };
@@ -222,6 +234,35 @@ impl ClusterFile {
         (1..=self.nodes).map(node).collect()
     }
 
+    /// The number of nodes, including those that were added.
+    pub(super) fn nodes_in(&self, data: &Path) -> u32 {
+        let is_added = |node: &u32| data.join(format!("node-{node}")).join(ADDED).exists();
+        (self.nodes + 1..).take_while(is_added).last().unwrap_or(self.nodes)
+    }
+
+    /// The configuration of a node that joins the first world.
+    fn joiner(&self, node: u32, tls: bool) -> NodeConfig {
+        // The founders may all have left, so it also knows the nodes that were added last.
+        let known = self.beside(1).chain(self.nodes + 1..=node).rev().take(config::NODES_MAX);
+        let mut members: Vec<_> = known.map(|k| member(self, k, tls)).collect();
+        members.reverse();
+        NodeConfig { node, join: true, listen: listen(self, node), ..node_config(self, 1, members, tls) }
+    }
+
+    /// Writes the folder of one more node, which the running `up` and every later one will start.
+    pub(super) fn write_added(&self, data: &Path) -> Result<NodeConfig, LayoutError> {
+        let node = self.nodes_in(data) + 1;
+        if node > NODES_MAX {
+            return Err(LayoutError::Invalid(format!("cannot run more than {NODES_MAX} nodes on one machine")));
+        }
+        let (config, folder) = (self.joiner(node, serves_by_tls(data)), data.join(format!("node-{node}")));
+        ports_are_free([&config])?;
+        // Not recursive: it must fail if the folder is there.
+        std::fs::DirBuilder::new().mode(OWNER_ALONE).create(&folder).map_err(|e| at(&folder, e))?;
+        let (_, config) = write_node(data, &authority(data, &self.cluster)?, &config)?;
+        write(&folder.join(ADDED), b"", false).map(|()| config)
+    }
+
     fn nodes_per_world(&self) -> u32 {
         self.nodes / (self.worlds.len() as u32).max(1)
     }
@@ -253,18 +294,23 @@ impl Layout {
         Claimed::take(asked.into(), entropy)?.write(entropy)
     }
 
+    /// The file that appears when `up --add-node` has written the next node's folder.
+    pub(super) fn next_marker(&self) -> PathBuf {
+        self.data.join(format!("node-{}", self.nodes.len() + 1)).join(ADDED)
+    }
+
+    /// Takes that node in.
+    pub(super) fn load_added(&mut self) -> Result<(PathBuf, NodeConfig), LayoutError> {
+        let path = self.next_marker().with_file_name("node.toml");
+        let config = NodeConfig::load(&path).map_err(|e| LayoutError::Invalid(e.to_string()))?;
+        self.nodes.push((path.clone(), config.clone()));
+        Ok((path, config))
+    }
+
     /// Writes the files of one more node, which joins the first world. A later `up` does not start it.
     #[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only benchmarks use it"))]
     pub(super) fn add_node(&mut self) -> Result<(PathBuf, NodeConfig), LayoutError> {
-        let (first, node) = (&self.nodes[0].1, self.nodes.len() as u32 + 1);
-        let tls = first.edge.tls.is_some();
-        let members = first.members.iter().cloned().chain([member(&self.cluster, node, tls)]).collect();
-        let config = NodeConfig {
-            node,
-            join: true,
-            listen: listen(&self.cluster, node),
-            ..node_config(&self.cluster, 1, members, tls)
-        };
+        let config = self.cluster.joiner(self.nodes.len() as u32 + 1, self.nodes[0].1.edge.tls.is_some());
         let written = write_node(&self.data, &authority(&self.data, &self.cluster.cluster)?, &config)?;
         self.nodes.push(written.clone());
         Ok(written)
@@ -297,13 +343,14 @@ impl Claimed {
         let is_new = found.is_none();
         let (cluster, plan) = match found {
             Some(found) => {
-                no_node_runs(&data, found.nodes)?;
+                no_node_runs(&data, found.nodes_in(&data))?;
                 let plan = asked.of(&found, serves_by_tls(&data))?;
                 (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), ..found }, plan)
             }
             None => ClusterFile::new(&asked, entropy)?,
         };
-        let nodes = cluster.node_configs(plan.tls)?;
+        let mut nodes = cluster.node_configs(plan.tls)?;
+        nodes.extend((cluster.nodes + 1..=cluster.nodes_in(&data)).map(|node| cluster.joiner(node, plan.tls)));
         Ok(Self { data, cluster, nodes, claim, is_new })
     }
 
@@ -424,6 +471,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             map_reader: cluster.map.as_ref().and_then(|map| map.reader),
             grid: cluster.grid,
             vaults: cluster.vaults,
+            replicas: cluster.replicas,
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
             ..WorldConfig::new(id.0, name)

@@ -7,6 +7,7 @@ mod children;
 mod claim;
 mod figures;
 mod first_start;
+mod grow;
 pub mod layout;
 mod plan;
 pub mod ready;
@@ -47,14 +48,22 @@ const RESTART_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
     If the data folder already contains a cluster, it keeps its map, ports and TLS setting unless you give new \
-    ones. The nodes, worlds, grid, vaults, terrain, animals and edition cannot be changed after the first run.")]
+    ones. The nodes, replicas, worlds, grid, vaults, terrain, animals and edition apply to the first run only.")]
 pub struct UpArgs {
     /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]
     pub data: PathBuf,
-    /// Total number of nodes. Each world needs the same odd number, at most 7. [default: 3 per world]
+    /// Total number of nodes. Each world needs the same number: odd and at most 7, or up to 64 with --replicas.
+    /// [default: 3 per world]
     #[arg(long)]
     pub nodes: Option<u32>,
+    /// Replicas of each region and vault: 3, 5 or 7. [default: one on every node]
+    #[arg(long, value_name = "N")]
+    pub replicas: Option<u32>,
+    /// Add one node, or N nodes, to the first world of the cluster that another `up` is running in --data. Then exit.
+    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "1")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..64), conflicts_with_all = ["nodes", "replicas", "bots", "upgrade"])]
+    pub add_node: Option<u32>,
     /// Names of the worlds. Each world runs on its own nodes. [default: aurora]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     pub worlds: Option<Vec<String>>,
@@ -159,6 +168,7 @@ impl UpArgs {
             changes_map: self.upgrade,
             grid: self.grid,
             vaults: self.vaults,
+            replicas: self.replicas,
             animals: self.animals,
             edition: self.edition,
             base_port: self.base_port,
@@ -219,6 +229,15 @@ impl LocalCluster {
         let (path, config) = self.layout.add_node()?;
         self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, &[])?);
         Ok(config.node)
+    }
+
+    /// Starts the next node that `up --add-node` has written.
+    fn start_added(&mut self, options: &[OsString]) -> anyhow::Result<&NodeProcess> {
+        let (path, config) = &self.layout.load_added()?;
+        let process = NodeProcess::start(config.node, path, &path.with_extension("log"), None, options);
+        self.nodes.push(process.with_context(|| format!("cannot start node {}", config.node))?);
+        self.write_ready_file()?;
+        Ok(&self.nodes[self.nodes.len() - 1])
     }
 
     /// The cluster as tools see it.
@@ -324,6 +343,9 @@ impl LocalCluster {
 
 /// Runs `marchland up` until Ctrl-C.
 pub async fn run(args: UpArgs) -> anyhow::Result<()> {
+    if let Some(count) = args.add_node {
+        return grow::add_nodes(&args.data, count).await;
+    }
     let started = Instant::now();
     let mut stop = std::pin::pin!(crate::signals::stop_requested()?);
     Bots::check_count(args.bots)?;
@@ -381,8 +403,13 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     let mut figures = Figures::new(Cluster::of(&view)?, bots.iter().map(Bots::counters).collect(), data);
     let mut follow = rules_log.as_mut().map(|log| Box::pin(log.follow(figures.printer())));
     loop {
+        let next_marker = cluster.layout.next_marker();
         tokio::select! {
             () = &mut stop => break,
+            () = grow::until_exists(&next_marker) => {
+                let node = cluster.start_added(&options)?;
+                figures.say(&format!("node {} started with pid {}", node.node, node.pid().unwrap_or(0)));
+            }
             Some(()) = OptionFuture::from(follow.as_mut()) => {}
             () = figures.next() => if output::is_closed() { break },
             (index, status) = cluster.any_ended() => {

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use super::layout::{ClusterFile, LayoutError};
 use serde::{Deserialize, Serialize};
 
-use crate::config::{DEFAULT_VAULTS, DemoEdition, FOUNDERS_MAX, GridConfig, GroundConfig};
+use crate::config::{self, DEFAULT_VAULTS, DemoEdition, FOUNDERS_MAX, GridConfig, GroundConfig};
 
 /// Nodes of all worlds together: their ports lie a hundred apart by kind.
-const NODES_MAX: u32 = 99;
+pub(super) const NODES_MAX: u32 = 99;
 /// Highest base port: the last node's last port is 399 above it.
 const BASE_PORT_MAX: u16 = u16::MAX - 399;
 const BASE_PORT: u16 = 7000;
@@ -60,6 +60,8 @@ pub struct Asked {
     pub grid: Option<GridConfig>,
     /// The vaults of each.
     pub vaults: Option<u32>,
+    /// Replicas of each region and vault.
+    pub replicas: Option<u32>,
     /// Animals of each region.
     pub animals: Option<u32>,
     /// The edition of the demo.
@@ -105,6 +107,7 @@ impl From<&ClusterPlan> for Asked {
             changes_map: false,
             grid: Some(plan.grid),
             vaults: None,
+            replicas: None,
             animals: Some(plan.animals),
             edition: Some(DemoEdition::Classic),
             base_port: Some(plan.base_port),
@@ -119,7 +122,7 @@ impl Asked {
         let worlds = self.worlds.unwrap_or_else(|| vec![WORLD.to_owned()]);
         let plan = ClusterPlan {
             data: self.data,
-            nodes: self.nodes.unwrap_or(3 * worlds.len() as u32),
+            nodes: self.nodes.unwrap_or(self.replicas.unwrap_or(3).min(NODES_MAX) * worlds.len() as u32),
             worlds,
             ground: self.ground.unwrap_or_default(),
             map: self.map,
@@ -128,14 +131,16 @@ impl Asked {
             base_port: self.base_port.unwrap_or(BASE_PORT),
             tls: self.tls.unwrap_or_default(),
         };
-        plan.validate().map(|()| plan)
+        plan.validate(self.replicas).map(|()| plan)
     }
 
     /// The cluster of a folder that has one, which serves players by TLS or not.
     pub(super) fn of(self, found: &ClusterFile, tls: bool) -> Result<ClusterPlan, LayoutError> {
         let data = &self.data;
         same(data, "worlds", self.worlds.map(|worlds| worlds.join(",")), found.worlds.join(","))?;
-        same(data, "nodes", self.nodes, found.nodes)?;
+        same(data, "nodes", self.nodes.filter(|nodes| *nodes != found.nodes_in(data)), found.nodes)?;
+        let on_each = found.replicas.map_or("on every node".to_owned(), |replicas| replicas.to_string());
+        same(data, "replicas", self.replicas.map(|replicas| replicas.to_string()), on_each)?;
         same(data, "terrain", self.ground.map(in_words), in_words(found.ground))?;
         // The file may lie elsewhere by now.
         if !self.changes_map
@@ -158,13 +163,13 @@ impl Asked {
             base_port: self.base_port.unwrap_or(found.base_port),
             tls: self.tls.unwrap_or(tls),
         };
-        plan.validate().map(|()| plan)
+        plan.validate(found.replicas).map(|()| plan)
     }
 }
 
 impl ClusterPlan {
     /// Checks what the nodes' configurations cannot say.
-    fn validate(&self) -> Result<(), LayoutError> {
+    fn validate(&self, replicas: Option<u32>) -> Result<(), LayoutError> {
         let refuse = |reason: String| Err(LayoutError::Invalid(reason));
         let (nodes, worlds) = (self.nodes, self.worlds.len() as u32);
         let names: BTreeSet<_> = self.worlds.iter().collect();
@@ -174,15 +179,27 @@ impl ClusterPlan {
         if nodes > NODES_MAX {
             return refuse(format!("cannot run {nodes} nodes on one machine: the maximum is {NODES_MAX}"));
         }
-        if nodes % worlds != 0 || nodes / worlds % 2 == 0 {
+        if let Some(replicas) = replicas {
+            if nodes % worlds != 0 || nodes as usize > worlds as usize * config::NODES_MAX {
+                return refuse(format!(
+                    "cannot divide {nodes} nodes among {worlds} worlds: each needs the same number, at most {}",
+                    config::NODES_MAX
+                ));
+            }
+            config::check_replicas(replicas, (nodes / worlds) as usize)
+                .map_err(|why| LayoutError::Invalid(format!("--replicas: {why}")))?;
+        } else if nodes % worlds != 0 || nodes / worlds % 2 == 0 {
             return refuse(format!(
                 "cannot divide {nodes} nodes among {worlds} worlds: each world needs the same odd number of nodes, \
-                 for example {} in total",
+                 for example {} in total, unless you give --replicas",
                 worlds * 3
             ));
         }
-        if (nodes / worlds) as usize > FOUNDERS_MAX {
-            return refuse(format!("cannot run a world on {} nodes: the maximum is {FOUNDERS_MAX}", nodes / worlds));
+        if (nodes / worlds) as usize > FOUNDERS_MAX && replicas.is_none() {
+            return refuse(format!(
+                "cannot run a world on {} nodes: the maximum is {FOUNDERS_MAX}, unless you give --replicas",
+                nodes / worlds
+            ));
         }
         if self.base_port > BASE_PORT_MAX {
             return refuse(format!(

@@ -32,12 +32,14 @@ const MOVE_GAIN_PERCENT: u32 = 20;
 const SHARE_MIN_PERCENT: usize = 10;
 
 /// A region as the balancer sees it.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct RegionLoad {
     /// Its place on the map.
     pub ground: MapRegion,
     /// `None` during an election.
     pub owner: Option<NodeId>,
+    /// The nodes that have a replica of it.
+    pub hosts: Vec<NodeId>,
     /// See [`load_percent`].
     pub percent: u32,
     /// Where it would be split. Needed only above [`SPLIT_ABOVE_PERCENT`].
@@ -148,13 +150,14 @@ pub fn node_loads(regions: &[RegionLoad], nodes: &[NodeId]) -> BTreeMap<NodeId, 
 
 fn relocate(regions: &[RegionLoad], nodes: &[NodeId]) -> Option<Advice> {
     let loads = node_loads(regions, nodes);
-    let (to, least) = loads.iter().min_by_key(|(_, load)| **load)?;
     let weigh = |region: &RegionLoad| {
+        let hosts = loads.iter().filter(|(node, _)| region.hosts.contains(node));
+        let (to, least) = hosts.min_by_key(|(_, load)| **load)?;
         let (from, load) = loads.get_key_value(&region.owner?)?;
         let gain = region.percent.min(load.saturating_sub(least + region.percent));
-        Some((gain, load, from, region.ground.region.0)).filter(|_| gain >= MOVE_GAIN_PERCENT)
+        Some((gain, load, from, region.ground.region.0, to, least)).filter(|_| gain >= MOVE_GAIN_PERCENT)
     };
-    let (_, load, from, region) = regions.iter().filter_map(weigh).max()?;
+    let (_, load, from, region, to, least) = regions.iter().filter_map(weigh).max()?;
     let why = format!("node {from} owns {load} %, and node {to} owns {least} %");
     Some(Advice { change: Some(Change::Relocate(RegionMove { region, to: to.0, from: 0 })), why })
 }

@@ -40,6 +40,7 @@ mod map;
 mod model;
 mod names;
 pub mod operation;
+pub mod placement;
 mod realm;
 mod records;
 pub mod roster;

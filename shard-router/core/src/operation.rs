@@ -6,19 +6,22 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectChange, DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge,
+    DirectChange, DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge, ReplicaMove,
 };
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
 use marchland_types::{GroupId, RegionId};
 
 use crate::map::{MapRegion, RegionMap};
+use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
-pub const ORDERS_VERSION: u32 = 2;
+pub const ORDERS_VERSION: u32 = 3;
+/// The version that has placement. Every node of a placed world must know it.
+pub const PLACEMENT_VERSION: u32 = 3;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
-/// Operations that run at a time.
+/// Splits, merges and changes of owner that run at a time.
 pub const RUNNING_MAX: usize = 16;
 /// Operations that the directory remembers.
 pub const OPERATIONS_KEPT: u64 = 10_000;
@@ -63,6 +66,10 @@ pub enum Objection {
     Exclusive(u64),
     #[error(transparent)]
     Nodes(#[from] Unwise),
+    #[error("operation {0} has changed the number of replicas and cannot be cancelled: set the previous number again")]
+    CountSet(u64),
+    #[error(transparent)]
+    Placement(#[from] Misplaced),
 }
 
 /// What an operation was ordered to do.
@@ -75,7 +82,38 @@ pub fn change_of(operation: &Operation) -> Option<Change> {
 #[must_use]
 pub fn version_of(order: &OperationOrder) -> u32 {
     let is_call = matches!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(_)) })));
-    if is_call || !order.command.is_empty() { 2 } else { 1 }
+    match order.change {
+        Some(Change::Replicas(_) | Change::Replica(_)) => PLACEMENT_VERSION,
+        _ if is_call || !order.command.is_empty() => 2,
+        _ => 1,
+    }
+}
+
+/// The replica moves that are under way, by operation.
+pub fn running_moves(operations: &DirectoryOperations) -> impl Iterator<Item = (u64, ReplicaMove)> {
+    operations.running.iter().filter_map(|running| match change_of(running) {
+        Some(Change::Replica(moved)) => Some((running.id, moved)),
+        _ => None,
+    })
+}
+
+/// The running operations other than those of the placement, which exclude nothing.
+pub fn running_reshapes(operations: &DirectoryOperations) -> impl Iterator<Item = &Operation> {
+    operations
+        .running
+        .iter()
+        .filter(|other| !matches!(change_of(other), Some(Change::Replicas(_) | Change::Replica(_))))
+}
+
+fn check_replica_move(operations: &DirectoryOperations, wanted: ReplicaMove) -> Result<(), Misplaced> {
+    let (table, nodes) = operations.placement.as_ref().zip(operations.roster.as_ref()).ok_or(Misplaced::NotPlaced)?;
+    if let Some((id, _)) = running_moves(operations).find(|(_, other)| other.group == wanted.group) {
+        return Err(Misplaced::Moving(GroupId(wanted.group), id));
+    }
+    if running_moves(operations).count() >= MOVES_MAX {
+        return Err(Misplaced::TooMany);
+    }
+    placement::check_move(table, nodes, wanted)
 }
 
 /// Whether an operation changes a region. No other one may meanwhile.
@@ -110,9 +148,9 @@ pub fn preview(
     let change = order.change.ok_or(Objection::NoChange)?;
     let is_of_nodes = |change| matches!(change, Some(Change::Nodes(_)));
     // A region that a split makes meanwhile could begin with a node that has left all others.
-    if !matches!(change, Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_))
+    if !matches!(change, Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_) | Change::Replica(_))
         && let Some(other) =
-            operations.running.iter().find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
+            running_reshapes(operations).find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
     {
         return Err(Objection::Exclusive(other.id));
     }
@@ -122,12 +160,20 @@ pub fn preview(
             return Ok(Operation { order: Some(order), before, after, ..Operation::default() });
         }
         Change::Nodes(wanted) => roster::begin(operations.roster.as_ref(), &order.known, wanted).map(|_| Vec::new())?,
+        Change::Replicas(wanted) => {
+            let nodes = operations.roster.as_ref().map_or(&order.known, |roster| &roster.nodes);
+            placement::check_count(wanted, roster::active(nodes).len()).map(|()| Vec::new())?
+        }
+        Change::Replica(wanted) => check_replica_move(operations, wanted).map(|()| Vec::new())?,
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
         Change::Relocate(relocate) => vec![relocate.region],
         Change::Cancel(id) => match operations.running.iter().find(|running| running.id == id) {
             None => return Err(Objection::NotRunning(id)),
             Some(other) if other.state() == OperationState::Preparing || is_of_nodes(change_of(other)) => Vec::new(),
+            Some(other) if matches!(change_of(other), Some(Change::Replicas(_))) => {
+                return Err(Objection::CountSet(id));
+            }
             Some(_) => return Err(Objection::TooLate(id)),
         },
         Change::Balancer(wanted) => {
@@ -144,7 +190,7 @@ pub fn preview(
         if let Some(other) = operations.running.iter().find(|running| holds(running, region)) {
             return Err(Objection::Busy { region, id: other.id });
         }
-        if operations.running.len() >= RUNNING_MAX {
+        if running_reshapes(operations).count() >= RUNNING_MAX {
             return Err(Objection::TooMany);
         }
     }
@@ -165,7 +211,12 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
             (vec![gone, kept], vec![joined(&kept, &gone).ok_or(Objection::NoEdge(region, into))?])
         }
         Change::Relocate(relocate) => (vec![find(relocate.region)?], vec![find(relocate.region)?]),
-        Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => (Vec::new(), Vec::new()),
+        Change::Cancel(_)
+        | Change::Balancer(_)
+        | Change::Nodes(_)
+        | Change::Direct(_)
+        | Change::Replicas(_)
+        | Change::Replica(_) => (Vec::new(), Vec::new()),
     };
     Ok([before, after].map(|regions| regions.iter().map(MapRegion::record).collect()))
 }

@@ -27,8 +27,12 @@ pub enum Unwise {
     Nobody,
     #[error("the world has no node {0}: `node list` shows those that there are")]
     Unknown(u32),
-    #[error("a world has at most {REPLICAS_MAX} nodes with replicas: drain one first")]
+    #[error("a world has at most {REPLICAS_MAX} nodes that host every group: drain one, or run `world replicas 3`")]
     TooMany,
+    #[error("a world has at most {ROSTER_MAX} nodes: remove one first")]
+    Full,
+    #[error("{1} replicas need {1} nodes: add a node, or lower `world replicas`, before node {0} leaves")]
+    FewerThanReplicas(u32, u32),
     #[error("node {0} is the world's last one: use `node replace`")]
     Last(u32),
     #[error("the replicas of node {0} have nowhere to go: add a fourth node first. A restart needs no drain")]
@@ -51,6 +55,12 @@ pub fn is_inside(state: NodeState) -> bool {
 #[must_use]
 pub fn entry(roster: &Roster, node: NodeId) -> Option<RosterNode> {
     roster.nodes.iter().find(|entry| entry.node == node.0).copied()
+}
+
+/// The nodes that host replicas and will go on to, in ascending order.
+#[must_use]
+pub fn active(nodes: &[RosterNode]) -> BTreeSet<NodeId> {
+    nodes.iter().filter(|entry| entry.state() == NodeState::Active).map(|entry| NodeId(entry.node)).collect()
 }
 
 /// Whether a replica is from before the world was restored or recovered. It must never speak again.
@@ -76,7 +86,14 @@ pub fn begin(now: Option<&Roster>, known: &[RosterNode], change: NodeChange) -> 
     roster.epoch += 1;
     if change.add != 0 && !entry(&roster, NodeId(change.add)).is_some_and(|entry| is_inside(entry.state())) {
         let new = known.iter().find(|entry| entry.node == change.add).ok_or(Unwise::Unknown(change.add))?;
+        if roster.nodes.iter().filter(|entry| is_inside(entry.state())).count() >= ROSTER_MAX {
+            return Err(Unwise::Full);
+        }
         put(&mut roster, *new, NodeState::Joining);
+    }
+    // In a placed world, the leader names a successor for a node that hosts the realm.
+    for entry in roster.nodes.iter_mut().filter(|_| now.is_some_and(|now| now.placed)) {
+        entry.realm |= known.iter().any(|named| named.node == entry.node && named.realm);
     }
     if change.remove != 0 && entry(&roster, NodeId(change.remove)).is_none() {
         return Err(Unwise::Unknown(change.remove));
@@ -86,7 +103,7 @@ pub fn begin(now: Option<&Roster>, known: &[RosterNode], change: NodeChange) -> 
         |[before, after]: [usize; 2]| (before > 0 && after == 0) || (before >= VOTERS_MIN && after < VOTERS_MIN);
     match both.each_ref().map(Vec::len) {
         [_, 0] => Err(Unwise::Last(change.remove)),
-        [before, after] if after > before.max(REPLICAS_MAX) => Err(Unwise::TooMany),
+        [before, after] if after > before.max(REPLICAS_MAX) && !roster.placed => Err(Unwise::TooMany),
         counts if is_thinned(counts) => Err(Unwise::NowhereToGo(change.remove)),
         _ if is_thinned(both.map(|nodes| nodes.iter().filter(|node| node.realm).count())) => {
             Err(Unwise::Realm(change.remove))

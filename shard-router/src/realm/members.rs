@@ -1,15 +1,16 @@
-//! Puts new replicas into the place of lost ones, and gives groups the members that the roster names.
+//! Puts new replicas into the place of lost ones, and gives groups the members that the roster and the placement name.
 //!
 //! Every node runs this. It acts in the groups that its replica leads, one step at a time ([`next_replacement`]), from
 //! the newest incarnations that this node's directory knows: nothing is remembered here, so a leader that dies half-way
 //! is followed by one that goes on. A directory that is behind only makes it act later, for incarnations never go back.
+//! An outdated placement could undo a move, so it is confirmed with the directory's leader before each step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::StreamExt;
 use marchland_raft::{Group, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating};
-use marchland_types::{GroupId, point};
+use marchland_types::{GroupId, NodeId, planted, point};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::realm::registry::Registry;
@@ -20,16 +21,22 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 const LOOKS_AT_REST: usize = 50;
 /// How long one step is waited for. It is not withdrawn: the next look finds it done, or under way.
 const STEP_WITHIN: Duration = Duration::from_secs(10);
+/// Between two steps in a placed world, where a move takes four and a new directory one for each node.
+const STEP_EVERY: Duration = Duration::from_millis(20);
+/// In a world that is not placed, with more voters than this one may go although another has not come.
+const ENOUGH: usize = 3;
 /// Each step wakes its group, and a handover stops it for a moment.
 const STEPS_AT_ONCE: usize = 16;
 
 /// Keeps the members of every group that is led here at the newest replicas of their nodes. Runs until it is dropped.
-pub async fn keep_members(raft: RaftNode, registry: Registry) {
+///
+/// `confirm` resolves to whether the registry's placement has every change that was committed before the call.
+pub async fn keep_members<F: Future<Output = bool>>(raft: RaftNode, registry: Registry, confirm: impl Fn() -> F) {
     // What was said last about a group, so that waiting is told once.
     let mut said: BTreeMap<GroupId, Replacement> = BTreeMap::new();
     let mut news = registry.watch();
     for look in 0.. {
-        let next_look = Instant::now() + LOOK_EVERY;
+        let mut next_look = Instant::now() + LOOK_EVERY;
         let is_news = news.has_changed().unwrap_or(false);
         news.mark_unchanged();
         let mut steps = Vec::new();
@@ -50,10 +57,27 @@ pub async fn keep_members(raft: RaftNode, registry: Registry) {
                         tracing::warn!(group = %group.id(), %reason, "group membership change is waiting");
                     }
                 }
-                step => steps.push(perform(group.clone(), step, new)),
+                step => steps.push((group.clone(), step, new)),
             }
         }
-        futures::stream::iter(steps).for_each_concurrent(STEPS_AT_ONCE, |step| step).await;
+        let is_placed = registry.roster().placed;
+        // Planted: the placement is obeyed however old it is.
+        if is_placed && !steps.is_empty() && !planted!("old-placement-obeyed") {
+            let is_current = confirm().await;
+            // A lost folder is replaced on the same node, which needs no placement.
+            let is_repair = |group: &Group| next_replacement(&group.status(), |node| registry.newest(node));
+            let is_allowed = |group: &Group, step: &Replacement| is_current || is_repair(group) == *step;
+            steps.retain(|(group, step, _)| is_allowed(group, step) && next_step(group, &registry) == *step);
+        }
+        let (table, is_fresh) = (registry.placement(), steps.iter().any(|(.., new)| *new));
+        let perform = |(group, step, new): (Group, _, _)| {
+            let preferred = table.as_ref().and_then(|table| table.get(group.id())).map(|entry| NodeId(entry.owner));
+            perform(group, step, preferred, new)
+        };
+        futures::stream::iter(steps).for_each_concurrent(STEPS_AT_ONCE, perform).await;
+        if is_placed && is_fresh {
+            next_look = Instant::now() + STEP_EVERY;
+        }
         let open = raft.groups();
         said.retain(|id, _| open.binary_search_by_key(id, Group::id).is_ok());
         sleep_until(next_look).await;
@@ -66,21 +90,24 @@ fn next_step(group: &Group, registry: &Registry) -> Replacement {
         return Replacement::None;
     }
     let seats = registry.seats(group.id());
+    let hosts = registry.placement().and_then(|table| Some(table.get(group.id())?.hosts.len()));
     let stays = |node| seats.get(&node) != Some(&Seat::None);
     match next_replacement(&status, |node| registry.newest(node).filter(|_| stays(node))) {
         idle @ (Replacement::None | Replacement::Wait(_)) if !seats.is_empty() => {
-            let step = group.joint_goal().map_or_else(|| next_seating(&status, &seats), Replacement::ChangeVoters);
+            let step = group
+                .joint_goal()
+                .map_or_else(|| next_seating(&status, &seats, hosts.unwrap_or(ENOUGH)), Replacement::ChangeVoters);
             if step == Replacement::None { idle } else { step }
         }
         step => step,
     }
 }
 
-async fn perform(group: Group, step: Replacement, new: bool) {
+async fn perform(group: Group, step: Replacement, preferred: Option<NodeId>, new: bool) {
     let nodes = |group: &Group| group.status().voters.iter().map(|voter| voter.node()).collect::<BTreeSet<_>>();
     let before = nodes(&group);
     point!("members.before_change");
-    let done = timeout(STEP_WITHIN, take(&group, &step)).await;
+    let done = timeout(STEP_WITHIN, take(&group, &step, preferred)).await;
     point!("members.changed");
     match done {
         Ok(Ok(())) => {
@@ -101,7 +128,7 @@ async fn perform(group: Group, step: Replacement, new: bool) {
     }
 }
 
-async fn take(group: &Group, step: &Replacement) -> Result<(), ProposeError> {
+async fn take(group: &Group, step: &Replacement, preferred: Option<NodeId>) -> Result<(), ProposeError> {
     match step {
         Replacement::None | Replacement::Wait(_) => Ok(()),
         Replacement::AddLearner(replica) => group.add_learner(*replica).await,
@@ -113,6 +140,7 @@ async fn take(group: &Group, step: &Replacement) -> Result<(), ProposeError> {
             // Each group begins with another heir, so that they spread.
             let first = group.id().serial() as usize % heirs.len().max(1);
             heirs.rotate_left(first);
+            heirs.sort_by_key(|heir| Some(heir.node()) != preferred);
             for heir in heirs {
                 match group.transfer_leadership(heir).await {
                     Err(ProposeError::Refused { .. }) => {}

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
-use marchland_proto::storage::{DirectoryNode, NodeState, Roster};
+use marchland_proto::storage::{DirectoryNode, DirectoryOperations, NodeState, Placement, Roster};
 use marchland_raft::{FolderTag, Seat, Standing};
 use marchland_router_core::{Key, roster};
 use marchland_storage::keyed::KeyedStore;
-use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId};
+use marchland_types::{GroupId, GroupKind, Incarnation, NodeId, ReplicaId};
 use prost::Message;
 use tokio::sync::watch;
 
@@ -27,6 +27,7 @@ pub struct Registry {
     folders: Arc<RwLock<BTreeMap<ReplicaId, FolderTag>>>,
     /// Of epoch 0 while the world has the nodes that it began with.
     roster: Arc<watch::Sender<Roster>>,
+    placement: Arc<watch::Sender<Option<Arc<Placement>>>>,
 }
 
 impl Registry {
@@ -86,10 +87,38 @@ impl Registry {
         }
     }
 
+    /// The placement in this node's replica of the directory. `None` while that has every group on every node.
+    #[must_use]
+    pub fn placement(&self) -> Option<Arc<Placement>> {
+        self.placement.borrow().clone()
+    }
+
+    /// Changes with the placement.
+    #[must_use]
+    pub fn watch_placement(&self) -> watch::Receiver<Option<Arc<Placement>>> {
+        self.placement.subscribe()
+    }
+
+    /// Takes the roster and the placement from this node's replica of the directory.
+    pub fn follow(&self, operations: DirectoryOperations) {
+        operations.roster.iter().for_each(|roster| self.adopt(roster));
+        let Some(table) = operations.placement else { return };
+        if self.placement().is_none_or(|known| known.epoch < table.epoch) {
+            self.placement.send_replace(Some(Arc::new(table)));
+            // Groups at rest must be looked at.
+            self.newest.send_modify(|_| ());
+        }
+    }
+
     /// What the roster's nodes are to have in a group. One without a data folder that counts is left out.
     #[must_use]
     pub fn seats(&self, group: GroupId) -> BTreeMap<NodeId, Seat> {
-        let known = self.roster().clone();
+        let (known, table) = (self.roster().clone(), self.placement());
+        let hosts = table.as_ref().and_then(|table| table.get(group)).map(|entry| &entry.hosts);
+        if known.placed && hosts.is_none() && group != GroupId::realm() {
+            // The roster travels faster than the table.
+            return BTreeMap::new();
+        }
         let concerned = known.nodes.iter().filter(|entry| entry.realm || group != GroupId::realm());
         let seats = concerned.filter_map(|entry| {
             let node = NodeId(entry.node);
@@ -97,10 +126,14 @@ impl Registry {
                 .newest(node)
                 .map(|newest| ReplicaId::new(node, newest))
                 .filter(|id| !roster::is_fenced(&known, *id));
-            let seat = match entry.state() {
-                NodeState::Active => Seat::Voter(replica?),
-                NodeState::Joining => Seat::Learner(replica?),
-                NodeState::Leaving | NodeState::Drained | NodeState::Removed => Seat::None,
+            let is_directory = group.kind() == Some(GroupKind::Directory);
+            let seat = match (hosts, entry.state()) {
+                (Some(hosts), _) if hosts.contains(&node.0) => Seat::Voter(replica?),
+                // Every node reads the table, the incarnations and the map from its own copy of the directory.
+                (Some(_), state) if is_directory && roster::is_inside(state) => Seat::Standby(replica?),
+                (None, NodeState::Active) => Seat::Voter(replica?),
+                (None, NodeState::Joining) => Seat::Learner(replica?),
+                (Some(_), _) | (None, NodeState::Leaving | NodeState::Drained | NodeState::Removed) => Seat::None,
             };
             Some((node, seat))
         });

@@ -21,6 +21,7 @@ mod replies_in_order;
 mod same_entry;
 mod served_again;
 mod served_at_end;
+mod voters_kept;
 mod within_bounds;
 
 use crate::fact::Fact;
@@ -46,6 +47,7 @@ pub fn all() -> Vec<Box<dyn Invariant>> {
         Box::<one_leader::OneLeader>::default(),
         Box::<one_folder::OneFolder>::default(),
         Box::<members_unchanged::MembersUnchanged>::default(),
+        Box::<voters_kept::VotersKept>::default(),
         Box::<same_entry::SameEntry>::default(),
         Box::<replicas_agree::ReplicasAgree>::default(),
         Box::<reads_current::ReadsCurrent>::default(),

@@ -18,6 +18,8 @@ mod odd_replica;
 #[cfg(feature = "demo")]
 mod owner_loses_power;
 #[cfg(feature = "demo")]
+mod placement;
+#[cfg(feature = "demo")]
 mod rebalance;
 #[cfg(feature = "demo")]
 mod rough_weather;
@@ -104,6 +106,8 @@ pub static ALL: &[Scenario] = &[
     upgrade::SCENARIO,
     #[cfg(feature = "demo")]
     rebalance::SCENARIO,
+    #[cfg(feature = "demo")]
+    placement::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

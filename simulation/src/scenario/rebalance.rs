@@ -39,7 +39,7 @@ fn expects() -> Vec<Expected> {
 }
 
 /// Open land.
-struct Plain;
+pub(super) struct Plain;
 
 impl Studio for Plain {
     const NAME: &'static str = "plain";

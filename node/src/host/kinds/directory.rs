@@ -25,7 +25,7 @@ use crate::host::registry::pieces;
 use crate::host::sleepers::Sleepers;
 use crate::host::{Context, Hosted};
 use crate::members::incarnation::{check_shape, founded};
-use crate::operations::{Operate, Operations};
+use crate::operations::{Operate, Operations, RecentReports};
 use crate::seams::Seams;
 
 pub(in crate::host) struct Directories<S: Seams>(pub(in crate::host) Arc<Context<S>>);
@@ -47,7 +47,7 @@ impl<S: Seams> Kind for Directories<S> {
         Ok(vec![GroupId::directory(self.0.settings.world)])
     }
 
-    async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+    async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError> {
         let Context { settings, raft, peers, members, clock, keyed, front, regions, edge, .. } = &*self.0;
         let realm = Arc::new(RealmClient::new(peers.clone(), members.realm_hosts(), 0, ClientOptions::default()));
         let told = (clock.clone(), members.registry.clone());
@@ -59,6 +59,7 @@ impl<S: Seams> Kind for Directories<S> {
             let map: Vec<_> = self.0.first_map.regions().iter().map(MapRegion::record).collect();
             check_shape(&world, &map, settings.vaults)?;
         }
+        members.registry.follow(directory.view().operations().await?);
         let operations = Operations::<S> {
             directory: directory.service(),
             raft: raft.clone(),
@@ -67,6 +68,8 @@ impl<S: Seams> Kind for Directories<S> {
             peers: peers.clone(),
             members: members.clone(),
             clock: clock.clone(),
+            recent: RecentReports::default(),
+            rules: self.0.rules(),
         };
         let replica = Replica {
             service: directory.service(),
@@ -77,7 +80,7 @@ impl<S: Seams> Kind for Directories<S> {
             world_section: settings.world_section.clone(),
         };
         let context = self.0.clone();
-        Ok(Opened::new(replica.clone(), move |tasks| replica.serve(&directory, realm, &context, tasks)))
+        Ok(Some(Opened::new(replica.clone(), move |tasks| replica.serve(&directory, realm, &context, tasks))))
     }
 }
 
@@ -95,16 +98,23 @@ impl<S: Seams> Replica<S> {
         served_by.insert(service.clone());
         tasks.spawn(sleepers.pump(service.clone(), machine, context.delivery.clone()));
         tasks.spawn(context.until_stop(members.clone().follow(move |members| client.set_hosts(members.realm_hosts()))));
-        // A split adds a region.
+        // A split adds a region, and a move changes its hosts.
         let (mut changed, wanted) = (directory.operations_changed(), context.wanted_changed.clone());
+        let (view, registry) = (directory.view().clone(), members.registry.clone());
+        changed.mark_changed();
         tasks.spawn(context.until_stop(async move {
             while changed.changed().await.is_ok() {
+                match view.operations().await {
+                    Ok(operations) => registry.follow(operations),
+                    Err(error) => tracing::error!(%error, "cannot read the placement"),
+                }
                 wanted.send_replace(());
             }
         }));
         // These expect the node's other replicas to be there.
         tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
         tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use marchland_proto::storage::RealmGenesis;
-use marchland_raft::Group;
+use marchland_raft::{AddressBook, Group};
 use marchland_router::{Audited, DirectoryOptions, Realm, RealmService, RealmSlot};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{GroupId, Incarnation, ReplicaId};
@@ -26,10 +26,15 @@ struct Replica<S: Seams> {
 impl<S: Seams> Kind for Realms<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
         let members = &self.0.members;
-        Ok(members.card(members.own()).filter(|own| own.realm).map(|_| GroupId::realm()).into_iter().collect())
+        // In a placed world, the realm stays on three nodes, and another one takes over from a host that leaves.
+        let is_host = match members.is_placed() {
+            true => members.hosts_realm(members.own()),
+            false => members.card(members.own()).is_some_and(|own| own.realm),
+        };
+        Ok(is_host.then(GroupId::realm).into_iter().collect())
     }
 
-    async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+    async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError> {
         let Context { settings, raft, members, clock, keyed, front, founds, fatal, .. } = &*self.0;
         // Incarnation 0 stands for whichever replica a node has now.
         let peers: Vec<_> =
@@ -37,7 +42,7 @@ impl<S: Seams> Kind for Realms<S> {
         let told = (clock.clone(), members.registry.clone());
         let realm = Realm::open(raft, keyed.namespace(group), told, &peers, DirectoryOptions::default()).await?;
         let voters = settings.realm_voters();
-        if *founds {
+        if *founds && voters.contains(&raft.replica()) {
             // The realm's own genesis records its members, so it waits for nothing. This is idempotent, and a node that
             // was down during the bootstrap joins in the same way.
             realm.group().initialize(&voters).await?;
@@ -45,10 +50,10 @@ impl<S: Seams> Kind for Realms<S> {
         let genesis = RealmGenesis { cluster: settings.cluster.clone(), plan: Some(plan(group, &voters)) };
         let begin = propose_realm_genesis(realm.service(), genesis, *founds, fatal.clone());
         let slot = front.realm().clone();
-        Ok(Opened::new(Replica::<S> { service: realm.service(), slot: slot.clone() }, move |tasks| {
+        Ok(Some(Opened::new(Replica::<S> { service: realm.service(), slot: slot.clone() }, move |tasks| {
             slot.set(realm.service());
             tasks.spawn(begin);
-        }))
+        })))
     }
 }
 

@@ -3,7 +3,6 @@
 //! All regions share the game and its parameters. They are numbered without gaps and never removed, so the directory's
 //! count says which exist.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +48,7 @@ struct Replica {
 }
 
 /// Rules as operators' tools receive them.
-pub(crate) fn wire_rules(rules: RulesId) -> cluster::RulesId {
+fn wire_rules(rules: RulesId) -> cluster::RulesId {
     cluster::RulesId { rules_version: rules.rules_version, content_hash: rules.content_hash }
 }
 
@@ -61,17 +60,11 @@ impl<S: Seams> Regions<S> {
         Ok(directory.view().operations().await?)
     }
 
-    /// The genesis of a region that a split made, and the replicas that bootstrap it.
-    async fn planned(&self, group: GroupId) -> Result<(Option<Genesis>, BTreeSet<ReplicaId>), NodeError> {
-        let plan = match self.0.front.directories().get(group.world()) {
-            Some(directory) => directory.view().plan(group).await?.unwrap_or_default(),
-            None => Default::default(),
-        };
+    /// The genesis of a region that a split made.
+    async fn genesis_of_split(&self, region: RegionId) -> Result<Option<Genesis>, NodeError> {
         // Any map without the region makes it spare. The directory's first message has the true one.
         let map = vec![self.0.first_map.entrance().record()];
-        let genesis =
-            self.operations().await?.model.map(|model| Genesis { region: group.serial(), map, map_epoch: 0, ..model });
-        Ok((genesis, plan.replicas.into_iter().map(ReplicaId).collect()))
+        Ok(self.operations().await?.model.map(|model| Genesis { region: region.0, map, map_epoch: 0, ..model }))
     }
 }
 
@@ -79,7 +72,8 @@ impl<S: Seams> Regions<S> {
 impl<S: Seams> Kind for Regions<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
         let count = self.operations().await?.regions.max(self.0.first_map.regions().len() as u32);
-        Ok((1..=count).map(|number| GroupId::region(self.0.settings.world, RegionId(number))).collect())
+        let all = (1..=count).map(|number| GroupId::region(self.0.settings.world, RegionId(number)));
+        self.0.hosted_here(all.collect()).await
     }
 
     fn schedule(&self, groups: &mut Vec<GroupId>) -> usize {
@@ -87,10 +81,11 @@ impl<S: Seams> Kind for Regions<S> {
         OPENED_AT_ONCE
     }
 
-    async fn open(&self, id: GroupId) -> Result<Opened, NodeError> {
+    async fn open(&self, id: GroupId) -> Result<Option<Opened>, NodeError> {
         let Context { seams, settings, served, raft, members, regions, .. } = &*self.0;
         let (region, is_from_split) = (RegionId(id.serial()), self.0.first_map.of_group(id).is_none());
-        let (genesis, founders) = if is_from_split { self.planned(id).await? } else { Default::default() };
+        let genesis = if is_from_split { self.genesis_of_split(region).await? } else { None };
+        let founders = if is_from_split || members.is_placed() { Some(self.0.founders(id).await?) } else { None };
         let machine = served.game.region(RegionMachineOptions {
             group: id,
             region,
@@ -106,14 +101,16 @@ impl<S: Seams> Kind for Regions<S> {
             ghosts: self.0.ghosts.clone(),
             checks_determinism: settings.checks_determinism,
         });
-        let group = open_with_state(raft, id, machine.clone(), members).await?;
+        let Some(group) = open_with_state(raft, id, machine.clone(), members).await? else { return Ok(None) };
         let replica =
             Replica { region: machine.clone(), raft: raft.clone(), served_by: regions.clone(), is_from_split };
         let context = self.0.clone();
-        Ok(Opened::new(replica, move |tasks| {
+        Ok(Some(Opened::new(replica, move |tasks| {
             context.regions.add(machine.clone());
             if is_from_split {
                 point!("operation.region_opened");
+            }
+            if let Some(founders) = founders {
                 tasks.spawn(found_later(group.clone(), founders, context.raft.replica()));
             }
             let keeper = Keeper {
@@ -126,7 +123,7 @@ impl<S: Seams> Kind for Regions<S> {
                 stopping: context.stopping.subscribe(),
             };
             tasks.spawn(keeper.run(group));
-        }))
+        })))
     }
 }
 

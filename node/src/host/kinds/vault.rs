@@ -5,13 +5,16 @@ use std::sync::Arc;
 use marchland_admin::Pieces;
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
 use marchland_proto::net::PeerIdentity;
-use marchland_raft::Group;
-use marchland_router::{AtCut, Audited, DirectoryOptions, KeyedMachine, PumpOptions, Vault, VaultService};
+use marchland_raft::{Group, OpenError};
+use marchland_router::{
+    AtCut, Audited, DirectoryOptions, KeyedMachine, OpenDirectoryError, PumpOptions, Vault, VaultService,
+};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CutNumber, GroupId};
 
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
+use crate::host::founding::found_later;
 use crate::host::reconcile::{Kind, Opened};
 use crate::host::registry::pieces;
 use crate::host::{Context, Hosted};
@@ -27,17 +30,28 @@ struct Replica<S: Seams> {
 #[tonic::async_trait]
 impl<S: Seams> Kind for Vaults<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
-        Ok((1..=self.0.settings.vaults).map(|number| GroupId::vault(self.0.settings.world, number)).collect())
+        let all = (1..=self.0.settings.vaults).map(|number| GroupId::vault(self.0.settings.world, number));
+        self.0.hosted_here(all.collect()).await
     }
 
-    async fn open(&self, group: GroupId) -> Result<Opened, NodeError> {
+    async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError> {
         let Context { raft, members, clock, keyed, delivery, .. } = &*self.0;
         let (id, options) = ((group.world(), group.serial()), DirectoryOptions::default());
-        let vault = Vault::open(raft, id, keyed.namespace(group), clock.clone(), &members.replicas(), options).await?;
+        let vault = match Vault::open(raft, id, keyed.namespace(group), clock.clone(), &members.sources(group), options)
+            .await
+        {
+            Err(OpenDirectoryError::Group(OpenError::NoSnapshot { .. })) if members.is_placed() => return Ok(None),
+            opened => opened?,
+        };
+        let founding = match members.is_placed() {
+            true => Some(found_later(vault.service().group().clone(), self.0.founders(group).await?, raft.replica())),
+            false => None,
+        };
         let pump = vault.pump(delivery.clone(), PumpOptions::default());
-        Ok(Opened::new(Replica::<S> { service: vault.service(), machine: vault.machine() }, |tasks| {
+        Ok(Some(Opened::new(Replica::<S> { service: vault.service(), machine: vault.machine() }, |tasks| {
             tasks.spawn(pump);
-        }))
+            founding.map(|founding| tasks.spawn(founding));
+        })))
     }
 }
 

@@ -29,6 +29,7 @@ impl Model {
         let load = |ground: &MapRegion| {
             let crowd: Vec<_> = players.iter().copied().filter(|[x, z]| self.map.at(*x, *z) == Some(ground)).collect();
             RegionLoad {
+                hosts: (1..=9).map(NodeId).collect(),
                 ground: *ground,
                 owner: Some(self.owners[ground.region.0 as usize - 1]),
                 percent: load_percent(crowd.len() as u32, PLAYERS_MAX, 0, 0),
@@ -61,7 +62,12 @@ impl Model {
                     assert!(nodes.contains(&NodeId(to)));
                     self.owners[region as usize - 1] = NodeId(to);
                 }
-                Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => panic!("{change:?}"),
+                Change::Cancel(_)
+                | Change::Balancer(_)
+                | Change::Nodes(_)
+                | Change::Replicas(_)
+                | Change::Replica(_)
+                | Change::Direct(_) => panic!("{change:?}"),
             }
         }
         panic!("the balancer does not come to an end");

@@ -1,18 +1,19 @@
 //! A world's genesis: its name, map, plans and sign-in token key. Repeating it changes nothing.
 
 use marchland_proto::codes::Code;
-use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis};
+use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis, DirectoryOperations};
 use marchland_types::{GroupId, MapEpoch, WorldId};
 
 use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
+use crate::operation::PLACEMENT_VERSION;
 use crate::token::TokenVerifier;
 use crate::txn::Txn;
 
 /// Longest name of a world, in bytes.
 pub(crate) const WORLD_NAME_MAX_BYTES: usize = 64;
-/// Vaults of one world: each is a group on every node.
+/// Vaults of one world.
 pub const VAULTS_MAX: u32 = 64;
 
 pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result<DirectoryAnswer, Abort> {
@@ -37,6 +38,8 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
         return refuse(Code::Malformed, format!("{vault} has no plan"));
     }
     let plans = std::mem::take(&mut genesis.plans);
+    let (placement, roster) = (genesis.placement.take(), genesis.roster.take());
+    txn.want(placement.as_ref().map(|_| Key::Operations))?;
     txn.want(plans.iter().map(|plan| Key::Plan(GroupId(plan.group))))?;
     if let Some(existing) = txn.world()? {
         // The map may be another one by now.
@@ -50,6 +53,10 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
         }
     } else {
         txn.put(&Key::World, &genesis);
+        if placement.is_some() {
+            let all = DirectoryOperations { placement, roster, version: PLACEMENT_VERSION, ..Default::default() };
+            txn.put(&Key::Operations, &all);
+        }
     }
     for each in plans {
         plan::record(txn, world, each)?;

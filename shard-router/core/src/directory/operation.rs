@@ -7,16 +7,18 @@
 //!
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
+pub(super) mod placement;
+
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
     BalancerChange, DirectoryAnswer, DirectoryGenesis, DirectoryOperations, GroupPlan, MapChange, Neighbour, NewRegion,
-    Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit, Roster,
+    Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit, Roster, RosterNode,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{GroupId, MapEpoch, RegionId, WorldId, planted};
+use marchland_types::{GroupId, MapEpoch, RegionId, ReplicaId, WorldId, planted};
 
 use super::{borders, place};
 use crate::balancer::players_max;
@@ -49,7 +51,13 @@ fn gist(change: Change) -> Change {
     match change {
         Change::Split(split) => Change::Split(RegionSplit { line: None, ..split }),
         Change::Relocate(wanted) => Change::Relocate(RegionMove { to: 0, from: 0, ..wanted }),
-        Change::Merge(_) | Change::Cancel(_) | Change::Balancer(_) | Change::Nodes(_) | Change::Direct(_) => change,
+        Change::Merge(_)
+        | Change::Cancel(_)
+        | Change::Balancer(_)
+        | Change::Nodes(_)
+        | Change::Direct(_)
+        | Change::Replicas(_)
+        | Change::Replica(_) => change,
     }
 }
 
@@ -75,6 +83,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         desk.txn.put(key, &operation.id);
     }
     desk.forget(operation.id.saturating_sub(OPERATIONS_KEPT))?;
+    let by_hand = operation.order.as_ref().is_some_and(|order| !order.by_balancer);
     match change_of(&operation) {
         Some(Change::Cancel(id)) => {
             if let Some(mut cancelled) = desk.running(id) {
@@ -86,13 +95,22 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         Some(Change::Balancer(wanted)) => end(&mut operation, OperationState::Done, desk.set_balancer(wanted)),
         Some(Change::Direct(_)) => end(&mut operation, OperationState::Done, String::new()),
         Some(Change::Nodes(wanted)) => {
-            let known = operation.order.as_mut().map(|order| std::mem::take(&mut order.known)).unwrap_or_default();
+            let known = take_known(&mut operation);
             desk.all.roster = Some(roster::begin(desk.all.roster.as_ref(), &known, wanted).map_err(refused)?);
         }
+        Some(Change::Replicas(wanted)) => {
+            desk.set_replicas(wanted, take_known(&mut operation));
+            operation.set_state(OperationState::HandingOff);
+        }
+        Some(Change::Replica(wanted)) => desk.move_replica(wanted, by_hand),
         Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_)) | None => {}
     }
     desk.store(&mut operation);
     answer(Some(operation))
+}
+
+fn take_known(operation: &mut Operation) -> Vec<RosterNode> {
+    operation.order.as_mut().map(|order| std::mem::take(&mut order.known)).unwrap_or_default()
 }
 
 pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAnswer, Abort> {
@@ -109,7 +127,9 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
         Step::Redraw(_) if prepares && is_of_nodes => operation.set_state(OperationState::HandingOff),
         Step::Reuse(region) if lacks_spare && desk.is_free_spare(region) => operation.spare = region,
         Step::Create(new) if lacks_spare => operation.spare = desk.create(new, operation.before[0])?,
-        Step::Redraw(_) if prepares && !lacks_spare && !is_move => desk.redraw(&mut operation, change)?,
+        Step::Redraw(_) if prepares && !lacks_spare && matches!(change, Change::Split(_) | Change::Merge(_)) => {
+            desk.redraw(&mut operation, change)?
+        }
         Step::Done(note) if !prepares || is_move => end(&mut operation, OperationState::Done, note),
         Step::Failed(note) if prepares || is_of_nodes => end(&mut operation, OperationState::Failed, note),
         Step::Reuse(_) | Step::Create(_) | Step::Redraw(_) | Step::Done(_) | Step::Failed(_) => return answer(None),
@@ -119,13 +139,18 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
 }
 
 /// Gives a revived world its nodes. What ran at the time of the backup or the loss was ordered for other ones.
-pub(super) fn revive(txn: &mut Txn<'_>, roster: Roster) -> Result<(), Abort> {
+pub(super) fn revive(txn: &mut Txn<'_>, mut roster: Roster) -> Result<(), Abort> {
     let mut desk = Desk::open(txn)?;
     for mut operation in desk.all.running.clone() {
-        if matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_))) {
+        if matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_) | Change::Replica(_))) {
             end(&mut operation, OperationState::Cancelled, "the world was restored or recovered".into());
             desk.store(&mut operation);
         }
+    }
+    if let Some(table) = &mut desk.all.placement {
+        crate::placement::gather(table, ReplicaId(roster.survivor).node());
+        // The stopped node may not have applied the entry that placed the world.
+        roster.epoch += u64::from(!std::mem::replace(&mut roster.placed, true));
     }
     desk.all.roster = Some(roster);
     desk.txn.put(&Key::Operations, &desk.all);
@@ -165,6 +190,7 @@ impl<'t, 'a> Desk<'t, 'a> {
                 OperationState::Cancelled | OperationState::Failed => roster::undo(nodes, wanted),
             }
         }
+        self.reverse_if_abandoned(operation);
         self.all.running.retain(|running| running.id != operation.id);
         if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
             self.all.running.push(operation.clone());
@@ -207,6 +233,9 @@ impl<'t, 'a> Desk<'t, 'a> {
         }
         let (world, region) = (WorldId(self.world.world), self.all.regions + 1);
         let group = GroupId::region(world, RegionId(region));
+        if let Some(table) = &mut self.all.placement {
+            crate::placement::insert(table, group, new.replicas.iter().map(|id| ReplicaId(*id).node().0).collect());
+        }
         plan::record(self.txn, world, GroupPlan { group: group.0, replicas: new.replicas })?;
         let spare = Neighbour { region, group: group.0, ..near };
         let told = MapChange { map_epoch: self.map.epoch().0, map: self.map.told_to_spare(&spare) };

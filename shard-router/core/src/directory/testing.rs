@@ -62,7 +62,7 @@ pub(crate) fn genesis(regions: u32) -> DirectoryGenesis {
         map: (1..=regions).map(square).collect(),
         plans: (1..=regions).map(|n| GroupPlan { group: region(n).0, replicas: replicas.clone() }).collect(),
         token_key: TokenSigner::from_seed(&[1; 32]).public_key().to_vec().into(),
-        vaults: 0,
+        ..DirectoryGenesis::default()
     }
 }
 

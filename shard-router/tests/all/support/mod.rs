@@ -85,6 +85,7 @@ pub fn genesis(regions: u32) -> DirectoryGenesis {
             .collect(),
         token_key: signer().public_key().to_vec().into(),
         vaults: 1,
+        ..DirectoryGenesis::default()
     }
 }
 

@@ -1,5 +1,6 @@
 //! Where players connect: to nodes that only serve players, or to those that host the world as well.
 
+use marchland_node::config::NODES_MAX;
 use marchland_types::NodeId;
 
 use super::SHARDS;
@@ -9,6 +10,8 @@ use super::SHARDS;
 pub(super) enum Doors {
     /// So many edge-only nodes: machines `e1`, `e2`, …
     Edges(u32),
+    /// The same in a [`super::Fleet`], whose nodes need the low numbers.
+    FleetEdges(u32),
     /// Those with replicas: machines `n1` to `n3`.
     Nodes,
 }
@@ -17,7 +20,7 @@ impl Doors {
     /// How many there are.
     pub(super) fn count(self) -> u32 {
         match self {
-            Self::Edges(count) => count,
+            Self::Edges(count) | Self::FleetEdges(count) => count,
             Self::Nodes => SHARDS,
         }
     }
@@ -30,7 +33,7 @@ impl Doors {
     /// Where players connect to the one of this number.
     pub(super) fn address(self, number: u32) -> String {
         match self {
-            Self::Edges(_) => format!("e{number}:7300"),
+            Self::Edges(_) | Self::FleetEdges(_) => format!("e{number}:7300"),
             Self::Nodes => format!("n{number}:7300"),
         }
     }
@@ -39,6 +42,7 @@ impl Doors {
     pub(super) fn node(self, number: u32) -> NodeId {
         match self {
             Self::Edges(_) => NodeId(SHARDS + number),
+            Self::FleetEdges(_) => NodeId(NODES_MAX as u32 + number),
             Self::Nodes => NodeId(number),
         }
     }

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use marchland_proto::cluster::{InspectReply, SessionSummary};
+use marchland_proto::storage::{GroupHosts, Placement};
 use marchland_types::{CharacterId, CommandSeq, GroupId, Incarnation, ItemId, LogIndex, NodeId, ReplicaId};
 use rand::RngExt;
 
 use super::for_good;
 use super::node::Stage;
 use super::player::{Notes, name_of};
-use super::{LOAD_MS, Phases, REGION, SHARDS};
+use super::{DIRECTORY, LOAD_MS, Phases, REGION, SHARDS};
 use crate::director::Director;
 use crate::fact::{ClientId, Fact, FinalState, tell};
 use crate::oracle::Violation;
@@ -26,6 +27,8 @@ const CONCLUDE_WITHIN_MS: u64 = 6_000;
 const UPGRADE_WITHIN_MS: u64 = 30_000;
 /// Less than the patience after which the driver ends an operation that is stuck.
 const OPERATIONS_WITHIN_MS: u64 = 15_000;
+/// A drain, and then a move of most groups, two at a time.
+const MOVES_WITHIN_MS: u64 = 40_000;
 /// The node that was replaced last may still be sent a snapshot, which would take it past the last cut.
 const CATCH_UP_MS: u64 = 2_000;
 
@@ -81,6 +84,7 @@ pub(super) fn drive(
     let quiet_ms = loaded.and_then(|()| director.calm(world));
     fired.clone_from(director.fired());
     let mut quiet_ms = quiet_ms?;
+    stage.is_quiet.set(true);
     let mut gone = None;
     if let Some(number) = for_good {
         gone = Some(for_good::lose(world, number, notes)?);
@@ -93,7 +97,8 @@ pub(super) fn drive(
     };
     until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
     let running = || Violation::new("operations-end", "it has long been quiet, and an operation still runs".to_owned());
-    until(world, OPERATIONS_WITHIN_MS, || !stage.reshapes.get(), running)?;
+    let within_ms = if stage.is_placed.get() { MOVES_WITHIN_MS } else { OPERATIONS_WITHIN_MS };
+    until(world, within_ms, || !stage.reshapes.get(), running)?;
     director.run(world, (quiet_ms + phases.quiet_ms).max(director.elapsed_ms(world) + CATCH_UP_MS))?;
 
     for (notes, before) in notes.iter().zip(before) {
@@ -115,6 +120,9 @@ pub(super) fn drive(
         for_good::bring_back(world, name)?;
     }
     stage.cut_wanted.set(true);
+    if let Some(table) = stage.table.borrow().clone() {
+        return conclude_placed(world, stage, &table, notes.len() as u64);
+    }
     let all = stage.holders.get();
     let told = || {
         let finals = stage.finals.borrow();
@@ -131,6 +139,26 @@ pub(super) fn drive(
     })?;
     for (node, regions) in stage.finals.borrow().iter() {
         tell(&Fact::Final(final_state(*node, regions, notes.len() as u64)));
+    }
+    Ok(())
+}
+
+/// Waits until every host has told what it held at the last cut. No node has the whole world, so it is put together
+/// from the first host of every group, then from the second one, and so on.
+fn conclude_placed(world: &mut World, stage: &Stage, table: &Placement, players: u64) -> Result<(), Violation> {
+    let holders = || table.groups.iter().filter(|entry| entry.id() != DIRECTORY);
+    let held = |node: u32, group: GroupId| stage.finals.borrow().get(&node)?.get(&group).cloned();
+    let has_told = |node: &u32, group| stage.finals.borrow().get(node).is_some_and(|held| held.contains_key(&group));
+    let silent = || holders().find(|entry| !entry.hosts.iter().all(|node| has_told(node, entry.id())));
+    until(
+        world,
+        CONCLUDE_WITHIN_MS,
+        || silent().is_none(),
+        || Violation::new("replicas-agree", format!("not every host has reached the last cut: {:?}", silent())),
+    )?;
+    for rank in 0..table.replicas as usize {
+        let of_rank = |entry: &GroupHosts| Some((entry.id(), held(entry.hosts[rank % entry.hosts.len()], entry.id())?));
+        tell(&Fact::Final(final_state(rank as u32 + 1, &holders().filter_map(of_rank).collect(), players)));
     }
     Ok(())
 }

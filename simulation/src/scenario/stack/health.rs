@@ -38,6 +38,9 @@ pub(super) async fn tell_health<C: Clock>(node: NodeId, admin: Arc<NodeAdmin<C>>
         if std::mem::replace(&mut was_ready, ready) && !ready {
             stage.not_ready.set(stage.not_ready.get() + 1);
         }
-        tell(&Fact::Ready { node, ready, because });
+        // In a placed world, a node is ready even while a region with some of its players is down.
+        if !ready || !stage.is_placed.get() {
+            tell(&Fact::Ready { node, ready, because });
+        }
     }
 }

@@ -13,6 +13,7 @@ mod health;
 mod leaders;
 mod node;
 mod operator;
+mod placing;
 mod player;
 mod registers;
 mod reshaping;
@@ -84,10 +85,23 @@ pub(super) struct Variation {
     pub(super) is_upgraded: bool,
     /// An operator splits, merges and moves regions: machine `admin`. In half of the seeds, nodes come and go too.
     pub(super) is_rebalanced: bool,
+    /// The nodes of a world that is placed, or that its operator places: machine `admin`.
+    pub(super) fleet: Option<Fleet>,
     /// A restored or cloned copy of the cluster starts once everyone is in the world: machines `t1`, `t2`, …
     pub(super) has_twin: bool,
     /// How long the run is.
     pub(super) phases: Phases,
+}
+
+/// The nodes that may host replicas, in place of the usual three.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Fleet {
+    /// Machines `n1`, `n2`, …
+    pub(super) founders: u32,
+    /// The machines after those, which wait to be added.
+    pub(super) joiners: u32,
+    /// The world has three replicas of each group from the start.
+    pub(super) is_placed: bool,
 }
 
 /// How long the phases of a run are.
@@ -125,12 +139,17 @@ impl Variation {
         is_operated: false,
         is_upgraded: false,
         is_rebalanced: false,
+        fleet: None,
         has_twin: false,
         phases: Phases::SHORT,
     };
 
     fn doors(&self) -> Doors {
-        if self.nodes_serve { Doors::Nodes } else { Doors::Edges(self.edges) }
+        match self.fleet {
+            _ if self.nodes_serve => Doors::Nodes,
+            Some(_) => Doors::FleetEdges(self.edges),
+            None => Doors::Edges(self.edges),
+        }
     }
 }
 
@@ -174,7 +193,9 @@ pub(super) fn run_game<S: Studio>(
 ) -> Result<(), Violation> {
     let weather = (variation.weather)(seed);
     trace::world("weather", weather);
-    trace::world("machines", format_args!("{SHARDS} nodes, {} edges, {} players", variation.edges, variation.players));
+    let fleet = variation.fleet;
+    let shards = fleet.map_or(SHARDS, |fleet| fleet.founders + fleet.joiners);
+    trace::world("machines", format_args!("{shards} nodes, {} edges, {} players", variation.edges, variation.players));
     let latency_max = Duration::from_millis(weather.latency_max_ms);
     let mut world = World::new(seed, NetworkOptions { latency_min: Duration::from_millis(1), latency_max });
     if variation.lying_disks {
@@ -190,11 +211,13 @@ pub(super) fn run_game<S: Studio>(
         rollout::begin_with(seed.stream("edition").random_range(1..=3));
     }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
-    let plot = move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules };
+    let plot =
+        move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules, fleet };
     let stage: Rc<Stage> = Rc::default();
+    stage.is_placed.set(fleet.is_some());
     stage.may_be_odd.set(variation.one_goes_wrong);
     let grows = variation.is_rebalanced && seed.stream("growth").random_bool(0.5);
-    for number in (1..=SHARDS).chain(grows.then_some(NEWCOMER)) {
+    for number in (1..=shards).chain(grows.then_some(NEWCOMER)) {
         let stage = stage.clone();
         world.add(&format!("n{number}"), move |boot| node::run_shard::<S>(boot, plot(number), stage.clone()));
     }
@@ -237,6 +260,10 @@ pub(super) fn run_game<S: Studio>(
     if variation.is_rebalanced {
         let (stage, random) = (stage.clone(), seed.stream("reshaping"));
         world.add("admin", move |boot| reshaping::reshape(boot, stage.clone(), random.clone(), grows));
+    }
+    if let Some(fleet) = fleet {
+        let (stage, random) = (stage.clone(), seed.stream("placing"));
+        world.add("admin", move |boot| placing::place(boot, stage.clone(), random.clone(), fleet));
     }
     for name in world.site() {
         let disk = world.hardware(&name).disk;

@@ -15,6 +15,7 @@ use marchland_node::{Member, Node, NodeAdmin, NodeError, NodeSettings};
 use marchland_proto::cluster::{GroupStatus, InspectCode, InspectReply};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role as PeerRole};
+use marchland_proto::storage::Placement;
 use marchland_raft::{Limits, Role, Timings};
 use marchland_region::StepBudget;
 use marchland_router_core::TokenSigner;
@@ -28,7 +29,7 @@ use super::doors::Doors;
 use super::health::tell_health;
 use super::rollout::{Build, Edition, installed_edition};
 use super::seams::SimSeams;
-use super::{NEWCOMER, leaders, registers};
+use super::{Fleet, NEWCOMER, leaders, placing, registers};
 use super::{SHARDS, Weather};
 use crate::fact::{Fact, tell};
 use crate::studio::{Studio, Watched, odd};
@@ -112,6 +113,12 @@ pub(super) struct Stage {
     pub(super) rolls_out: Cell<bool>,
     /// Operations are to come, or under way.
     pub(super) reshapes: Cell<bool>,
+    /// The world is placed, or will be.
+    pub(super) is_placed: Cell<bool>,
+    /// Its table, once the moves have ended.
+    pub(super) table: RefCell<Option<Placement>>,
+    /// All faults have ended.
+    pub(super) is_quiet: Cell<bool>,
     /// How many nodes have replicas at the end, if an operator has changed that.
     pub(super) voters: Cell<Option<usize>>,
     /// By node.
@@ -150,12 +157,14 @@ pub(super) struct Plot {
     pub(super) is_operated: bool,
     /// As `--await-rules`.
     pub(super) awaits_rules: bool,
+    pub(super) fleet: Option<Fleet>,
 }
 
 pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
-    let Plot { seed, weather, grid, doors, .. } = plot;
-    let joins = node.0 == NEWCOMER;
-    let shard = node.0 <= SHARDS || joins;
+    let Plot { seed, weather, grid, doors, fleet, .. } = plot;
+    let founders = fleet.map_or(SHARDS, |fleet| fleet.founders);
+    let joins = fleet.map_or(node.0 == NEWCOMER, |fleet| (founders + 1..=founders + fleet.joiners).contains(&node.0));
+    let shard = node.0 <= founders || joins;
     let serves = !shard || doors == Doors::Nodes;
     let member = |n: u32| {
         (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300"), http: format!("n{n}:7200") })
@@ -170,7 +179,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         listen_grpc: "0.0.0.0:7100".to_owned(),
         listen_ws: serves.then(|| "0.0.0.0:7300".to_owned()),
         shard,
-        members: (1..=SHARDS).chain(joins.then_some(NEWCOMER)).map(member).collect(),
+        members: (1..=founders).chain(joins.then_some(node.0)).map(member).collect(),
         joins,
         zone: String::new(),
         world_section: String::new(),
@@ -201,6 +210,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         seed,
         grid,
         vaults: marchland_node::config::DEFAULT_VAULTS,
+        replicas: fleet.filter(|fleet| fleet.is_placed).map(|_| 3),
         world_exists: false,
         awaits_rules: plot.awaits_rules,
         checks_determinism: false,
@@ -279,7 +289,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         stage.replaced.set(stage.replaced.get() + 1);
     }
     let mut is_checked = false;
-    let mut progress = Vec::new();
+    let (mut progress, mut hosting) = (Vec::new(), placing::Hosting::default());
     for look in (0_u32..).take_while(|_| installed_edition() == edition) {
         tokio::time::sleep(LOOK_EVERY).await;
         if look.is_multiple_of(LOOKS_AT_FOLDERS) {
@@ -291,7 +301,14 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         }
         if stage.cut_wanted.get() && !is_checked {
             registers::check_records(node).await?;
+            let table = stage.table.borrow().clone();
+            if let Some(table) = table {
+                placing::check_fit(node, &table).await?;
+            }
             is_checked = true;
+        }
+        if stage.is_placed.get() {
+            hosting.look(node, stage);
         }
         orders::carry_out(|| node.groups());
         let before = std::mem::take(&mut progress);

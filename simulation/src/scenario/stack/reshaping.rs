@@ -26,10 +26,10 @@ use crate::trace_line;
 use crate::world::Boot;
 
 const REGIONS_MAX: usize = 4;
-const AGAIN: Duration = Duration::from_millis(200);
+pub(super) const AGAIN: Duration = Duration::from_millis(200);
 
-struct Operator {
-    cluster: AdminCluster,
+pub(super) struct Operator {
+    pub(super) cluster: AdminCluster,
     stage: Rc<Stage>,
     orders: u32,
     /// Operations that were acknowledged.
@@ -37,7 +37,7 @@ struct Operator {
 }
 
 pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, grows: bool) -> anyhow::Result<()> {
-    let mut operator = Operator { cluster: connect(&boot)?, stage: stage.clone(), orders: 0, begun: BTreeSet::new() };
+    let mut operator = Operator::new(&boot, &stage)?;
     stage.reshapes.set(true);
     while !stage.is_loaded.get() {
         sleep(AGAIN).await;
@@ -79,11 +79,15 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, 
 }
 
 impl Operator {
-    fn count(&self, what: &'static str) {
+    pub(super) fn new(boot: &Boot, stage: &Rc<Stage>) -> anyhow::Result<Self> {
+        Ok(Self { cluster: connect(boot)?, stage: stage.clone(), orders: 0, begun: BTreeSet::new() })
+    }
+
+    pub(super) fn count(&self, what: &'static str) {
         *self.stage.happened.borrow_mut().entry(what).or_default() += 1;
     }
 
-    async fn world(&self) -> WorldView {
+    pub(super) async fn world(&self) -> WorldView {
         loop {
             match operations::world(&self.cluster).await {
                 Ok(world) => return world,
@@ -92,7 +96,7 @@ impl Operator {
         }
     }
 
-    async fn nodes(&self) -> Vec<MemberView> {
+    pub(super) async fn nodes(&self) -> Vec<MemberView> {
         loop {
             match operations::nodes(&self.cluster).await {
                 Ok(nodes) => return nodes,
@@ -131,7 +135,7 @@ impl Operator {
     }
 
     /// Gives an order until it was answered twice. Returns the operation, unless it was refused.
-    async fn order(&mut self, change: Change) -> Option<u64> {
+    pub(super) async fn order(&mut self, change: Change) -> Option<u64> {
         self.orders += 1;
         let order = OperationOrder { key: self.orders.to_string(), change: Some(change), ..OperationOrder::default() };
         let mut answers = Vec::new();

@@ -198,6 +198,21 @@ pub(in crate::scenario) const OPERATION_POINTS: &[CrashPoint] = &[
     rarely("edge.moved", EDGE),
 ];
 
+/// Every step of a replica's move: on the planner, the group's leader, the new host and the old one.
+pub(in crate::scenario) const PLACEMENT_POINTS: &[CrashPoint] = &[
+    rarely("placement.move_ordered", NODES),
+    rarely("placement.before_settle", NODES),
+    rarely("placement.before_retire", NODES).times(2),
+    rarely("placement.purged", NODES).times(2),
+    rarely("members.before_change", NODES).times(2),
+    rarely("members.changed", NODES).times(2),
+    rarely("operation.before_step", NODES),
+    rarely("raft.vote_saved", NODES),
+    rarely("raft.chunk_received", NODES),
+    rarely("directory.stored", NODES),
+    rarely("region.handed_off", NODES),
+];
+
 /// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];

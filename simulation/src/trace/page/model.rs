@@ -228,6 +228,8 @@ impl Reading {
             }
             Fact::Bound { .. }
             | Fact::Members { .. }
+            | Fact::Voters { .. }
+            | Fact::Closed { .. }
             | Fact::Read { .. }
             | Fact::Connected { .. }
             | Fact::KeptOut { .. }
