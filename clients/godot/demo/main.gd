@@ -3,12 +3,15 @@ extends Node
 
 const RESTORED_S := 3.0
 const OUTAGE_S := 10.0
+## Longer than a failover.
+const STALL_MS := 2000
 ## A pointer that is this far from the character makes it walk at full speed.
 const FULL_SPEED_PIXELS := 32.0
 
 # Whether the pointer or a finger is held on the ground, and where on the screen.
 var _follows_pointer := false
 var _pointer := Vector2.ZERO
+var _is_stalled := false
 
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var spawner: MarchlandSpawner = $MarchlandSpawner
@@ -42,6 +45,9 @@ func _process(_delta: float) -> void:
 	client.walk = _direction()
 	player.position = client.position
 	player.facing = client.facing
+	if _is_stalled != (client.stalled_ms >= STALL_MS):
+		_is_stalled = not _is_stalled
+		hud.banner("This region has stopped. Your actions are kept." if _is_stalled else "")
 
 
 func _unhandled_input(event: InputEvent) -> void:

@@ -15,6 +15,7 @@ func _initialize() -> void:
 		_an_unknown_session_is_signed_in_anew,
 		_a_game_that_loads_stays_connected,
 		_a_silent_edge_is_left,
+		_a_stopped_region_is_reported_until_its_next_frame,
 		_nothing_happens_to_a_player_who_left,
 		_entities_are_shown_where_they_are_and_look,
 		_whoever_is_behind_walks_slower_until_the_world_has_caught_up,
@@ -23,6 +24,17 @@ func _initialize() -> void:
 		_an_edge_that_nobody_serves_is_given_up,
 	]
 	_run("session", tests)
+
+
+func _a_stopped_region_is_reported_until_its_next_frame() -> void:
+	await _enter()
+	var told := MarchlandMessages.ServerMessage.new()
+	told.pong = MarchlandMessages.PongMessage.new()
+	told.pong.stands_still_ms = 3000
+	_edge.send(told)
+	await _until(1.0, "the stall is reported", func() -> bool: return _client.stalled_ms == 3000)
+	_edge.send_frame(0)
+	await _until(1.0, "the stall has ended", func() -> bool: return _client.stalled_ms == 0)
 
 
 func _a_refusal_arrives() -> void:

@@ -112,7 +112,11 @@ var token_trouble: int:
 var applied_seq: int:
 	get:
 		return _session.applied_seq
-## How often an edge that was stopping sent the client to another.
+## For how long the character's region has been stopped, as the edge reports it. 0 while it runs.
+var stalled_ms: int:
+	get:
+		return _session.stalled_ms
+## How often an edge sent the client to another one.
 var handovers: int:
 	get:
 		return _session.handovers

@@ -77,6 +77,8 @@ var inputs := MarchlandInputs.new()
 var edge := ""
 ## Time to the edge and back; negative until it is known.
 var round_trip_ms := -1.0
+## See [member MarchlandClient.stalled_ms].
+var stalled_ms := 0
 var resumes := 0
 var bytes_received := 0
 ## Which [MarchlandCode] says what was wrong with the last refused token; 0 if none does.
@@ -340,9 +342,11 @@ func _receive(connection: MarchlandConnection) -> void:
 		_heard_at = _time_ms
 		if message.frame != null:
 			if state == State.PLAYING:
+				stalled_ms = 0
 				_take_frame(message.frame)
 		elif message.pong != null:
 			round_trip_ms = _now_ms - message.pong.client_ms
+			stalled_ms = message.pong.stands_still_ms
 		elif message.walls != null:
 			walls_received.emit(message.walls)
 		elif message.welcome != null:
@@ -463,6 +467,7 @@ func _let_go() -> void:
 		_closing.append(_connection)
 		_connection = null
 	round_trip_ms = -1.0
+	stalled_ms = 0
 
 
 func _give_up_in_time() -> void:
