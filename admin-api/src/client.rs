@@ -21,7 +21,7 @@ use marchland_proto::cluster::{
 use marchland_proto::net::{
     CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
 };
-use marchland_types::{CutNumber, GroupId, NodeId, text};
+use marchland_types::{CutNumber, GroupId, GroupKind, NodeId, text};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataValue};
@@ -33,6 +33,7 @@ use crate::audit::REASON_HEADER;
 use crate::health::facts::NodeFacts;
 use crate::health::{NodeWord, Rejection, WorldHealth, judge_world};
 use crate::status::NodeView;
+use crate::verify::pages;
 
 /// Longest time for one node to say how it is.
 const STATUS_WITHIN: Duration = CALL_TIMEOUT;
@@ -40,6 +41,8 @@ const STATUS_WITHIN: Duration = CALL_TIMEOUT;
 const CLOCK_ASKED_WITHIN: Duration = Duration::from_millis(500);
 /// Longest time for a region to go on: the node itself gives it 10 s to restore its state.
 const SKIP_WITHIN: Duration = Duration::from_secs(15);
+/// Longest time for a directory or a vault to read all of its records. Keep-alives notice a dead node much earlier.
+const RECORDS_WITHIN: Duration = Duration::from_secs(600);
 /// Longest time for a thousand characters to be made.
 const SEED_WITHIN: Duration = Duration::from_secs(10);
 /// Longest time for a directory to take a map: the node itself tries for 5 s.
@@ -280,8 +283,21 @@ impl AdminNode {
 
     /// What its replica of a group looked like at a cut.
     pub async fn inspect(&self, group: GroupId, cut: CutNumber) -> Result<InspectReply, CallError> {
-        let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
-        self.within(CALL_TIMEOUT, self.grpc.clone().inspect(request)).await
+        let (request, mut grpc) = (|| self.request(InspectRequest { group: group.0, cut: cut.0 }), self.grpc.clone());
+        let mut stream = match self.within(CALL_TIMEOUT, grpc.inspect_pages(request())).await {
+            // Earlier releases have no pages. Any other refusal is repeated.
+            Err(CallError::Refused { .. }) => return self.within(CALL_TIMEOUT, grpc.inspect(request())).await,
+            stream => stream?,
+        };
+        let read = async {
+            let mut reply = stream.message().await?.ok_or_else(|| Status::unavailable("the reply is empty"))?;
+            while let Some(page) = stream.message().await? {
+                pages::join(&mut reply, page);
+            }
+            Ok(Response::new(reply))
+        };
+        let is_region = group.kind() == Some(GroupKind::Region);
+        self.within(if is_region { CALL_TIMEOUT } else { RECORDS_WITHIN }, read).await
     }
 
     /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.

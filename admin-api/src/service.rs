@@ -28,6 +28,7 @@ use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
+use crate::verify::pages;
 use crate::{AdminBackend, AdminToken};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
@@ -118,6 +119,7 @@ fn reason_of<M>(request: &Request<M>) -> String {
 
 #[tonic::async_trait]
 impl Admin for AdminService {
+    type InspectPagesStream = BoxStream<'static, Result<InspectReply, Status>>;
     type ReadCutStream = BoxStream<'static, Result<CutPiece, Status>>;
 
     async fn read_cut(&self, request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
@@ -156,6 +158,17 @@ impl Admin for AdminService {
         self.viewer(&request)?;
         let InspectRequest { group, cut } = request.into_inner();
         Ok(Response::new(self.backend.inspect(GroupId(group), CutNumber(cut)).await))
+    }
+
+    async fn inspect_pages(
+        &self,
+        request: Request<InspectRequest>,
+    ) -> Result<Response<Self::InspectPagesStream>, Status> {
+        self.viewer(&request)?;
+        let (InspectRequest { group, cut }, backend) = (request.into_inner(), self.backend.clone());
+        // The call is answered before the records are read, so that the caller can tell a large vault from a dead node.
+        let reply = futures::stream::once(async move { backend.inspect(GroupId(group), CutNumber(cut)).await });
+        Ok(Response::new(reply.flat_map(|reply| futures::stream::iter(pages::split(reply))).map(Ok).boxed()))
     }
 
     async fn move_owner(&self, request: Request<MoveOwnerRequest>) -> Result<Response<MoveOwnerReply>, Status> {

@@ -117,8 +117,8 @@ pub enum UpgradeError {
     },
     /// In a placed world, the nodes with the new build do not host every region.
     #[error(
-        "{regions} regions have no replica on a node with rules {rules}: also start the new build, with \
-         --await-rules, on nodes {}",
+        "no host has rules {rules} for {regions} of the regions: also start the new build, with --await-rules, on \
+         these nodes: {}",
         .nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
     )]
     Uncovered {

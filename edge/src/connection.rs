@@ -11,6 +11,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{Sink, Stream};
@@ -57,6 +58,8 @@ pub(crate) struct Conn<S> {
     pub(crate) place: Option<(GroupId, SessionKey)>,
     /// The region whose ticks its frames follow.
     pub(crate) home: Option<GroupId>,
+    /// Since when its player has been in another edge's area.
+    pub(crate) misplaced_since: Option<Duration>,
     /// The socket has not taken all that was given to it.
     is_behind: bool,
     ending: Option<Ending>,
@@ -220,6 +223,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         pinned: Vec::new(),
         place: None,
         home: None,
+        misplaced_since: None,
         is_behind: false,
         ending: None,
         reader: None,

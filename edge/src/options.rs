@@ -64,6 +64,8 @@ pub struct EdgeOptions {
     pub own_node: Option<NodeId>,
     /// Other edges, named in turn to clients when this one stops or is cut off.
     pub other_edges: Vec<OtherEdge>,
+    /// How long a player may stay in another edge's area before being sent there. `None`: players are never steered.
+    pub steer_after: Option<Duration>,
 }
 
 /// What changes when a world's nodes do.
@@ -118,6 +120,7 @@ impl EdgeOptions {
             tls: None,
             own_node: None,
             other_edges: Vec::new(),
+            steer_after: None,
         }
     }
 

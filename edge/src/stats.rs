@@ -98,6 +98,10 @@ impl Counters {
         metrics::counter!("marchland_edge_cut_off_total").increment(1);
     }
 
+    pub(crate) fn steered(&self) {
+        metrics::counter!("marchland_edge_steered_total").increment(1);
+    }
+
     pub(crate) fn message(&self) {
         self.messages.fetch_add(1, Relaxed);
     }

@@ -7,6 +7,7 @@ mod effects;
 mod owners;
 mod peers;
 mod regions;
+mod steering;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -155,6 +156,9 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
         loops.spawn_local(worker.clone().sweep());
         loops.spawn_local(worker.clone().follow_peers(news));
         loops.spawn_local(worker.clone().learn_map());
+        if let Some(after) = worker.shared.options.steer_after {
+            loops.spawn_local(worker.clone().steer(after));
+        }
         if worker.shared.served.asks() && worker.number == 0 {
             loops.spawn_local(worker.clone().look_for_world());
         }

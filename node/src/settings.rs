@@ -69,6 +69,8 @@ pub struct NodeSettings {
     pub edge_workers: usize,
     /// How much the edge takes on.
     pub edge_limits: EdgeLimits,
+    /// How long a player may stay in another edge's area.
+    pub steer_after: Option<Duration>,
     /// Proxies before the edge.
     pub proxies: Proxies,
     /// Who sees whom.
@@ -205,6 +207,7 @@ impl NodeSettings {
                 connections_per_address_max: config.edge.connections_per_address_max,
                 ..EdgeLimits::default()
             },
+            steer_after: config.edge.steer_after_s.map(|after_s| Duration::from_secs(after_s.into())),
             proxies: config.edge.proxies().map_err(SettingsError::Proxies)?,
             interest: InterestConfig {
                 radius_m: config.edge.view_radius_m,

@@ -1155,6 +1155,9 @@ pub struct StatusReply {
     /// absent: every node hosts every group
     #[prost(message, optional, tag = "43")]
     pub placement: ::core::option::Option<super::super::storage::v1::Placement>,
+    /// written to the raft log since the start
+    #[prost(uint64, tag = "44")]
+    pub log_bytes: u64,
 }
 /// A recent connection between this node and another one that either of them refused.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1490,6 +1493,9 @@ pub struct Greeting {
     /// the receiver's, as far as the sender knows
     #[prost(fixed64, tag = "7")]
     pub expected_folder: u64,
+    /// of the sender's roster and cards, which it omits if the receiver has the same
+    #[prost(fixed64, tag = "8")]
+    pub digest: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeLook {
@@ -4183,6 +4189,31 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "Inspect"));
             self.inner.unary(req, path, codec).await
         }
+        /// The same in pages, for any number of characters. Merged as protobuf messages, the pages give Inspect's reply.
+        pub async fn inspect_pages(
+            &mut self,
+            request: impl tonic::IntoRequest<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::InspectReply>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/InspectPages",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "InspectPages"));
+            self.inner.server_streaming(req, path, codec).await
+        }
         /// Has a region that halts at an entry go on without it. Answered by the leader of its group.
         pub async fn skip_entry(
             &mut self,
@@ -4420,6 +4451,20 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::InspectRequest>,
         ) -> std::result::Result<tonic::Response<super::InspectReply>, tonic::Status>;
+        /// Server streaming response type for the InspectPages method.
+        type InspectPagesStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::InspectReply, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// The same in pages, for any number of characters. Merged as protobuf messages, the pages give Inspect's reply.
+        async fn inspect_pages(
+            &self,
+            request: tonic::Request<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<Self::InspectPagesStream>,
+            tonic::Status,
+        >;
         /// Has a region that halts at an entry go on without it. Answered by the leader of its group.
         async fn skip_entry(
             &self,
@@ -4680,6 +4725,52 @@ pub mod admin_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Admin/InspectPages" => {
+                    #[allow(non_camel_case_types)]
+                    struct InspectPagesSvc<T: Admin>(pub Arc<T>);
+                    impl<
+                        T: Admin,
+                    > tonic::server::ServerStreamingService<super::InspectRequest>
+                    for InspectPagesSvc<T> {
+                        type Response = super::InspectReply;
+                        type ResponseStream = T::InspectPagesStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InspectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::inspect_pages(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = InspectPagesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

@@ -193,6 +193,10 @@ impl NodeInner {
         &self.options.limits
     }
 
+    pub(crate) fn room(&self) -> snapshots::Room<'_> {
+        (self.options.limits.snapshot_bytes, self.options.spool.as_ref())
+    }
+
     pub(crate) fn links(&self) -> &Links {
         &self.links
     }
@@ -236,7 +240,7 @@ impl NodeInner {
     ) -> Result<Snapshot, LinkError> {
         let way = (self.links.snapshot_channel(peer)?, self.links.folders(peer));
         let wanted = Wanted { group: id, from: self.me(), to: peer, at_least, wants };
-        snapshots::fetch(way, wanted, self.timings(), self.limits().snapshot_bytes).await
+        snapshots::fetch(way, wanted, self.timings(), self.room()).await
     }
 
     fn open<'a>(

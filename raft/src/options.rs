@@ -69,6 +69,8 @@ pub struct NodeOptions {
     pub timings: Timings,
     /// How much they may hold.
     pub limits: Limits,
+    /// Where large snapshots wait. Without a spool, they are refused.
+    pub spool: Option<crate::Spool>,
 }
 
 impl NodeOptions {
@@ -81,6 +83,7 @@ impl NodeOptions {
             addresses,
             timings: Timings::default(),
             limits: Limits::default(),
+            spool: None,
         }
     }
 
@@ -123,7 +126,8 @@ pub struct Timings {
     pub append_ms: u64,
     /// Until a snapshot's next chunk must be taken, or come.
     pub chunk_ms: u64,
-    /// Until a snapshot that was sent whole must be installed, or a checkpoint written.
+    /// Until a checkpoint must be written, and until a snapshot that was sent whole must be installed. A snapshot gets
+    /// this time again for every 256 MiB.
     pub install_ms: u64,
     /// Between two looks at which group should be persisted next.
     pub persist_check_ms: u64,
@@ -166,8 +170,7 @@ pub struct Limits {
     pub kept_entries: u64,
     /// Snapshots sent, and snapshots received, at once.
     pub snapshots_at_once: usize,
-    /// Largest snapshot that is received. It is held in memory until it is complete, so that a connection that breaks
-    /// costs nothing but time.
+    /// How much of a snapshot is held in memory while it arrives. A larger one goes to the [`crate::Spool`].
     pub snapshot_bytes: usize,
     /// Messages that wait for one connection to a peer.
     pub link_queue: usize,
@@ -185,7 +188,7 @@ impl Default for Limits {
             kept_bytes: 4 * 1024 * 1024,
             kept_entries: 2_400,
             snapshots_at_once: 2,
-            snapshot_bytes: 512 * 1024 * 1024,
+            snapshot_bytes: 8 * 1024 * 1024,
             link_queue: 4_096,
             requests_at_once: 4_096,
         }

@@ -343,8 +343,7 @@ impl RaftService {
             .received()
             .try_acquire_owned()
             .map_err(|_| refusal(RaftRefusal::Busy, "too many concurrent snapshots"))?;
-        let received =
-            snapshots::receive_rest(&mut chunks, begin, node.timings(), node.limits().snapshot_bytes).await?;
+        let received = snapshots::receive_rest(&mut chunks, begin, node.timings(), node.room()).await?;
         let meta = crate::machine::meta_of(&received.snapshot.applied)
             .map_err(|e| refusal(RaftRefusal::Malformed, e.to_string()))?;
         tracing::info!(

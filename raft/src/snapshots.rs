@@ -1,7 +1,7 @@
 //! Snapshots on their way between nodes: begin, chunks with a CRC each, an end with size and CRC of everything.
 //!
-//! A receiver collects a snapshot in memory, up to a limit, and hands it to its state machine only when it is whole: a
-//! connection that breaks half-way changes nothing.
+//! A receiver collects a small snapshot in memory and a large one on disk. It hands the snapshot to its state machine
+//! only when it is complete, so a connection that breaks half-way changes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,11 +26,14 @@ use crate::folders::Folders;
 use crate::link::LinkError;
 use crate::options::Timings;
 use crate::record;
+use crate::spool::Spool;
 use crate::types::Vote;
 use crate::wire::{self, refusal};
 
 /// Chunks that wait for the connection.
 const CHUNKS_AHEAD: usize = 2;
+/// A receiver gets another [`Timings::install_ms`] for each such part of a snapshot.
+const INSTALLED_IN_TIME_BYTES: u64 = 256 * 1024 * 1024;
 
 /// A snapshot's envelope.
 pub(crate) struct Outgoing {
@@ -51,8 +54,7 @@ pub(crate) async fn send(
 ) -> Result<Vote, LinkError> {
     let (out, chunks) = mpsc::channel(CHUNKS_AHEAD);
     let mut client = RaftTransportClient::over(channel);
-    let install = Duration::from_millis(outgoing.timings.install_ms);
-    let answer = tokio::time::timeout(install, client.snapshot(folders.on(ReceiverStream::new(chunks))));
+    let answer = client.snapshot(folders.on(ReceiverStream::new(chunks)));
     let produce = async {
         let result = produce(&outgoing, snapshot, &out).await;
         drop(out);
@@ -64,27 +66,24 @@ pub(crate) async fn send(
         biased;
         answered = &mut answer => answered,
         produced = &mut produce => {
-            produced.map_err(LinkError::Unreachable)?;
-            answer.await
+            let parts = 1 + produced.map_err(LinkError::Unreachable)? / INSTALLED_IN_TIME_BYTES;
+            let install = Duration::from_millis(outgoing.timings.install_ms * parts);
+            tokio::time::timeout(install, answer).await.map_err(|_| LinkError::Timeout(install))?
         }
     };
-    let answer = match answered {
-        Ok(Ok(answer)) => answer.into_inner(),
-        Ok(Err(status)) => return Err(LinkError::Unreachable(status.to_string())),
-        Err(_) => return Err(LinkError::Timeout(install)),
-    };
+    let answer = answered.map_err(|status| LinkError::Unreachable(status.to_string()))?.into_inner();
     match answer.error {
         Some(error) => Err(LinkError::Refused(error)),
         None => wire::vote_in(&answer.vote).map_err(|e| LinkError::Refused(e.into())),
     }
 }
 
-/// Cuts a snapshot into chunks. The receiving end learns of a failure by the absence of an end.
+/// Cuts a snapshot into chunks, and returns its size in bytes. The receiving end learns of a failure by the absence of an end.
 pub(crate) async fn produce(
     outgoing: &Outgoing,
     mut snapshot: Snapshot,
     out: &mpsc::Sender<SnapshotChunk>,
-) -> Result<(), String> {
+) -> Result<u64, String> {
     let pause = Duration::from_millis(outgoing.timings.chunk_ms);
     let put =
         async |chunk: Chunk| match tokio::time::timeout(pause, out.send(SnapshotChunk { body: Some(chunk) })).await {
@@ -113,8 +112,11 @@ pub(crate) async fn produce(
             point!("raft.chunk_sent");
         }
     }
-    put(Chunk::End(SnapshotEnd { size_bytes, crc: whole.finalize() })).await
+    put(Chunk::End(SnapshotEnd { size_bytes, crc: whole.finalize() })).await.map(|()| size_bytes)
 }
+
+/// How many bytes of a snapshot may be held in memory, and where a larger one goes.
+pub(crate) type Room<'a> = (usize, Option<&'a Spool>);
 
 /// A snapshot that arrived whole.
 pub(crate) struct Received {
@@ -161,20 +163,21 @@ where
     }
 }
 
-/// Receives the rest. At most `limit_bytes` are held.
+/// Receives the rest. At most `limit_bytes` are held in memory.
 pub(crate) async fn receive_rest<S>(
     stream: &mut S,
     begin: SnapshotBegin,
     timings: &Timings,
-    limit_bytes: usize,
+    (limit_bytes, spool): Room<'_>,
 ) -> Result<Received, RaftError>
 where
     S: Stream<Item = Result<SnapshotChunk, Status>> + Unpin,
 {
     let pause = Duration::from_millis(timings.chunk_ms);
-    let mut chunks = Vec::new();
+    let (mut chunks, mut spooled) = (Vec::new(), spool.map(|spool| spool.open(GroupId(begin.group))));
     let mut whole = crc32fast::Hasher::new();
-    let mut size = 0;
+    let (mut size, mut spooled_bytes) = (0, 0);
+    let unstored = |error| refusal(RaftRefusal::Busy, format!("cannot store the snapshot: {error}"));
     loop {
         match next_chunk(stream, pause).await? {
             Chunk::Begin(_) => return Err(refusal(RaftRefusal::Malformed, "snapshot has two headers")),
@@ -187,10 +190,13 @@ where
                 }
                 whole.update(&data.bytes);
                 size += data.bytes.len();
-                if size > limit_bytes {
-                    return Err(refusal(RaftRefusal::Busy, format!("snapshot exceeds {limit_bytes} bytes")));
-                }
                 chunks.push(data.bytes);
+                if size - spooled_bytes > limit_bytes {
+                    let too_large = || refusal(RaftRefusal::Busy, format!("snapshot exceeds {limit_bytes} bytes"));
+                    let file = spooled.as_mut().ok_or_else(too_large)?;
+                    file.append(std::mem::take(&mut chunks)).await.map_err(unstored)?;
+                    spooled_bytes = size;
+                }
                 point!("raft.chunk_received");
             }
             Chunk::End(end) => {
@@ -206,7 +212,14 @@ where
     let Some(last) = &begin.last else { return Err(refusal(RaftRefusal::Malformed, "snapshot has no last entry")) };
     let last = wire::id_in(last)?;
     let applied = Applied { position: Some(crate::types::position(&last)), membership: begin.membership.clone() };
-    Ok(Received { snapshot: Snapshot { applied, body: Box::new(Collected { chunks: chunks.into_iter() }) }, begin })
+    let body: Box<dyn SnapshotBody> = match spooled.filter(|_| spooled_bytes > 0) {
+        Some(mut file) => {
+            file.append(chunks).await.map_err(unstored)?;
+            Box::new(file)
+        }
+        None => Box::new(Collected { chunks: chunks.into_iter() }),
+    };
+    Ok(Received { snapshot: Snapshot { applied, body }, begin })
 }
 
 /// What is asked of a peer.
@@ -225,7 +238,7 @@ pub(crate) async fn fetch(
     (channel, folders): (Channel, Folders),
     wanted: Wanted,
     timings: &Timings,
-    limit_bytes: usize,
+    room: Room<'_>,
 ) -> Result<Snapshot, LinkError> {
     let Wanted { group, from, to, at_least, wants } = wanted;
     let chunk = Duration::from_millis(timings.chunk_ms);
@@ -247,7 +260,7 @@ pub(crate) async fn fetch(
     if at < at_least {
         return Err(LinkError::Behind { at, needed: at_least });
     }
-    let received = receive_rest(&mut stream, begin, timings, limit_bytes).await;
+    let received = receive_rest(&mut stream, begin, timings, room).await;
     Ok(received.map_err(|error| LinkError::Unreachable(error.reason))?.snapshot)
 }
 
@@ -303,9 +316,13 @@ mod tests {
     }
 
     async fn receive(chunks: Vec<Result<SnapshotChunk, Status>>, limit: usize) -> Result<Vec<u8>, RaftError> {
+        receive_in(chunks, (limit, None)).await
+    }
+
+    async fn receive_in(chunks: Vec<Result<SnapshotChunk, Status>>, room: Room<'_>) -> Result<Vec<u8>, RaftError> {
         let mut stream = futures::stream::iter(chunks);
         let begin = receive_begin(&mut stream, &Timings::default()).await?;
-        let mut received = receive_rest(&mut stream, begin, &Timings::default(), limit).await?;
+        let mut received = receive_rest(&mut stream, begin, &Timings::default(), room).await?;
         let mut bytes = Vec::new();
         while let Some(chunk) = received.snapshot.body.next().await.unwrap() {
             bytes.extend_from_slice(&chunk);
@@ -321,6 +338,28 @@ mod tests {
         let bytes = receive(chunks, 1 << 30).await.unwrap();
         assert_eq!(bytes.len(), big.len() + 3);
         assert_eq!(&bytes[big.len()..], [1, 2, 3]);
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_above_the_memory_limit_passes_through_the_disk_and_leaves_no_file() {
+        use marchland_storage::disk::{Disk, SimDisk};
+        let (disk, dir) = (SimDisk::new(1), std::path::PathBuf::from("/data"));
+        disk.create_dir_all(&dir).unwrap();
+        let spool = |reserve_bytes| Spool::new(disk.clone(), dir.clone(), reserve_bytes, |job| job());
+        let parts: Vec<Vec<u8>> = (0..=255).map(|part| vec![part; SNAPSHOT_CHUNK_BYTES / 100]).collect();
+        let sent = async || chunks_of(snapshot(parts.clone())).await;
+
+        for limit_bytes in [0, 1, SNAPSHOT_CHUNK_BYTES / 7] {
+            assert!(receive_in(sent().await, (limit_bytes, Some(&spool(0)))).await.unwrap() == parts.concat());
+        }
+        let mut torn = sent().await;
+        drop(torn.pop());
+        assert_eq!(receive_in(torn, (1, Some(&spool(0)))).await.unwrap_err().code(), RaftRefusal::Damaged);
+        assert_eq!(disk.list(&dir).unwrap(), [""; 0].map(std::path::PathBuf::from));
+
+        let nearly_all = disk.free_bytes(&dir).unwrap() - SNAPSHOT_CHUNK_BYTES as u64;
+        let refused = receive_in(sent().await, (1, Some(&spool(nearly_all)))).await.unwrap_err();
+        assert!(refused.reason.starts_with("cannot store the snapshot: no storage space"), "{}", refused.reason);
     }
 
     #[tokio::test]

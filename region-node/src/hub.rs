@@ -34,7 +34,7 @@ use guests::Guests;
 use hidden::{Edge, Hidden, Secrets, Shown};
 use proofs::Proofs;
 
-/// Batches that may wait in one edge's stream: two at the regular rate, and room for a pause of the edge's thread.
+/// Batches of one region that may wait for an edge: two at the regular rate, and room for a pause of the edge's thread.
 pub const EDGE_BATCHES_MAX: usize = 8;
 /// Cells that one edge may follow in one region: a square of 2.5 km. An edge that asks for more is not one of ours.
 const CELLS_PER_EDGE_MAX: usize = 10_000;

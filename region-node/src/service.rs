@@ -1,7 +1,8 @@
 //! The gRPC service that edges and other groups' owners call.
 //!
 //! One stream per (edge worker, node), for every region of the node. Reading from a stream pauses while a region's
-//! backlog is long, so pressure goes back to the edge; batches towards the edge never wait (see [`crate::hub`]).
+//! backlog is long, so pressure goes back to the edge; batches towards the edge never wait (see [`crate::hub`]). Each
+//! region has its own queue in a stream, so that many regions can tick at the same moment without losing batches.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -29,6 +30,8 @@ use crate::port::{Compared, DeliverOutcome, EdgeId, RegionPort};
 
 /// Most streams of edges at a time. An edge has one per worker thread.
 const EDGE_STREAMS_MAX: usize = 1024;
+/// Queues of new regions that a stream has not taken in yet: several times the regions of the largest world.
+const NEW_QUEUES_MAX: usize = 65_536;
 /// Pause of a reader while a backlog is long.
 const PAUSE: Duration = Duration::from_millis(5);
 
@@ -60,9 +63,26 @@ pub trait OtherGroups: Send + Sync {
 #[derive(Default)]
 struct Shared {
     regions: RwLock<BTreeMap<GroupId, Arc<dyn RegionPort>>>,
-    /// Streams that are open, with the sender that each region gets.
-    edges: RwLock<BTreeMap<EdgeId, (NodeId, mpsc::Sender<NodeToEdge>)>>,
+    edges: RwLock<BTreeMap<EdgeId, OpenStream>>,
     next_edge: AtomicU64,
+}
+
+/// The stream to one loop of an edge.
+struct OpenStream {
+    node: NodeId,
+    /// For this service's own answers.
+    out: mpsc::Sender<NodeToEdge>,
+    /// Adds a region's queue to the stream.
+    queues: mpsc::Sender<mpsc::Receiver<NodeToEdge>>,
+}
+
+impl OpenStream {
+    fn join(&self, edge: EdgeId, region: &Arc<dyn RegionPort>) {
+        let (out, batches) = mpsc::channel(EDGE_BATCHES_MAX);
+        // It fails only if the stream has ended, or has not been read while thousands of regions were opened.
+        let _ = self.queues.try_send(batches);
+        region.clone().edge_joined(edge, self.node, out);
+    }
 }
 
 /// Serves the regions of a node. Cheap to clone.
@@ -93,9 +113,7 @@ impl RegionsService {
     pub fn add(&self, region: Arc<dyn RegionPort>) {
         // Both locks, in the order in which `open` takes them: no stream is missed in between.
         let edges = self.shared.edges.read().unwrap_or_else(PoisonError::into_inner);
-        for (edge, (node, out)) in edges.iter() {
-            region.clone().edge_joined(*edge, *node, out.clone());
-        }
+        edges.iter().for_each(|(edge, stream)| stream.join(*edge, &region));
         self.shared.regions.write().unwrap_or_else(PoisonError::into_inner).insert(region.group(), region);
     }
 
@@ -116,16 +134,16 @@ impl RegionsService {
         self.shared.regions.read().unwrap_or_else(PoisonError::into_inner).get(&group).cloned()
     }
 
-    fn open(&self, node: NodeId, out: mpsc::Sender<NodeToEdge>) -> Option<EdgeId> {
+    fn open(&self, stream: OpenStream) -> Option<EdgeId> {
         let mut edges = self.shared.edges.write().unwrap_or_else(PoisonError::into_inner);
         if edges.len() >= self.options.edge_streams_max {
             return None;
         }
         let edge = EdgeId(self.shared.next_edge.fetch_add(1, Ordering::Relaxed));
         for region in self.shared.regions.read().unwrap_or_else(PoisonError::into_inner).values() {
-            region.clone().edge_joined(edge, node, out.clone());
+            stream.join(edge, region);
         }
-        edges.insert(edge, (node, out));
+        edges.insert(edge, stream);
         Some(edge)
     }
 
@@ -168,7 +186,7 @@ impl RegionsService {
     /// Lets an edge know that this node is there, whatever its regions have to say: one that halts says nothing.
     fn answer(&self, edge: EdgeId, answer: NodeToEdge) {
         let edges = self.shared.edges.read().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, out)) = edges.get(&edge) {
+        if let Some(OpenStream { out, .. }) = edges.get(&edge) {
             // A stream that is full has answers enough.
             let _ = out.try_send(answer);
         }
@@ -206,8 +224,9 @@ impl Regions for RegionsService {
         if !peer.roles.contains(&Role::Edge) {
             return Err(Status::permission_denied(format!("{peer} is not an edge")));
         }
-        let (out, batches) = mpsc::channel(EDGE_BATCHES_MAX);
-        let Some(edge) = self.open(peer.node, out) else {
+        let ((out, answers), (queues, mut new_queues)) =
+            (mpsc::channel(EDGE_BATCHES_MAX), mpsc::channel(NEW_QUEUES_MAX));
+        let Some(edge) = self.open(OpenStream { node: peer.node, out, queues }) else {
             return Err(Status::resource_exhausted(format!(
                 "{} edge streams are already open",
                 self.options.edge_streams_max
@@ -235,12 +254,15 @@ impl Regions for RegionsService {
         };
         // The outgoing stream drives the reader, so that both end together and no task is left behind.
         let mut reader: Pin<Box<dyn Future<Output = Result<(), Status>> + Send>> = Box::pin(reader);
-        let mut batches = ReceiverStream::new(batches);
+        let mut batches = futures::stream::select_all([ReceiverStream::new(answers)]);
         let stream = futures::stream::poll_fn(move |cx| {
             let _ = &closing;
             if let std::task::Poll::Ready(ended) = reader.as_mut().poll(cx) {
                 reader = Box::pin(std::future::pending());
                 return std::task::Poll::Ready(ended.err().map(Err));
+            }
+            while let std::task::Poll::Ready(Some(queue)) = new_queues.poll_recv(cx) {
+                batches.push(ReceiverStream::new(queue));
             }
             batches.poll_next_unpin(cx).map(|batch| batch.map(Ok))
         });

@@ -9,6 +9,7 @@ mod realm;
 mod vault;
 
 pub use channels::delivery::{Deliver, DeliverError, PeerDelivery, Routes};
+pub use channels::due::DueChannels;
 pub use channels::outbox::{KeyedOutbox, KeyedService};
 pub use channels::pump::{ChannelPump, Outbox, OutboxError};
 pub use directory::accounts::{Accounts, SiteKeys};

@@ -5,6 +5,7 @@
 
 mod collect;
 mod judge;
+pub(crate) mod pages;
 
 pub use collect::{VerifyError, verify};
 pub use judge::{Divergence, GroupAnswers, LISTED_MAX, ReplicaAnswer, VerifyReport, judge};

@@ -197,3 +197,16 @@ async fn a_group_that_is_far_ahead_is_caught_up_with_in_steps() {
     world.lock().unwrap().cut = u64::MAX;
     assert_eq!(verdict(three(&world), 1).await, Err(VerifyError::NoCutLeft));
 }
+
+#[tokio::test]
+async fn lists_that_exceed_the_limit_of_a_message_arrive_whole() {
+    let world = world();
+    let items: Vec<u64> = (0..2_000_000).map(|item| u64::MAX - item).collect();
+    assert!(items.len() * 10 > marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES);
+    world.lock().unwrap().state.items = items.clone();
+    world.lock().unwrap().cut = 1;
+    let cluster = endpoint(vec![serve_node(Node::new(1, &world)).await]).connect(&TokioTransport).unwrap();
+    let reply = cluster.nodes[0].inspect(crate::fake::group(), marchland_types::CutNumber(1)).await.unwrap();
+    assert!(reply.items == items);
+    assert_eq!(reply.characters, world.lock().unwrap().state.characters);
+}

@@ -4,6 +4,7 @@
 //! [`AUTHORITY_MAX_M`] outside. A map older than the current one is ignored.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use marchland_types::limits::CELL_SIZE_M;
 use marchland_types::{CellId, GroupId, RegionId};
@@ -54,8 +55,11 @@ pub struct RegionMap {
     version: u32,
     regions: Vec<MapRegion>,
     by_group: BTreeMap<GroupId, usize>,
-    /// For each region, the others of which its clients may see something.
-    near: Vec<Vec<usize>>,
+    /// For each region, the others of which its clients may see something. Computed only where this edge has clients.
+    near: Vec<OnceLock<Vec<usize>>>,
+    reach_m: f32,
+    /// Each region's position in an order that keeps nearby regions together.
+    ranks: OnceLock<Vec<usize>>,
 }
 
 impl RegionMap {
@@ -70,12 +74,8 @@ impl RegionMap {
             self.epoch = epoch;
             return true;
         }
-        let reach = view_m + AUTHORITY_MAX_M + MARGIN_M;
-        let near = |own: &MapRegion| {
-            let others = regions.iter().enumerate().filter(|(_, other)| other.group != own.group);
-            others.filter(|(_, other)| gap(own.min, own.max, other.min, other.max) <= reach).map(|(i, _)| i).collect()
-        };
-        self.near = regions.iter().map(near).collect();
+        self.reach_m = view_m + AUTHORITY_MAX_M + MARGIN_M;
+        (self.near, self.ranks) = (vec![OnceLock::new(); regions.len()], OnceLock::new());
         self.by_group = regions.iter().enumerate().map(|(i, region)| (region.group, i)).collect();
         (self.epoch, self.version, self.regions) = (epoch, self.version.wrapping_add(1), regions);
         true
@@ -116,8 +116,44 @@ impl RegionMap {
 
     /// Other regions of which a client of `group` may see something. None while that group is not known.
     pub fn near(&self, group: GroupId) -> impl Iterator<Item = &MapRegion> {
-        let own = self.by_group.get(&group).map_or(&[][..], |&i| &self.near[i]);
-        own.iter().map(|&i| &self.regions[i])
+        let search = |own: &MapRegion| {
+            let others = self.regions.iter().enumerate().filter(|(_, other)| other.group != own.group);
+            others
+                .filter(|(_, other)| gap(own.min, own.max, other.min, other.max) <= self.reach_m)
+                .map(|(i, _)| i)
+                .collect()
+        };
+        let near =
+            self.by_group.get(&group).map_or(&[][..], |&i| self.near[i].get_or_init(|| search(&self.regions[i])));
+        near.iter().map(|&i| &self.regions[i])
+    }
+
+    /// The area that a region is in, when the map is divided into `areas` compact ones with equally many regions.
+    #[must_use]
+    pub fn area_of(&self, group: GroupId, areas: usize) -> Option<usize> {
+        let ranks = self.ranks.get_or_init(|| {
+            let mut order: Vec<_> = self.regions.iter().map(|region| region.min).zip(0..).collect();
+            bisect(&mut order);
+            let mut ranks = vec![0; order.len()];
+            order.iter().enumerate().for_each(|(rank, (_, i))| ranks[*i] = rank);
+            ranks
+        });
+        Some(ranks[*self.by_group.get(&group)?] * areas / ranks.len())
+    }
+}
+
+/// Sorts points like the leaves of a k-d tree: each half is split again across its longer side.
+fn bisect(points: &mut [([f32; 2], usize)]) {
+    if points.len() > 1 {
+        let extent = |axis: usize| {
+            let values = || points.iter().map(|(point, _)| point[axis]);
+            values().fold(f32::MIN, f32::max) - values().fold(f32::MAX, f32::min)
+        };
+        let axis = usize::from(extent(1) > extent(0));
+        points.sort_by(|(a, _), (b, _)| a[axis].total_cmp(&b[axis]).then(a[1 - axis].total_cmp(&b[1 - axis])));
+        let (first, second) = points.split_at_mut(points.len() / 2);
+        bisect(first);
+        bisect(second);
     }
 }
 
@@ -153,6 +189,17 @@ mod tests {
         assert_eq!(near(13), [7, 8, 9, 12, 14, 17, 18, 19]);
         assert_eq!(near(99), [0; 0]);
         assert!(map.only().is_none());
+    }
+
+    #[test]
+    fn areas_are_compact_and_equally_large() {
+        let mut map = RegionMap::default();
+        let grid: Vec<_> = (0..16).map(|i| square(i + 1, (i % 4) as f32 * 1000.0, (i / 4) as f32 * 1000.0)).collect();
+        map.learn(1, grid.clone(), 55.0);
+        let areas = |count| grid.iter().map(|region| map.area_of(region.group, count).unwrap()).collect::<Vec<_>>();
+        assert_eq!(areas(4), [0, 0, 2, 2, 0, 0, 2, 2, 1, 1, 3, 3, 1, 1, 3, 3]);
+        assert_eq!([0, 1, 2].map(|area| areas(3).iter().filter(|found| **found == area).count()), [6, 5, 5]);
+        assert_eq!(map.area_of(GroupId(0), 3), None);
     }
 
     #[test]

@@ -25,6 +25,7 @@ use marchland_raft::{Group, ProposeError, RaftNode};
 use marchland_region::RegionPort;
 use marchland_region_core::skip_entry;
 use marchland_router_core::{SignInToken, TokenSigner};
+use marchland_storage::log::SharedLog;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, WorldId};
 use tonic::Status;
@@ -71,6 +72,7 @@ pub struct Pages {
 /// What a node has once its groups are open.
 pub(crate) struct Groups {
     pub(crate) raft: RaftNode,
+    pub(crate) log: SharedLog,
     /// The record of a new character, for those that are created by the thousand; or why there is none.
     pub(crate) template: Result<Bytes, String>,
     /// The rules of this build.

@@ -39,6 +39,7 @@ impl<C: Clock> NodeAdmin<C> {
             clients: self.edge.get().map_or(0, |e| e.stats().clients as u32),
             ready: is_served(&findings),
             rot_found: facts.rot_found,
+            log_bytes: self.groups.get().map_or(0, |groups| groups.log.stats().bytes),
             backup_ms_ago: facts.backup_age.map(|age| age.as_millis() as u64),
             not_ready_because: findings
                 .first()

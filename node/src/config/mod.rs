@@ -254,6 +254,9 @@ pub struct EdgeConfig {
     pub view_radius_m: f32,
     /// Most entities that it is shown.
     pub visible_max: usize,
+    /// Seconds after which a player in another edge's area is sent there. Without it, players are never steered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub steer_after_s: Option<u32>,
     /// Certificate and key for `wss`; without them players connect by `ws`.
     pub tls: Option<EdgeTlsConfig>,
 }
@@ -268,6 +271,7 @@ impl Default for EdgeConfig {
             proxies_speak: ProxySpeech::default(),
             view_radius_m: limits::VIEW_RADIUS_M,
             visible_max: limits::VISIBLE_DEFAULT,
+            steer_after_s: None,
             tls: None,
         }
     }
@@ -521,6 +525,7 @@ impl NodeConfig {
         check((1.0..=1000.0).contains(&edge.view_radius_m), "edge.view_radius_m must be between 1 and 1000")?;
         check(edge.connections_max >= 1, "edge.connections_max must be at least 1")?;
         check(edge.connections_per_address_max >= 1, "edge.connections_per_address_max must be at least 1")?;
+        check(edge.steer_after_s != Some(0), "edge.steer_after_s must be at least 1: omit it to turn steering off")?;
         edge.proxies()?;
         self.development.iter().flat_map(|development| &development.origins).try_for_each(|origin| check_origin(origin))
     }

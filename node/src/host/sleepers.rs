@@ -9,11 +9,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{ChannelAck, ChannelMessage, DirectoryChannel, Neighbour};
+use marchland_proto::storage::{ChannelAck, ChannelMessage, Neighbour};
 use marchland_raft::Group;
 use marchland_region::RegionsService;
 use marchland_router::{
-    ChannelPump, Deliver, DirectoryService, KeyedMachine, KeyedOutbox, Outbox, OutboxError, PumpOptions, Records,
+    ChannelPump, Deliver, DirectoryService, DueChannels, KeyedMachine, KeyedOutbox, Outbox, OutboxError, PumpOptions,
 };
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::GroupId;
@@ -29,21 +29,15 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The regions whose messages are held back.
 pub(crate) struct Sleepers {
     regions: RegionsService,
-    held: Mutex<BTreeMap<GroupId, Held>>,
+    /// Each with the map epoch of the last message that waits.
+    held: Mutex<BTreeMap<GroupId, u64>>,
     /// Something was posted, or one of them woke.
     due: watch::Sender<u64>,
 }
 
-/// The last message that waits.
-#[derive(Clone, Copy)]
-struct Held {
-    seq: u64,
-    map_epoch: u64,
-}
-
-struct Sparing<O, K> {
+struct Sparing<O> {
     outbox: O,
-    records: Records<K>,
+    channels: DueChannels,
     sleepers: Arc<Sleepers>,
 }
 
@@ -52,7 +46,7 @@ impl Sleepers {
         Self { regions, held: Mutex::default(), due: watch::Sender::new(0) }
     }
 
-    fn held(&self) -> MutexGuard<'_, BTreeMap<GroupId, Held>> {
+    fn held(&self) -> MutexGuard<'_, BTreeMap<GroupId, u64>> {
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -63,9 +57,7 @@ impl Sleepers {
     /// How many regions of a map need not know it yet.
     pub(crate) fn count(&self, map_epoch: u64, map: &[Neighbour]) -> u32 {
         let held = self.held();
-        map.iter()
-            .filter(|ground| held.get(&GroupId(ground.group)).is_some_and(|held| held.map_epoch == map_epoch))
-            .count() as u32
+        map.iter().filter(|ground| held.get(&GroupId(ground.group)) == Some(&map_epoch)).count() as u32
     }
 
     /// Delivers the directory's messages while its replica here leads, until the group stops.
@@ -76,11 +68,8 @@ impl Sleepers {
         delivery: Arc<impl Deliver>,
     ) {
         let (group, mut posted) = (directory.group().id(), machine.posted());
-        let outbox = Sparing {
-            outbox: KeyedOutbox::new(directory, posted.clone()),
-            records: machine.records(),
-            sleepers: self.clone(),
-        };
+        let outbox =
+            Sparing { outbox: KeyedOutbox::new(directory, &machine), channels: machine.due(), sleepers: self.clone() };
         let pump = ChannelPump::new(group, Arc::new(outbox), delivery, PumpOptions::default());
         let mut pump = std::pin::pin!(pump.run(machine.roles()));
         loop {
@@ -88,14 +77,21 @@ impl Sleepers {
                 biased;
                 () = &mut pump => return,
                 Ok(()) = posted.changed() => true,
-                () = sleep(LOOK_EVERY) => self.held().extract_if(.., |group, _| !self.sleeps(*group)).count() > 0,
+                () = sleep(LOOK_EVERY) => self.release_awake(&machine.due()),
             };
             self.due.send_if_modified(|_| is_due);
         }
     }
 
+    /// Returns whether any region has woken.
+    fn release_awake(&self, channels: &DueChannels) -> bool {
+        let awake: Vec<_> = self.held().extract_if(.., |group, _| !self.sleeps(*group)).collect();
+        awake.iter().for_each(|(group, _)| channels.release(*group));
+        !awake.is_empty()
+    }
+
     /// The last of these messages, if none of them concerns the region.
-    async fn may_wait(&self, group: GroupId, messages: &[ChannelMessage]) -> Option<Held> {
+    async fn may_wait<'a>(&self, group: GroupId, messages: &'a [ChannelMessage]) -> Option<&'a ChannelMessage> {
         let last =
             messages.last().filter(|last| matches!(last.body, Some(Body::MapChange(_))) && self.sleeps(group))?;
         let census = timeout(LOOK_EVERY, self.regions.region(group)?.census()).await.ok()?;
@@ -107,33 +103,30 @@ impl Sleepers {
             }
             _ => false,
         };
-        messages.iter().all(is_known).then_some(Held { seq: last.seq, map_epoch: last.map_epoch })
+        messages.iter().all(is_known).then_some(last)
     }
 }
 
-impl<O: Outbox, K: KeyedStore> Outbox for Sparing<O, K> {
+impl<O: Outbox> Outbox for Sparing<O> {
     fn posted(&self) -> watch::Receiver<u64> {
         self.sleepers.due.subscribe()
     }
 
     async fn receivers(&self) -> Result<Vec<GroupId>, OutboxError> {
-        let channels = self.records.channels().await.map_err(|error| OutboxError(error.to_string()))?;
-        let held = self.sleepers.held();
-        let is_due = |c: &&DirectoryChannel| {
-            c.posted_seq > held.get(&GroupId(c.group)).map_or(0, |held| held.seq).max(c.acked_seq)
-        };
-        Ok(channels.iter().filter(is_due).map(|channel| GroupId(channel.group)).collect())
+        self.outbox.receivers().await
     }
 
     async fn pending(&self, to: GroupId, limit: usize) -> Result<Vec<ChannelMessage>, OutboxError> {
         let messages = self.outbox.pending(to, limit).await?;
         if messages.len() < limit.min(HELD_MAX)
-            && let Some(held) = self.sleepers.may_wait(to, &messages).await
+            && let Some(last) = self.sleepers.may_wait(to, &messages).await
         {
-            self.sleepers.held().insert(to, held);
+            self.sleepers.held().insert(to, last.map_epoch);
+            self.channels.hold(to, last.seq);
             return Ok(Vec::new());
         }
         self.sleepers.held().remove(&to);
+        self.channels.release(to);
         Ok(messages)
     }
 

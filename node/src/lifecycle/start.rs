@@ -8,7 +8,8 @@ use marchland_edge::{Edge, EdgeOptions, SessionConfig};
 use marchland_proto::client::Walls;
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
-use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot};
+use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
+use marchland_region::Executor;
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
 use marchland_router::{PeerDelivery, Peers, keep_members};
 use marchland_storage::disk::Disk;
@@ -173,6 +174,9 @@ impl<'a, S: Seams> Start<'a, S> {
 
     pub(crate) fn start_raft(&mut self, storage: &Storage<S>, incarnation: Incarnation) -> Result<RaftNode, NodeError> {
         let settings = self.settings;
+        let executor = self.seams.executor();
+        // A job that is not taken is dropped, and its snapshot is sent again.
+        let on_disk = move |job| executor.submit_background(GroupId(0), job).unwrap_or_default();
         let options = NodeOptions {
             node: settings.node,
             incarnation,
@@ -180,6 +184,7 @@ impl<'a, S: Seams> Start<'a, S> {
             addresses: Arc::new(self.members.clone()),
             timings: settings.timings.clone(),
             limits: settings.limits.clone(),
+            spool: Some(Spool::new(self.seams.disk(), settings.data.clone(), settings.reserve_bytes, on_disk)),
         };
         self.members.begin_as(options.replica(), options.folder);
         let raft = RaftNode::start(options, &self.seams.transport(), &self.security, storage.log.clone())?;
@@ -230,7 +235,7 @@ impl<'a, S: Seams> Start<'a, S> {
         });
         self.tasks.spawn(host::start(context.clone()).await?);
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
-        source.set_groups(Groups { raft: raft.clone(), template, rules: context.rules() });
+        source.set_groups(Groups { raft: raft.clone(), log: storage.log.clone(), template, rules: context.rules() });
         Ok(())
     }
 
@@ -288,6 +293,7 @@ impl<'a, S: Seams> Start<'a, S> {
             limits: settings.edge_limits.clone(),
             proxies: settings.proxies.clone(),
             interest: settings.interest,
+            steer_after: settings.steer_after,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
             session: SessionConfig { walls, ..SessionConfig::of_world(&settings.world_name) },

@@ -5,6 +5,7 @@
 //! process with a node's number cannot change its address, because the gate refuses it while the first one answers.
 
 use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use marchland_admin::health::REACHED_WITHIN;
@@ -51,8 +52,12 @@ impl Members {
     /// `None` of an edge, which knows nothing first-hand.
     pub(crate) fn greet(&self, to: NodeId) -> Option<Greeting> {
         let own = Some(self.card(self.own()).filter(|_| self.settings.shard)?);
-        let roster = self.have_changed().then(|| self.registry.roster().clone());
-        let (inside, expected_folder) = (self.inside(), self.folder_of(to));
+        let (mut inside, expected_folder) = (self.inside(), self.folder_of(to));
+        let digest = self.digest(&inside, own.as_ref());
+        // Otherwise the traffic would grow with the cube of the number of nodes.
+        let is_known = self.learnt.borrow().peers.get(&to).is_some_and(|peer| peer.digest == digest);
+        inside.retain(|_| !is_known);
+        let roster = (self.have_changed() && !is_known).then(|| self.registry.roster().clone());
         let learnt = self.learnt.borrow();
         let [heard, silent] = [true, false].map(|is_heard| {
             let told = inside.iter().filter(|node| **node != to).filter_map(|node| learnt.peers.get(node));
@@ -67,7 +72,19 @@ impl Members {
             roster,
             folder,
             expected_folder,
+            digest,
         })
+    }
+
+    /// Equal on two nodes that have nothing to tell each other about the roster or about third nodes.
+    fn digest(&self, inside: &BTreeSet<NodeId>, own: Option<&NodeCard>) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.registry.roster().encode_to_vec().hash(&mut hasher);
+        let learnt = self.learnt.borrow();
+        for node in inside {
+            if *node == self.own() { own } else { learnt.peers.get(node).map(|peer| &peer.card) }.hash(&mut hasher);
+        }
+        hasher.finish()
     }
 
     /// Takes a caller's greeting, and returns this node's.
@@ -108,7 +125,7 @@ impl Members {
     }
 
     fn hear(&self, from: NodeId, greeting: Greeting) {
-        let Greeting { world_name, own, heard, silent, roster, folder, expected_folder } = greeting;
+        let Greeting { world_name, own, heard, silent, roster, folder, expected_folder, digest } = greeting;
         if world_name != self.settings.world_name {
             return;
         }
@@ -128,6 +145,10 @@ impl Members {
             .for_each(|card| self.note(card, Some(Instant::now()), |_| true));
         heard.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |known| !known.is_heard()));
         silent.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |_| false));
+        self.learnt.send_if_modified(|learnt| {
+            learnt.peers.entry(from).and_modify(|peer| peer.digest = digest);
+            false
+        });
     }
 
     fn note(&self, card: NodeCard, heard_at: Option<Instant>, replaces: impl Fn(&Peer) -> bool) {
@@ -135,9 +156,10 @@ impl Members {
         if node == self.own() || card.encoded_len() > CARD_MAX_BYTES {
             return;
         }
-        let inside = self.inside();
+        let is_full = self.learnt.borrow().peers.len() >= ROSTER_MAX;
+        let inside = is_full.then(|| self.inside());
         self.learnt.send_if_modified(|learnt| {
-            if learnt.peers.len() >= ROSTER_MAX {
+            if let Some(inside) = inside {
                 learnt.peers.retain(|node, _| inside.contains(node));
             }
             if !learnt.peers.get(&node).is_none_or(replaces) {
@@ -188,6 +210,19 @@ mod tests {
         members.answered(OTHER, "new:1", from("new:1"));
         members.hear(NodeId(8), Greeting { heard: from("old:1").own.into_iter().collect(), ..from("forged:1") });
         assert_eq!(members.address(OTHER).unwrap(), "new:1", "its own word counts");
+    }
+
+    #[test]
+    fn the_roster_is_omitted_only_while_the_receiver_has_the_same() {
+        let members = members();
+        let with = |epoch| Greeting { roster: Some(Roster { epoch, ..Roster::default() }), ..from("old:1") };
+        members.hear(OTHER, with(1));
+        let full = members.greet(OTHER).unwrap();
+        assert!(full.roster.is_some());
+        members.hear(OTHER, Greeting { digest: full.digest, ..from("old:1") });
+        assert_eq!(members.greet(OTHER).unwrap().roster, None);
+        members.hear(NodeId(8), with(2));
+        assert_eq!(members.greet(OTHER).unwrap().roster, with(2).roster);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::sync::PoisonError;
 
 use marchland_raft::{BoxFuture, RaftNode};
 use marchland_router::Routes;
-use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, planted};
+use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId};
 
 use super::Members;
 
@@ -34,8 +34,7 @@ impl Members {
     /// Another node to ask for the leader of a placed group. The first answer is the preferred owner. Later ones take
     /// turns, because a caller that asks again may have been sent to a host that has just died.
     pub(crate) fn hint(&self, group: GroupId) -> Option<ReplicaId> {
-        // Planted: a node says nothing about a group that it does not host.
-        let table = self.registry.placement().filter(|_| !planted!("no-hint-from-non-host"))?;
+        let table = self.registry.placement()?;
         let (entry, heard) = (table.get(group)?, self.heard());
         let mut hosts: Vec<_> = entry.nodes().filter(|node| *node != self.own() && heard.contains(node)).collect();
         hosts.sort_by_key(|node| node.0 != entry.owner);

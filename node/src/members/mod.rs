@@ -60,6 +60,8 @@ struct Peer {
     /// It answers at the address on its card, and not at the configured one.
     has_moved: bool,
     heard_at: Option<Instant>,
+    /// Of its last greeting.
+    digest: u64,
 }
 
 /// Wakes when nodes or addresses change.

@@ -62,6 +62,7 @@ const COUNTERS: &[Counted] = &[
         Of::Node,
         "Times that players were redirected to other edges because no other node responded.",
     ),
+    counted("marchland_edge_steered_total", Of::Node, "Players that were sent to the edge of their area."),
     counted("marchland_leaderships_total", Of::Groups, "Times that this node became leader of the group."),
     counted("marchland_replicas_replaced_total", Of::Groups, "Lost replicas replaced while this node led the group."),
     counted(

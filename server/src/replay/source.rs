@@ -20,6 +20,8 @@ use prost::Message;
 /// The format of a region's checkpoint header that this build reads.
 const HEADER_FORMAT: u32 = 1;
 
+const OTHER_HOSTS: &str = ". If the world is placed, use another node's folder: `region list` shows its hosts";
+
 /// A folder, opened.
 pub(super) struct Source {
     pub folder: PathBuf,
@@ -106,7 +108,10 @@ impl Source {
         let Some(group) = groups.iter().copied().find(|group| group.serial() == region) else {
             let known: Vec<String> = groups.iter().map(|group| group.serial().to_string()).collect();
             let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-            bail!("data folder {} does not contain region {region}; available regions: {known}", folder.display());
+            bail!(
+                "data folder {} does not contain region {region}; available regions: {known}{OTHER_HOSTS}",
+                folder.display()
+            );
         };
         let mut source = Self {
             history: History::read(&disk, &log, group)?,
@@ -216,7 +221,7 @@ impl Source {
         let Some(earliest) = starts.first() else {
             let damage = self.damage.first().map_or_else(String::new, |damage| format!(": {damage}"));
             bail!(
-                "data folder {} has no checkpoint of {} from which the log continues{damage}",
+                "data folder {} has no checkpoint of {} from which the log continues{damage}{OTHER_HOSTS}",
                 self.folder.display(),
                 self.group
             );

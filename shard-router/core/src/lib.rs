@@ -63,7 +63,7 @@ pub use jwt::{
     BadJwt, BadKeys, JWT_MAX_BYTES, Jwt, KEYS_MAX, KeySet, NOT_BEFORE_LEEWAY_MS, Skipped, TrustedIssuer, account_of,
 };
 pub use keys::{BadKey, Key, RequestDigest};
-pub use map::{BadChange, BadMap, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};
+pub use map::{BadChange, BadMap, MapCache, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};
 pub use names::{BadName, FOLDED_NAME_MAX_BYTES, Name, fold};
 pub use realm::{WORLD_NODES_MAX, apply_realm, encode_realm_entry};
 pub use records::{KEYED_FORMAT, record_hash};

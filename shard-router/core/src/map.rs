@@ -5,6 +5,7 @@
 //! quick with thousands of regions.
 
 mod buckets;
+mod cache;
 mod cover;
 mod overlap;
 
@@ -13,6 +14,7 @@ pub use marchland_types::limits::NEIGHBOURS_WITHIN_M;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId};
 
 use self::buckets::Buckets;
+pub use self::cache::MapCache;
 use self::cover::uncovered;
 use self::overlap::find_overlap;
 
@@ -167,6 +169,12 @@ impl RegionMap {
     #[must_use]
     pub fn epoch(&self) -> MapEpoch {
         self.epoch
+    }
+
+    /// The world that it belongs to.
+    #[must_use]
+    pub fn world(&self) -> WorldId {
+        self.entrance().group.world()
     }
 
     /// Every region, in the order of ids.

@@ -1,6 +1,7 @@
 //! Reads and writes of one transition.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use marchland_proto::storage::{
@@ -13,6 +14,7 @@ use prost::Message;
 
 use crate::group::{Abort, ApplyFault, Writes};
 use crate::keys::{Key, RequestDigest};
+use crate::map::{MapCache, RegionMap};
 use crate::records::{encode, record_hash};
 
 /// What is known of a record.
@@ -28,6 +30,11 @@ pub enum Lookup {
 pub trait Read {
     /// The value of a key, if it is at hand.
     fn get(&self, key: &[u8]) -> Lookup;
+
+    /// Where the parsed map is kept between transitions.
+    fn maps(&self) -> Option<&MapCache> {
+        None
+    }
 }
 
 /// A whole state in memory: nothing is ever missing.
@@ -119,6 +126,13 @@ impl<'a> Txn<'a> {
         self.message(&Key::World)
     }
 
+    /// The map, once the world has begun. Unlike [`Txn::world`], its cost does not grow with the number of regions.
+    pub(crate) fn map(&self) -> Result<Option<Arc<RegionMap>>, Abort> {
+        let Some(record) = self.get(&Key::World)? else { return Ok(None) };
+        let map = self.view.maps().unwrap_or(&MapCache::default()).parse(record);
+        map.map(Some).ok_or(Abort::Fault(ApplyFault::Damaged { key: Key::World }))
+    }
+
     pub(crate) fn operations(&self) -> Result<DirectoryOperations, Abort> {
         Ok(self.message(&Key::Operations)?.unwrap_or_default())
     }
@@ -196,12 +210,14 @@ impl<'a> Txn<'a> {
 
     /// Stores a channel's counters, and lists the channel if it is new.
     pub(crate) fn put_channel(&mut self, channel: &DirectoryChannel) -> Result<(), Abort> {
-        let mut list = self.channels()?;
-        if let Err(at) = list.groups.binary_search(&channel.group) {
-            list.groups.insert(at, channel.group);
+        let key = Key::Channel(GroupId(channel.group));
+        // The list grows with the number of regions, so it is decoded only for a new channel.
+        if self.get(&key)?.is_none() {
+            let mut list = self.channels()?;
+            list.groups.insert(list.groups.partition_point(|group| *group < channel.group), channel.group);
             self.put(&Key::Channels, &list);
         }
-        self.put(&Key::Channel(GroupId(channel.group)), channel);
+        self.put(&key, channel);
         Ok(())
     }
 

@@ -8,7 +8,9 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::GroupId;
 use tokio::sync::watch;
 
+use crate::channels::due::DueChannels;
 use crate::channels::pump::{Outbox, OutboxError};
+use crate::keyed::machine::KeyedMachine;
 use crate::keyed::orders::OrderError;
 use crate::keyed::records::{ReadError, Records};
 
@@ -28,12 +30,13 @@ pub trait KeyedService: Send + Sync + 'static {
 pub struct KeyedOutbox<S> {
     service: Arc<S>,
     posted: watch::Receiver<u64>,
+    due: DueChannels,
 }
 
 impl<S: KeyedService> KeyedOutbox<S> {
-    /// Of this group; `posted` is its machine's.
-    pub fn new(service: Arc<S>, posted: watch::Receiver<u64>) -> Self {
-        Self { service, posted }
+    /// The outbox of the group with this service and state machine.
+    pub fn new(service: Arc<S>, machine: &KeyedMachine<S::Store>) -> Self {
+        Self { service, posted: machine.posted(), due: machine.due() }
     }
 }
 
@@ -47,7 +50,7 @@ impl<S: KeyedService> Outbox for KeyedOutbox<S> {
     }
 
     async fn receivers(&self) -> Result<Vec<GroupId>, OutboxError> {
-        self.service.records().receivers().await.map_err(unreadable)
+        Ok(self.due.receivers())
     }
 
     async fn pending(&self, to: GroupId, limit: usize) -> Result<Vec<ChannelMessage>, OutboxError> {

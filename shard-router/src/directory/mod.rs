@@ -100,7 +100,7 @@ impl<K: KeyedStore, C: Clock> Directory<K, C> {
         delivery: Arc<D>,
         options: PumpOptions,
     ) -> impl Future<Output = ()> + Send + use<K, C, D> {
-        let outbox = Arc::new(KeyedOutbox::new(self.service.clone(), self.machine.posted()));
+        let outbox = Arc::new(KeyedOutbox::new(self.service.clone(), &self.machine));
         let pump = ChannelPump::new(self.service.group().id(), outbox, delivery, options);
         let roles = self.machine.roles();
         async move { pump.run(roles).await }

@@ -18,7 +18,7 @@ use marchland_proto::storage::{
     ChannelAck, CharacterSeed, Cut, DirectoryAnswer, MapOrder, NodeRegistration, RealmNode, SignInOrder,
 };
 use marchland_raft::BoxFuture;
-use marchland_router_core::{TOKEN_PREFIX, TokenVerifier, encode_entry, roster};
+use marchland_router_core::{MapRegion, TOKEN_PREFIX, TokenVerifier, encode_entry, roster};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, CutNumber, GroupId, Incarnation, NodeId, ReplicaId, WorldId};
@@ -220,12 +220,13 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
 
     async fn read_location(&self, character: CharacterId) -> Result<LocateReply, ReadError> {
         let leader = self.orders.group.leader().map_or(0, |l| l.0);
-        let Some(world) = self.view.world().await? else {
+        let Some(map) = self.view.shared_map().await? else {
             return Ok(LocateReply { code: Code::Unavailable as u32, leader, ..LocateReply::default() });
         };
-        let reply = LocateReply { map_epoch: world.map_epoch, leader, ..LocateReply::default() };
+        let reply = LocateReply { map_epoch: map.epoch().0, leader, ..LocateReply::default() };
         if character.0 == 0 {
-            return Ok(LocateReply { map: world.map, plans: self.view.plans().await?, ..reply });
+            let map = map.regions().iter().map(MapRegion::record).collect();
+            return Ok(LocateReply { map, plans: self.view.plans().await?, ..reply });
         }
         let Some(found) = self.view.character(character).await? else {
             return Ok(LocateReply { code: Code::BadResume as u32, ..reply });

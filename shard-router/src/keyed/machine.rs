@@ -17,15 +17,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
-use marchland_proto::storage::DirectoryApplied;
+use marchland_proto::storage::{DirectoryApplied, DirectoryChannel};
 use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot};
-use marchland_router_core::{KEYED_FORMAT, Key, Lookup, NotApplied, Read, Transition, apply, apply_realm, apply_vault};
+use marchland_router_core::{
+    KEYED_FORMAT, Key, Lookup, MapCache, NotApplied, Read, Transition, apply, apply_realm, apply_vault,
+};
 use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
 use marchland_types::{GroupId, LogIndex, Position, Term, point};
 use prost::Message;
 use tokio::sync::watch;
 
 use self::at_cut::Undo;
+use crate::channels::due::DueChannels;
 use crate::keyed::records::Records;
 use crate::keyed::snapshot::{Incoming, Outgoing};
 use crate::realm::registry::Registry;
@@ -59,21 +62,27 @@ pub struct KeyedMachine<K> {
     view_turn: Arc<tokio::sync::Mutex<()>>,
     role: watch::Sender<Role>,
     posted: watch::Sender<u64>,
+    due: DueChannels,
+    maps: Arc<MapCache>,
     operations: watch::Sender<()>,
     /// Lives as long as a backup reads.
     undo: Mutex<Weak<Mutex<Undo>>>,
 }
 
 /// What a batch has fetched and written.
-#[derive(Default)]
 struct Known {
     records: BTreeMap<Bytes, Option<Bytes>>,
     changed: BTreeSet<Bytes>,
+    maps: Arc<MapCache>,
 }
 
 impl Read for Known {
     fn get(&self, key: &[u8]) -> Lookup {
         self.records.get(key).map_or(Lookup::Missing, |value| Lookup::Known(value.clone()))
+    }
+
+    fn maps(&self) -> Option<&MapCache> {
+        Some(&self.maps)
     }
 }
 
@@ -143,7 +152,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
             Some(bytes) => decode_applied(bytes).map_err(|reason| MachineFault { group, reason })?,
         };
         kind.learn_all(&store).await.map_err(|reason| MachineFault { group, reason })?;
-        Ok(Self {
+        let machine = Self {
             group,
             kind,
             store,
@@ -155,7 +164,19 @@ impl<K: KeyedStore> KeyedMachine<K> {
             posted: watch::Sender::new(0),
             operations: watch::Sender::new(()),
             undo: Mutex::default(),
-        })
+            due: DueChannels::default(),
+            maps: Arc::default(),
+        };
+        machine.read_due().await.map(|()| machine)
+    }
+
+    async fn read_due(&self) -> Result<(), MachineFault> {
+        self.records().channels().await.map(|channels| self.due.reset(&channels)).map_err(|e| self.fault(e))
+    }
+
+    /// The channels that have messages to deliver.
+    pub fn due(&self) -> DueChannels {
+        self.due.clone()
     }
 
     /// The records.
@@ -198,7 +219,8 @@ impl<K: KeyedStore> KeyedMachine<K> {
     async fn apply_all(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, MachineFault> {
         let _gate = self.gate.lock().await;
         let mut applied = self.applied();
-        let mut known = Known { records: std::mem::take(&mut *self.recent()), ..Known::default() };
+        let known_of = |records| Known { records, changed: BTreeSet::new(), maps: self.maps.clone() };
+        let mut known = known_of(std::mem::take(&mut *self.recent()));
         let mut answers = Vec::with_capacity(entries.len());
         let mut posted = false;
         for entry in entries {
@@ -224,13 +246,11 @@ impl<K: KeyedStore> KeyedMachine<K> {
             applied.position = Some(entry.position);
             answers.push(answer);
             if known.changed.len() >= BATCH_WRITES {
-                self.write(std::mem::take(&mut known), &applied).await?;
+                known = known_of(worth_keeping(self.write(known, &applied).await?));
             }
         }
         let records = self.write(known, &applied).await?;
-        if is_little(&records) {
-            *self.recent() = records;
-        }
+        *self.recent() = worth_keeping(records);
         if posted {
             self.posted.send_modify(|n| *n = n.wrapping_add(1));
         }
@@ -268,7 +288,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
 
     /// Writes what a batch changed; gives back all that it knew.
     async fn write(&self, known: Known, applied: &Applied) -> Result<BTreeMap<Bytes, Option<Bytes>>, MachineFault> {
-        let Known { records, changed } = known;
+        let Known { records, changed, .. } = known;
         let operates = changed.contains(&Key::Operations.encode());
         let mut writes: Vec<_> = changed
             .into_iter()
@@ -279,10 +299,20 @@ impl<K: KeyedStore> KeyedMachine<K> {
             .collect();
         let nodes: Vec<_> =
             writes.iter().filter(|(key, _)| Registry::holds(key)).filter_map(|(_, node)| node.clone()).collect();
+        let is_channel = |key: &Bytes| key.first() == Some(&Key::Channel(GroupId(0)).ordinal());
+        let channels = writes.iter().filter(|(key, _)| is_channel(key)).filter_map(|(_, channel)| channel.clone());
+        let channels: Result<Vec<_>, _> = channels.map(DirectoryChannel::decode).collect();
+        // A channel is never due while the store has no message in it, or the pump would spin.
+        let (emptied, filled): (Vec<_>, Vec<_>) = channels
+            .map_err(|e| self.fault(e))?
+            .into_iter()
+            .partition(|channel| channel.posted_seq == channel.acked_seq);
+        emptied.iter().for_each(|channel| self.due.note(channel));
         writes.push((Key::Applied.encode(), Some(encode_applied(applied))));
         point!("directory.before_store");
         self.store.apply(Batch { writes }).await.map_err(|e| self.fault(e))?;
         point!("directory.stored");
+        filled.iter().for_each(|channel| self.due.note(channel));
         self.kind.learn(nodes).map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied.clone();
         self.operations.send_if_modified(|()| operates);
@@ -301,11 +331,13 @@ impl<K: KeyedStore> KeyedMachine<K> {
     async fn take_install(&self, snapshot: Snapshot) -> Result<(), MachineFault> {
         let _gate = self.gate.lock().await;
         self.recent().clear();
+        self.due.reset(&[]);
         self.with_undo(|undo| *undo = Undo::Lost("this replica's state was replaced"));
         let source = Incoming::new(self.group, snapshot.body, encode_applied(&snapshot.applied));
         point!("directory.before_install");
         self.store.install(Box::new(source)).await.map_err(|e| self.fault(e))?;
         point!("directory.installed");
+        self.read_due().await?;
         self.kind.learn_all(&self.store).await.map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = snapshot.applied;
         self.operations.send_replace(());
@@ -345,9 +377,16 @@ impl<K: KeyedStore> Machine for KeyedMachine<K> {
     }
 }
 
-fn is_little(records: &BTreeMap<Bytes, Option<Bytes>>) -> bool {
+/// The records that the next batch starts with. Two of them grow with the number of regions, and nearly every entry
+/// reads them, so they always stay.
+fn worth_keeping(mut records: BTreeMap<Bytes, Option<Bytes>>) -> BTreeMap<Bytes, Option<Bytes>> {
+    let always = [Key::World, Key::Channels].map(|key| records.remove_entry(&key.encode()));
     let size = |(key, value): (&Bytes, &Option<Bytes>)| key.len() + value.as_ref().map_or(0, Bytes::len);
-    records.len() <= RECENT_MAX && records.iter().map(size).sum::<usize>() <= RECENT_MAX_BYTES
+    if records.len() > RECENT_MAX || records.iter().map(size).sum::<usize>() > RECENT_MAX_BYTES {
+        records.clear();
+    }
+    records.extend(always.into_iter().flatten());
+    records
 }
 
 fn encode_applied(applied: &Applied) -> Bytes {

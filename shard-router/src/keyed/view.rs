@@ -1,14 +1,16 @@
 //! Reading the records of a directory or of the realm, with the guarantees of [`Records`].
 
+use std::sync::Arc;
+
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
     DirectoryCharacter, DirectoryFolder, DirectoryGenesis, DirectoryNode, DirectoryOperations, GroupPlan, Operation,
     RealmGenesis, RealmWorld,
 };
-use marchland_router_core::{Key, RegionMap};
+use marchland_router_core::{Key, MapCache, RegionMap};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{CharacterId, GroupId, MapEpoch, NodeId, ReplicaId, WorldId};
+use marchland_types::{CharacterId, GroupId, NodeId, ReplicaId, WorldId};
 
 use crate::keyed::records::{ReadError, Records};
 
@@ -16,12 +18,13 @@ use crate::keyed::records::{ReadError, Records};
 #[derive(Clone)]
 pub struct DirectoryView<K> {
     records: Records<K>,
+    maps: Arc<MapCache>,
 }
 
 impl<K: KeyedStore> DirectoryView<K> {
     /// Of this store.
     pub fn new(store: K) -> Self {
-        Self { records: Records::new(store) }
+        Self { records: Records::new(store), maps: Arc::default() }
     }
 
     /// The records that every keyed group has.
@@ -36,9 +39,13 @@ impl<K: KeyedStore> DirectoryView<K> {
 
     /// The region map; `None` before genesis.
     pub async fn map(&self) -> Result<Option<RegionMap>, ReadError> {
-        let Some(world) = self.world().await? else { return Ok(None) };
-        let map = RegionMap::parse(WorldId(world.world), MapEpoch(world.map_epoch), &world.map);
-        map.map(Some).map_err(|_| ReadError::Damaged(Key::World))
+        Ok(self.shared_map().await?.map(Arc::unwrap_or_clone))
+    }
+
+    /// The same without a copy.
+    pub(crate) async fn shared_map(&self) -> Result<Option<Arc<RegionMap>>, ReadError> {
+        let record = self.records.bytes(&Key::World).await?;
+        record.map(|record| self.maps.parse(record).ok_or(ReadError::Damaged(Key::World))).transpose()
     }
 
     /// How many regions have not taken the map in force yet: the message that tells them of it waits.

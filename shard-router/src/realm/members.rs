@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use marchland_raft::{Group, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating};
-use marchland_types::{GroupId, NodeId, planted, point};
+use marchland_types::{GroupId, NodeId, point};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::realm::registry::Registry;
@@ -61,8 +61,8 @@ pub async fn keep_members<F: Future<Output = bool>>(raft: RaftNode, registry: Re
             }
         }
         let is_placed = registry.roster().placed;
-        // Planted: the placement is obeyed however old it is.
-        if is_placed && !steps.is_empty() && !planted!("old-placement-obeyed") {
+        // An outdated table may name a host that has since deleted its replica.
+        if is_placed && !steps.is_empty() {
             let is_current = confirm().await;
             // A lost folder is replaced on the same node, which needs no placement.
             let is_repair = |group: &Group| next_replacement(&group.status(), |node| registry.newest(node));

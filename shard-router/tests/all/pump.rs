@@ -280,7 +280,7 @@ async fn a_directory_delivers_its_admits() {
     let rig =
         Rig::begun(DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }).await;
     let receiver = Arc::new(FakeReceiver { taken: Mutex::default(), faults: Mutex::new(vec![3, 1, 4, 3]) });
-    let outbox = Arc::new(KeyedOutbox::new(rig.service.clone(), rig.machine.posted()));
+    let outbox = Arc::new(KeyedOutbox::new(rig.service.clone(), &rig.machine));
     let pump = ChannelPump::new(directory_group(), outbox, receiver.clone(), quick());
     let roles = rig.machine.roles();
     let task = tokio::spawn(async move { pump.run(roles).await });

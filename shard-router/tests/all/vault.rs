@@ -95,7 +95,7 @@ async fn its_pump_delivers_and_an_acknowledgement_brings_the_receivers_cut() {
     deliver(&rig, vec![message(region(1), 1, 0, deposit(7, 2))]).await;
     deliver(&rig, vec![message(directory_group(), 1, 0, withdraw(7, 2, 3))]).await;
     let taker = Arc::new(Taker { cut: 4, got: std::sync::Mutex::default() });
-    let outbox = Arc::new(KeyedOutbox::new(rig.service.clone(), rig.machine.posted()));
+    let outbox = Arc::new(KeyedOutbox::new(rig.service.clone(), &rig.machine));
     let pump = ChannelPump::new(vault(1), outbox, taker.clone(), PumpOptions::default());
     let roles = rig.machine.roles();
     let task = tokio::spawn(async move { pump.run(roles).await });

@@ -135,10 +135,8 @@ pub const ALL: &[Bug] = &[
     bug("retired-while-leaving", "placement", 20, "the old host closes its replica when the move begins"),
     bug("move-done-too-early", "placement", 20, "a move is recorded as done while the old host still votes"),
     bug("leaves-before-seated", "placement", 50, "the old host loses its vote before the new one has caught up"),
-    bug("old-placement-obeyed", "placement", 500, "a leader changes its group's members by an outdated table"),
     bug("orphan-after-crash", "placement", 100, "a node does not delete what it stopped hosting before a crash"),
     bug("zombie-stays-open", "placement", 20, "a replica stays open after it has left its group"),
-    bug("no-hint-from-non-host", "placement", 100, "a node says nothing about a region that it does not host"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug(
         "hash-map-order",

@@ -116,6 +116,7 @@ struct Echo {
 
 #[tonic::async_trait]
 impl Admin for Echo {
+    type InspectPagesStream = futures::stream::Empty<Result<InspectReply, Status>>;
     type ReadCutStream = futures::stream::Empty<Result<CutPiece, Status>>;
 
     async fn read_cut(&self, _request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
@@ -138,6 +139,10 @@ impl Admin for Echo {
     }
 
     async fn inspect(&self, _request: Request<InspectRequest>) -> Result<Response<InspectReply>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn inspect_pages(&self, _: Request<InspectRequest>) -> Result<Response<Self::InspectPagesStream>, Status> {
         Err(Status::unimplemented("echo"))
     }
 

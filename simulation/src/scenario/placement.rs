@@ -3,6 +3,7 @@
 //!
 //! In some seeds a node stays down for so long that its replicas are rebuilt elsewhere, or loses its data folder.
 
+use marchland_node::config::GridConfig;
 use rand::RngExt;
 
 use super::borders;
@@ -40,23 +41,36 @@ fn loss(seed: Seed) -> Loss {
 fn fleet(seed: Seed) -> Fleet {
     let mut random = seed.stream("fleet");
     let joiners = random.random_range(1..=2);
-    let (founders, is_placed) = match random.random_range(0..20) {
+    let (founders, is_placed) = match random.random_range(0..40) {
         0 => (50 - joiners, true),
-        1 => (random.random_range(10..30), true),
-        2..=6 => ([3, 5][random.random_range(0..2)], false),
+        1..=2 => (random.random_range(10..30), true),
+        3..=12 => ([3, 5][random.random_range(0..2)], false),
         _ => (random.random_range(3..=8), true),
     };
     Fleet { founders, joiners, is_placed }
 }
 
+/// Only the regions of a single row are large enough to be split.
+fn grid(seed: Seed) -> GridConfig {
+    GridConfig { columns: 2, rows: seed.stream("grid").random_range(1..=2) }
+}
+
 fn variation(seed: Seed) -> Variation {
     let load_ms = if loss(seed) == Loss::Machine { REPAIR_LOAD_MS } else { LOAD_MS };
     let phases = Phases { load_ms, ..borders::VARIATION.phases };
-    Variation { fleet: Some(fleet(seed)), players: 4, borders_move: 0.0, phases, ..borders::VARIATION }
+    Variation {
+        fleet: Some(fleet(seed)),
+        grid: grid(seed),
+        players: 4,
+        borders_move: 0.0,
+        phases,
+        ..borders::VARIATION
+    }
 }
 
 fn draw(seed: Seed, faults: Option<usize>) -> Plan {
-    let mut plan = standard::draw_on(seed, faults, standard::Ground { regions: 4, points: PLACEMENT_POINTS });
+    let mut plan =
+        standard::draw_on(seed, faults, standard::Ground { regions: grid(seed).regions(), points: PLACEMENT_POINTS });
     let mut random = seed.stream("lost node");
     let target = Target::Machine(format!("n{}", random.random_range(1..=fleet(seed).founders.min(8))));
     let (fault, at_ms, lasts_ms) = match loss(seed) {
@@ -70,7 +84,8 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
 
 fn expects() -> Vec<Expected> {
     let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
-    let rare = ["replicas repaired", "replica moves cancelled", "worlds converted", "worlds of 50 nodes"];
+    let rare =
+        ["replicas repaired", "replica moves cancelled", "worlds converted", "worlds of 50 nodes", "regions split"];
     let rare = PLACEMENT_POINTS.iter().map(|point| point.name).chain(rare);
     let often = ["replicas moved", "replicas that returned", "nodes added", "nodes taken out", "borders crossed"];
     rare.map(|name| expected(name, 300)).chain(often.map(|name| expected(name, 30))).collect()

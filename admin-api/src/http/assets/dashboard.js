@@ -86,10 +86,11 @@ function spare(nodes, heard) {
   for (const replica of nodes.flatMap((n) => n.status.groups).filter((r) => !r.group.startsWith('realm('))) {
     const group = groups.get(replica.group) ?? { voters: 0, there: heard };
     group.voters = Math.max(group.voters, replica.voters.length);
-    if (replica.role !== 'rebuilding' && !replica.fault) group.there += 1;
+    if (!['rebuilding', 'learner'].includes(replica.role) && !replica.fault) group.there += 1;
     groups.set(replica.group, group);
   }
-  const spares = [...groups.values()].map(({ voters, there }) => Math.max(0, there - Math.floor(voters / 2) - 1));
+  const spares = [...groups.values()].map(({ voters, there }) =>
+    Math.max(0, Math.min(there, voters) - Math.floor(voters / 2) - 1));
   return spares.length ? Math.min(...spares) : 0;
 }
 

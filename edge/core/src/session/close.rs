@@ -38,6 +38,12 @@ impl Session {
         self.refuse(refusal, out);
     }
 
+    /// The player is in the area of `other_edge`, and is asked to resume there.
+    pub fn handle_steered(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
+        let refusal = Refusal::new(Code::GoingAway, "another edge serves this part of the world");
+        self.refuse(Refusal { other_edge: other_edge.to_owned(), ..refusal }, out);
+    }
+
     /// This edge reaches nobody who could serve the client; `other_edge` may.
     pub fn handle_cut_off(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
         let refusal = Refusal::new(Code::Unavailable, "this edge cannot reach the world");

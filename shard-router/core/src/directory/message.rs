@@ -13,12 +13,11 @@ use crate::txn::Txn;
 
 pub(super) fn handle(txn: &mut Txn<'_>, messages: Vec<ChannelMessage>) -> Result<DirectoryAnswer, Abort> {
     let from = inbox::sender(&messages)?;
-    let Some(world) = txn.world()? else {
+    let Some(map) = txn.map()? else {
         return refuse(Code::Unavailable, "the world has not begun");
     };
-    let map = place::map_of(&world)?;
     if map.of_group(from).is_none() && txn.plan(from)?.is_none() {
-        return refuse(Code::Forbidden, format!("{from} is not known to world {}", world.world));
+        return refuse(Code::Forbidden, format!("{from} is not known to world {}", map.world().0));
     }
     let taken = inbox::take(txn, from, messages, |txn, message| take(txn, &map, message))?;
     Ok(DirectoryAnswer {

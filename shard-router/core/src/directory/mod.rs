@@ -15,7 +15,7 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{ChannelAck, Cut, DirectoryAnswer, DirectoryEntry};
-use marchland_types::{GroupId, LogIndex, MapEpoch, WorldId};
+use marchland_types::{GroupId, LogIndex};
 use prost::Message;
 
 use crate::group::{Abort, ApplyFault, NotApplied, Transition, ack, check_format, cut, refuse, run};
@@ -40,10 +40,7 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
         _ => &[Key::World],
     };
     let handle = |txn: &mut Txn<'_>| {
-        txn.sender = txn.world()?.map(|world| Sender {
-            group: GroupId::directory(WorldId(world.world)),
-            map_epoch: MapEpoch(world.map_epoch),
-        });
+        txn.sender = txn.map()?.map(|map| Sender { group: GroupId::directory(map.world()), map_epoch: map.epoch() });
         handle(txn, entry.body)
     };
     run((view, index, entry.now_ms), wanted, handle, refused)

@@ -33,8 +33,8 @@ pub const SIGN_INS_PER_ENTRY_MAX: usize = 64;
 const SECRET_HASH_BYTES: usize = 32;
 
 pub(super) fn handle(txn: &mut Txn<'_>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {
-    let map = known_map(txn)?;
-    decide(txn, map.as_ref(), order)
+    let map = txn.map()?;
+    decide(txn, map.as_deref(), order)
 }
 
 /// Decides one after the other, as entries of their own would: what is refused leaves no trace, and the others stand.
@@ -46,11 +46,11 @@ pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<
         );
     }
     want_all(txn, &orders)?;
-    let map = known_map(txn)?;
+    let map = txn.map()?;
     let mut each = Vec::with_capacity(orders.len());
     for order in orders {
         let before = (txn.changes.clone(), txn.counters);
-        each.push(match decide(txn, map.as_ref(), order) {
+        each.push(match decide(txn, map.as_deref(), order) {
             Ok(answer) => answer,
             Err(Abort::Refused(code, reason)) => {
                 (txn.changes, txn.counters) = before;
@@ -81,11 +81,6 @@ fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
         receivers.extend(txn.character(character)?.map(|known| [known.group, known.admitted_group]));
     }
     txn.want(receivers.into_iter().flatten().filter(|group| *group != 0).map(|group| Key::Channel(GroupId(group))))
-}
-
-/// None before the world has begun.
-fn known_map(txn: &Txn<'_>) -> Result<Option<RegionMap>, Abort> {
-    txn.world()?.map(|world| place::map_of(&world)).transpose()
 }
 
 fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {

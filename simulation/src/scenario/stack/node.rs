@@ -199,11 +199,14 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
             kept_entries: weather.kept_entries,
             kept_bytes: 64 * 1024,
             persist_bytes: 256 * 1024,
+            // Small enough that some snapshots pass through the disk.
+            snapshot_bytes: 2 * 1024,
             ..Limits::default()
         },
         budget: StepBudget::default(),
         edge_workers: 1,
         edge_limits: EdgeLimits::default(),
+        steer_after: None,
         proxies: Proxies::default(),
         interest: InterestConfig::default(),
         edge_tls: None,

@@ -254,7 +254,7 @@ mod tests {
         collect(Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace"), &mut found);
         let standard: BTreeSet<&str> = POINTS.iter().map(|point| point.name).chain(BEFORE).collect();
         assert_eq!(POINTS.len() + BEFORE.len(), standard.len(), "a name is listed twice");
-        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS]
+        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS, PLACEMENT_POINTS]
             .into_iter()
             .flatten()
             .map(|point| point.name);

@@ -191,3 +191,38 @@ fn nodes_change_while_nothing_else_does_and_can_be_called_back_until_the_end() {
     directory.steps(3, &[Step::Redraw(true), Step::Done(String::new())]);
     assert_eq!(states(&directory), [NodeState::Removed, NodeState::Active]);
 }
+
+#[test]
+fn a_replica_move_names_every_voter_until_it_is_settled_and_a_cancelled_one_goes_back() {
+    use marchland_proto::storage::{GroupEpoch, PlacementUpdate, ReplicaCount, ReplicaMove};
+    let mut directory = begun();
+    let hosts = |directory: &Directory| {
+        let table = directory.read::<DirectoryOperations>(Key::Operations).placement.unwrap();
+        table.get(region(1)).map(|entry| (entry.hosts.clone(), entry.former.clone(), entry.epoch)).unwrap()
+    };
+    let settle = |directory: &mut Directory, epoch| {
+        let settled = vec![GroupEpoch { group: region(1).0, epoch }];
+        directory.apply(Entry::Placed(PlacementUpdate { settled, owners: Vec::new() }));
+    };
+    let moved = |from, to| Change::Replica(ReplicaMove { group: region(1).0, from, to });
+    assert!(directory.order("", moved(1, 4)).unwrap_err().contains("world replicas"));
+
+    let nodes = (1..=4).map(|node| RosterNode { node, state: NodeState::Active.into(), realm: false }).collect();
+    let change = Some(Change::Replicas(ReplicaCount { replicas: 3, repair_after_s: None }));
+    directory.apply(Entry::Operation(OperationOrder { change, known: nodes, ..OperationOrder::default() }));
+    assert_eq!(hosts(&directory).0, [1, 2, 3, 4], "a converted world begins as it is");
+    directory.order("", moved(4, 0)).unwrap();
+    let epoch = hosts(&directory).2;
+    settle(&mut directory, epoch);
+
+    let id = directory.order("", moved(1, 4)).unwrap();
+    let (there, former, epoch) = hosts(&directory);
+    assert_eq!((there, former), (vec![4, 2, 3], vec![1]));
+    assert!(directory.order("", moved(2, 1)).unwrap_err().contains("is moving a replica"));
+    directory.order("", Change::Cancel(id)).unwrap();
+    settle(&mut directory, epoch);
+    let (back, former, epoch) = hosts(&directory);
+    assert_eq!((back, former), (vec![1, 2, 3], vec![4]), "a report on the cancelled move does not count");
+    settle(&mut directory, epoch);
+    assert_eq!(hosts(&directory).1, [0; 0]);
+}

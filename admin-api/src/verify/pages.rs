@@ -1,0 +1,26 @@
+//! Splits a replica's lists into pages, so that no message grows with the number of characters or items.
+
+use marchland_proto::cluster::InspectReply;
+
+/// At most 10 bytes each on the wire, so a page stays far below the limit of a message.
+const IDS_PER_PAGE: usize = 65_536;
+
+/// The first page has everything except the two long lists.
+pub(crate) fn split(mut reply: InspectReply) -> impl Iterator<Item = InspectReply> {
+    let mut items = std::mem::take(&mut reply.items).into_iter();
+    let mut characters = std::mem::take(&mut reply.characters).into_iter();
+    let lists = std::iter::from_fn(move || {
+        (items.len() + characters.len() > 0).then(|| InspectReply {
+            items: items.by_ref().take(IDS_PER_PAGE).collect(),
+            characters: characters.by_ref().take(IDS_PER_PAGE).collect(),
+            ..InspectReply::default()
+        })
+    });
+    std::iter::once(reply).chain(lists)
+}
+
+/// Adds a later page to the first one.
+pub(crate) fn join(reply: &mut InspectReply, page: InspectReply) {
+    reply.items.extend(page.items);
+    reply.characters.extend(page.characters);
+}
