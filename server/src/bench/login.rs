@@ -57,6 +57,13 @@ pub(super) struct LoginArgs {
     grid: GridConfig,
 }
 
+/// Sign-ins per second when a thousand players come at once.
+pub(super) async fn rate_per_s(dir: &Path) -> anyhow::Result<f64> {
+    let outcome =
+        run(&LoginArgs { players: 1_000, present: 20, grid: GridConfig { columns: 2, rows: 2 } }, dir, false).await?;
+    outcome.results["log_ins_per_s"].as_f64().ok_or_else(|| anyhow::anyhow!("no sign-in was measured"))
+}
+
 struct Measured {
     quiet_ms: Times,
     wait_ms: Times,

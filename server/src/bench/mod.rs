@@ -18,6 +18,8 @@ mod npc;
 mod ports;
 mod process;
 mod rebalance;
+mod scale;
+mod sizing;
 mod spread;
 mod surge;
 mod upgrade;
@@ -93,6 +95,10 @@ enum What {
     Idle(idle::IdleArgs),
     /// Tick cost of a lightly populated region in a world with many regions, versus a world with few.
     Spread(spread::SpreadArgs),
+    /// Work per node when the same world runs on 3, 6, 9 and 12 nodes.
+    Scale(scale::ScaleArgs),
+    /// The machines needed for 1,000 to 1,000,000 players, computed from costs that it measures.
+    Sizing(sizing::SizingArgs),
     /// Cost of thousands of roaming animals, versus the same players and terrain without animals.
     Npc(npc::NpcArgs),
     /// The bare WebSocket server used by `crowd`.
@@ -200,6 +206,8 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
             let scratch = Scratch::new(args.dir.as_ref(), "spread")?;
             spread::run(spread, &scratch.0, !args.json).await?
         }
+        What::Scale(scale) => scale::run(scale, &Scratch::new(args.dir.as_ref(), "scale")?.0, !args.json).await?,
+        What::Sizing(sizing) => sizing::run(sizing, &Scratch::new(args.dir.as_ref(), "sizing")?.0, !args.json).await?,
         What::Npc(npc) => {
             let scratch = Scratch::new(args.dir.as_ref(), "npc")?;
             npc::run(npc, &scratch.0, !args.json).await?
@@ -207,6 +215,8 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
     };
     match args.json {
         true => println!("{}", serde_json::to_string(&outcome)?),
+        // These have printed their own tables.
+        false if matches!(args.what, What::Scale(_) | What::Sizing(_)) => {}
         false => print_outcome(&outcome),
     }
     Ok(ExitCode::SUCCESS)
@@ -293,6 +303,13 @@ async fn pass(bar: &ProgressBar, seconds: u64) {
         sleep(Duration::from_secs(1)).await;
         bar.inc(1);
     }
+}
+
+/// Prints a table in Markdown, so that it can be pasted into a document.
+fn print_table(title: &str, header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
+    let mut table = comfy_table::Table::new();
+    table.load_style(comfy_table::presets::ASCII_MARKDOWN).set_header(header).add_rows(rows);
+    println!("{title}\n\n{table}\n");
 }
 
 fn print_outcome(outcome: &Outcome) {

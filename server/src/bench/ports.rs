@@ -10,7 +10,7 @@ const BLOCKS: u16 = 30;
 /// Ports of a block. A cluster's node `k` listens on 100, 200 and 300 above its base port, plus `k`.
 const BLOCK: u16 = 500;
 /// Nodes of a measured cluster.
-const NODES: u16 = 4;
+const NODES: u16 = crate::config::NODES_MAX as u16;
 
 /// A base port whose block is free: the port itself, and those of a cluster's nodes.
 pub(super) fn free_base_port() -> anyhow::Result<u16> {

@@ -20,6 +20,14 @@ pub(super) fn cpu_us(pid: u32) -> io::Result<BTreeMap<String, f64>> {
     Ok(times)
 }
 
+/// Processor time of a server process so far, in microseconds: of all threads, and of those of its edge.
+pub(super) fn server_cpu_us(pid: u32) -> io::Result<(f64, f64)> {
+    let threads =
+        cpu_us(pid).map_err(|error| io::Error::new(error.kind(), format!("server process {pid}: {error}")))?;
+    let edge = threads.iter().filter(|(name, _)| name.starts_with("edge-")).map(|(_, us)| us).sum();
+    Ok((threads.values().sum(), edge))
+}
+
 /// Resident memory of a process, in bytes.
 pub(super) fn rss_bytes(pid: u32) -> io::Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;

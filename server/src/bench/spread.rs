@@ -25,7 +25,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::idle::{ABSENT, READY_WITHIN, REGION_M, grid_of, plan_of};
-use super::process::cpu_us;
+use super::process::server_cpu_us;
 use super::{Outcome, pass, settled_owners};
 use crate::bots::{Behaviour, BotOptions, Bots, Target};
 use crate::cluster::Cluster;
@@ -162,14 +162,7 @@ async fn settle(regions: u32, cluster: &Cluster, targets: &[Target]) -> anyhow::
 
 /// Processor time of all server processes, and of their edges alone, in microseconds.
 fn cpu(pids: &[u32]) -> anyhow::Result<(f64, f64)> {
-    let (mut all, mut edges) = (0.0, 0.0);
-    for pid in pids {
-        for (thread, us) in cpu_us(*pid).with_context(|| format!("server process {pid}"))? {
-            all += us;
-            edges += if thread.starts_with("edge-") { us } else { 0.0 };
-        }
-    }
-    Ok((all, edges))
+    pids.iter().try_fold((0.0, 0.0), |sum, pid| Ok(server_cpu_us(*pid).map(|(all, edge)| (sum.0 + all, sum.1 + edge))?))
 }
 
 /// Ticks of all regions together, by what their owners say.
