@@ -35,7 +35,7 @@ const VERIFY_WITHIN: Duration = Duration::from_secs(60);
 /// Base ports are looked for from here, below the range from which the kernel takes ports by itself.
 const PORTS_FROM: u16 = 12_000;
 const PORTS_TO: u16 = 32_000;
-/// A cluster uses base + 101 to base + 306.
+/// A cluster uses base + 101 to base + 309.
 const PORTS_APART: u16 = 400;
 
 /// The directory of the world.
@@ -558,7 +558,7 @@ pub fn free_base_port() -> anyhow::Result<u16> {
         (std::process::id() as u16).wrapping_mul(7).wrapping_add(CLUSTERS.fetch_add(1, Ordering::Relaxed)) % blocks;
     let bases = (0..blocks).map(|i| PORTS_FROM + (first + i) % blocks * PORTS_APART);
     let free = |base: &u16| {
-        let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=6).map(move |k| base + offset + k));
+        let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=9).map(move |k| base + offset + k));
         ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
     };
     bases.into_iter().find(free).context("no block of ports is free")

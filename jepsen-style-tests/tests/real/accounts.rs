@@ -9,8 +9,11 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signer, SigningKey};
 use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
 use marchland_jepsen::cluster::Cluster;
+use marchland_jepsen::web;
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use crate::rules::token;
@@ -31,17 +34,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
     load.until_acknowledged(GOES_ON).await?;
 
-    let site = SigningKey::from_bytes(&[7; 32]);
-    let x = BASE64_URL_SAFE_NO_PAD.encode(site.verifying_key().to_bytes());
-    let keys = format!(r#"{{"keys":[{{"kty":"OKP","crv":"Ed25519","kid":"1","x":"{x}"}}]}}"#);
-    std::fs::write(cluster.data().join("site.jwks"), keys)?;
+    let (site, section) = new_site(&cluster)?;
     let of_site = signed(&site, "anna");
     let of_world = token(&cluster.ready()?.nodes[0].http, "Ada").await?;
     ensure!(enter(&cluster, 1, &of_world, "Ada").await?.is_none(), "the world's own tokens do not count");
     ensure!(enter(&cluster, 1, &of_site, "Anna").await?.is_some(), "the site is not known yet");
 
-    let section =
-        format!("\n[accounts]\nissuer = \"{SITE}\"\naudiences = [\"aurora\"]\nkeys_file = \"../site.jwks\"\n");
     change(&mut cluster, &mut load, |text| Ok(text + &section)).await?;
     for node in NODES {
         for (token, name) in [(&of_world, "Ada"), (&of_site, "Anna")] {
@@ -62,6 +60,49 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.unharmed()?;
     cluster.stop_all().await?;
     Ok(Outcome::Shown(format!("{PLAYERS} players: {verdict}")))
+}
+
+/// Writes a site's key into the cluster's folder. Returns it, with the section of `node.toml` that trusts it.
+fn new_site(cluster: &Cluster) -> anyhow::Result<(SigningKey, String)> {
+    let site = SigningKey::from_bytes(&[7; 32]);
+    let x = BASE64_URL_SAFE_NO_PAD.encode(site.verifying_key().to_bytes());
+    let keys = format!(r#"{{"keys":[{{"kty":"OKP","crv":"Ed25519","kid":"1","x":"{x}"}}]}}"#);
+    std::fs::write(cluster.data().join("site.jwks"), keys)?;
+    Ok((site, format!("\n[accounts]\nissuer = \"{SITE}\"\naudiences = [\"aurora\"]\nkeys_file = \"../site.jwks\"\n")))
+}
+
+/// Restarts every node trusting a site that gives bots their tokens. Returns the site's URL.
+pub async fn serve_site(cluster: &mut Cluster) -> anyhow::Result<String> {
+    let ((site, section), nodes) = (new_site(cluster)?, cluster.ready()?.nodes.clone());
+    for node in &nodes {
+        let file = cluster.node_config(node.id);
+        std::fs::write(&file, std::fs::read_to_string(&file)? + &section)?;
+        cluster.stop_node(node.id).await?;
+        cluster.start_node(node.id)?;
+        cluster.node_ready(node.id).await?;
+    }
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let url = format!("http://{}", listener.local_addr()?);
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            // A bot that gets no answer asks again.
+            drop(answer(BufReader::new(stream), &site, &nodes[0].http).await);
+        }
+    });
+    Ok(url)
+}
+
+/// Answers a request for a token, and passes any other one on to a node.
+async fn answer(mut stream: BufReader<TcpStream>, site: &SigningKey, node: &str) -> anyhow::Result<()> {
+    let mut head = String::new();
+    while stream.read_line(&mut head).await? > "\r\n".len() {}
+    let path = head.split(' ').nth(1).context("no path")?;
+    let (code, body) = match path.strip_prefix("/play/token?name=") {
+        Some(name) => (200, serde_json::json!({ "token": signed(site, name) }).to_string()),
+        None => web::get(node, path).await?,
+    };
+    let reply = format!("HTTP/1.1 {code} \r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+    Ok(stream.write_all(reply.as_bytes()).await?)
 }
 
 /// Changes the configuration of one node after the other, and starts it anew.

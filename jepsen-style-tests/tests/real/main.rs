@@ -29,6 +29,7 @@ mod nodes;
 mod odd_replica;
 mod operations;
 mod other_build;
+mod placement;
 mod plants;
 mod power_cut;
 mod refusals;
@@ -142,6 +143,16 @@ const TESTS: &[Test] = &[
     alone("stored_grown: a cluster of five nodes with operations, of an earlier version, is opened whole", |scene| {
         Box::pin(stored::grown(scene))
     }),
+    alone("stored_converted: that cluster is converted to three replicas, with players inside", |scene| {
+        Box::pin(stored::converted(scene))
+    }),
+    alone("placed_growth: three nodes become nine, one dies, and five remain", |scene| {
+        Box::pin(placement::grow_and_shrink(scene))
+    }),
+    alone("placed_outage: one region stops alone, and the world is recovered and restored", |scene| {
+        Box::pin(placement::outage(scene))
+    }),
+    alone("placed_upgrade: a placed world gets other rules", |scene| Box::pin(placement::upgrade(scene))),
     shared("stored_grown_backup: its backup is restored, and damaged copies of it are refused", |scene| {
         Box::pin(stored::grown_backup(scene))
     }),

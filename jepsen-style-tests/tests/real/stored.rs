@@ -3,6 +3,7 @@
 //! Such folders are kept in `fixtures/`. They hold no keys: those are made anew, as an operator would make them.
 
 use std::path::Path;
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -10,7 +11,11 @@ use marchland_jepsen::cluster::{Binary, Cluster};
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::{Value, json};
 
+use crate::accounts::serve_site;
 use crate::desk::Desk;
+use crate::failover::{all_here, end_bots};
+use crate::moving_borders::judge;
+use crate::placement::until_even;
 use crate::scene::{Outcome, Scene};
 
 /// Longest time for one call of `marchland certs`.
@@ -22,6 +27,27 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
 pub async fn grown(scene: &Scene) -> anyhow::Result<Outcome> {
     open(scene, &GROWN, scene.cluster(&[])?).await
+}
+
+/// The stored world's own token key is gone, so the players get their tokens from a site.
+pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    GROWN.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start_by_hand().await?;
+    GROWN.is_in(scene, &cluster).await?;
+    let site = serve_site(&mut cluster).await?;
+    let mut bots = scene.binary.command();
+    bots.args(["bots", "--json", "--behaviour", "cross", "--seconds", "3600", "--count", "4", "--name", "new"]);
+    bots.args(["--url", &cluster.ready()?.nodes[0].ws, "--http", &site]);
+    let mut bots = bots.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    all_here(&cluster, 4).await?;
+    Desk::of(scene, &cluster).admin("world replicas 3").await?;
+    let counts = until_even(&cluster, &[1, 2, 3, 4, 5]).await?;
+    let found = cluster.verify().await?;
+    let acked = judge(&end_bots(&mut bots).await?)?;
+    ensure!(found.sound() && (found.replicas, found.characters) == (18, GROWN.characters + 4), "verify: {found:?}");
+    cluster.stop_all().await?;
+    Ok(Outcome::Shown(format!("replicas of regions by node: {counts:?}; {acked} commands, 0 lost, 0 doubled")))
 }
 
 async fn open(scene: &Scene, stored: &Stored, mut cluster: Cluster) -> anyhow::Result<Outcome> {
