@@ -200,7 +200,9 @@ impl GroupInner {
                 Err(error @ WaitError::ShuttingDown) => return Err(self.fault().unwrap_or_else(|| error.to_string())),
             }
         }
-        if self.state.is_ahead() {
+        // A full log would stop the group, which is worse than sending a snapshot again.
+        let is_held = self.standby.log_hold.is_held() && self.store.memory_bytes() < self.limits.log_memory_bytes / 2;
+        if self.state.is_ahead() || is_held {
             return Ok(());
         }
         if let Some(upto) = self.store.purge_target(durable, self.limits.kept_bytes, self.limits.kept_entries) {

@@ -7,6 +7,7 @@ mod group;
 mod halt;
 mod lag;
 mod link;
+mod log_hold;
 mod log_store;
 mod machine;
 mod members;

@@ -400,7 +400,9 @@ impl NetSnapshot<TypeConfig> for Network {
                 vote: Some(vote),
                 timings: links.timings.clone(),
             };
-            snapshots::send(channel, links.folders(self.to), outgoing, snapshot.snapshot).await
+            let Snapshot { applied, body } = snapshot.snapshot;
+            let body = self.standby.log_hold.during(body, links.timings.clone());
+            snapshots::send(channel, links.folders(self.to), outgoing, Snapshot { applied, body }).await
         };
         tokio::pin!(cancel);
         tokio::select! {

@@ -135,6 +135,13 @@ pub struct Timings {
     pub persist_age_ms: u64,
 }
 
+impl Timings {
+    /// How long a receiver may take to install a snapshot of this size.
+    pub(crate) fn install_time(&self, size_bytes: u64) -> Duration {
+        Duration::from_millis(self.install_ms * (1 + size_bytes / (256 * 1024 * 1024)))
+    }
+}
+
 impl Default for Timings {
     fn default() -> Self {
         Self {

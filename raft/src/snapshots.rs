@@ -32,8 +32,6 @@ use crate::wire::{self, refusal};
 
 /// Chunks that wait for the connection.
 const CHUNKS_AHEAD: usize = 2;
-/// A receiver gets another [`Timings::install_ms`] for each such part of a snapshot.
-const INSTALLED_IN_TIME_BYTES: u64 = 256 * 1024 * 1024;
 
 /// A snapshot's envelope.
 pub(crate) struct Outgoing {
@@ -66,8 +64,7 @@ pub(crate) async fn send(
         biased;
         answered = &mut answer => answered,
         produced = &mut produce => {
-            let parts = 1 + produced.map_err(LinkError::Unreachable)? / INSTALLED_IN_TIME_BYTES;
-            let install = Duration::from_millis(outgoing.timings.install_ms * parts);
+            let install = outgoing.timings.install_time(produced.map_err(LinkError::Unreachable)?);
             tokio::time::timeout(install, answer).await.map_err(|_| LinkError::Timeout(install))?
         }
     };

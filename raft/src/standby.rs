@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use marchland_types::{LogIndex, ReplicaId};
 
 use crate::api::Fit;
+use crate::log_hold::LogHold;
 
 /// What a member says of itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,12 +24,16 @@ pub(crate) struct Word {
 
 /// What the members of one group said last.
 #[derive(Debug, Default)]
-pub(crate) struct Standby(Mutex<BTreeMap<ReplicaId, Word>>);
+pub(crate) struct Standby {
+    words: Mutex<BTreeMap<ReplicaId, Word>>,
+    /// Set while a member receives a large snapshot.
+    pub(crate) log_hold: LogHold,
+}
 
 impl Standby {
     /// A member answered.
     pub(crate) fn heard(&self, from: ReplicaId, word: Word) {
-        let mut heard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         let known = heard.entry(from).or_default();
         let applied = match word.applied {
             // Nobody waits for whoever applies nothing.
@@ -41,23 +46,23 @@ impl Standby {
 
     /// Whether a member said that it has no room.
     pub(crate) fn is_short_of_room(&self, member: ReplicaId) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&member).is_some_and(|word| word.short_of_room)
+        self.words.lock().unwrap_or_else(PoisonError::into_inner).get(&member).is_some_and(|word| word.short_of_room)
     }
 
     /// Whether all other voters have applied an entry, as far as they said.
     pub(crate) fn have_applied(&self, me: ReplicaId, index: LogIndex, voters: &[ReplicaId]) -> bool {
-        let heard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         voters.iter().all(|id| *id == me || heard.get(id).is_some_and(|word| word.applied >= index))
     }
 
     /// What a member said of its build.
     pub(crate) fn fit(&self, member: ReplicaId) -> Fit {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&member).map(|word| word.fit).unwrap_or_default()
+        self.words.lock().unwrap_or_else(PoisonError::into_inner).get(&member).map(|word| word.fit).unwrap_or_default()
     }
 
     /// By how many entries a member's state is behind `own`; 0 as long as it has not said how far it is.
     pub(crate) fn lag_of(&self, member: ReplicaId, own: LogIndex) -> u64 {
-        let heard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         let applied = heard.get(&member).map(|word| word.applied).filter(|applied| *applied > LogIndex(0));
         applied.map_or(0, |applied| own.0.saturating_sub(applied.0))
     }
@@ -65,7 +70,7 @@ impl Standby {
     /// By how many entries the majority of `voters` is behind `own`, what this replica has applied. Who said nothing is not held to be
     /// behind: a leader that just came to lead has heard nothing yet.
     pub(crate) fn lag(&self, me: ReplicaId, own: LogIndex, voters: &[ReplicaId]) -> u64 {
-        let mut heard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         heard.retain(|id, _| voters.contains(id));
         let behind = |id: &ReplicaId| match heard.get(id) {
             Some(Word { applied, .. }) if *id != me && *applied > LogIndex(0) => own.0.saturating_sub(applied.0),
