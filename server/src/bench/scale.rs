@@ -1,33 +1,39 @@
 //! Measures how the work of one world divides among more and more nodes. Each region and vault has three replicas.
 //!
 //! All processes share this machine's cores and disk, so the result is work per node, not throughput. Nothing is
-//! pinned. A run fails if its regions do not keep their tick rate, because saturated nodes would seem to work less.
+//! pinned. If the machine is saturated, regions tick more slowly and nodes would seem to work less. CPU time and log
+//! bytes are therefore scaled up to the full tick rate. That overstates them, because players send as much as before.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use futures::future::join_all;
 use indicatif::ProgressBar;
 use marchland_types::limits::TICK_MS;
 use serde::Serialize;
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::idle::{READY_WITHIN, REGION_M, grid_of, plan_of};
 use super::process::{rss_bytes, server_cpu_us};
-use super::{Outcome, conclude, pass, players, print_table, spread};
-use crate::bots::Behaviour;
+use super::{Outcome, SETTLED_WITHIN, pass, print_table, settled_owners, spread};
+use crate::bots::{Behaviour, BotOptions, Bots};
 use crate::cluster::Cluster;
 use crate::config::NODES_MAX;
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{Asked, Layout};
+use crate::up::ready::ReadyNode;
 
 pub(super) const REPLICAS: u32 = 3;
-/// Shorter than the default warm-up, so that players are at the edges of their areas when the measurement begins.
-const STEER_AFTER_S: u32 = 3;
-/// The share of the full tick rate that regions must reach.
-const TICK_RATE_MIN: f64 = 0.95;
+/// Short, so that players are at the edges of their areas when the measurement begins.
+const STEER_AFTER_S: u32 = 2;
+/// Players join in waves, so that most are steered before the machine is busy.
+const WAVE: u32 = 90;
+/// Below this share of the full tick rate, scaling up would say little.
+const TICK_RATE_MIN: f64 = 0.5;
 
 /// Arguments of `marchland bench scale`.
 #[derive(Args, Clone, Debug)]
@@ -46,7 +52,7 @@ pub(super) struct ScaleArgs {
     #[arg(long, default_value_t = 15)]
     seconds: u64,
     /// Warm-up time in seconds.
-    #[arg(long, default_value_t = 8)]
+    #[arg(long, default_value_t = 3)]
     warm_up: u64,
     /// Leave players at the edge that they first connect to.
     #[arg(long)]
@@ -157,8 +163,11 @@ impl ScaleArgs {
         let tables: [(_, fn(&Run) -> Usage); 2] =
             [("The busiest node", |run| run.busiest), ("All nodes", |run| run.all)];
         for (title, usage) in tables.into_iter().filter(|_| talk) {
-            let row = |run: &Run| [run.shape.nodes.to_string()].into_iter().chain(usage(run).cells(1)).collect();
-            print_table(title, &[&["Nodes"], &USAGE_HEADER[..]].concat(), runs.iter().map(row));
+            let row = |run: &Run| {
+                let first = [run.shape.nodes.to_string(), format!("{:.1}", run.ticks_per_region_s)];
+                first.into_iter().chain(usage(run).cells(1)).collect()
+            };
+            print_table(title, &[&["Nodes", "Ticks/s"], &USAGE_HEADER[..]].concat(), runs.iter().map(row));
         }
         Ok(runs)
     }
@@ -170,6 +179,8 @@ impl ScaleArgs {
         let mut layout = Layout::open(asked, &SystemEntropy)?;
         for (path, config) in &mut layout.nodes {
             config.edge.steer_after_s = (!self.no_steering).then_some(STEER_AFTER_S);
+            // Elections on a saturated machine would be measured as work.
+            config.raft.election_ms = 2_000;
             std::fs::write(path, toml::to_string(config)?)?;
         }
         let mut servers = LocalCluster::start(layout, None, None)?;
@@ -184,7 +195,8 @@ impl ScaleArgs {
     async fn play(&self, shape: Shape, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Run> {
         servers.until_ready_within(READY_WITHIN).await?;
         let (cluster, pids) = (Cluster::of(&servers.ready())?, servers.pids());
-        let bots = players(servers, shape.players, Behaviour::Crowd).await?;
+        let waves = join(servers, shape.players).await?;
+        settled_owners(&cluster, shape.regions as usize).await?;
         let bar = if talk { ProgressBar::new(self.warm_up + self.seconds) } else { ProgressBar::hidden() };
         pass(&bar, self.warm_up).await;
         let (ticks_before, began) = (spread::ticks(&cluster, shape.regions).await?, Instant::now());
@@ -193,21 +205,38 @@ impl ScaleArgs {
         let (ticks, elapsed_s) = (spread::ticks(&cluster, shape.regions).await?, began.elapsed().as_secs_f64());
         let after = totals(&cluster, &pids).await?;
         bar.finish_and_clear();
-        conclude(cluster.admin(), bots).await?;
+        for report in join_all(waves.into_iter().map(Bots::stop)).await {
+            ensure!(report.sound(), "commands were lost, duplicated or rolled back: {}", report.complaints.join("; "));
+        }
 
         let ticks_per_region_s = ticks.saturating_sub(ticks_before) as f64 / elapsed_s / f64::from(shape.regions);
+        let rate = (ticks_per_region_s * TICK_MS as f64 / 1000.0).min(1.0);
         ensure!(
-            ticks_per_region_s * TICK_MS as f64 >= 1000.0 * TICK_RATE_MIN,
+            rate >= TICK_RATE_MIN,
             "regions ticked only {ticks_per_region_s:.1} times a second: use a release build, or fewer --players"
         );
         let nodes = after.into_iter().zip(before).map(|(after, before)| Usage {
             rss_bytes: after.rss_bytes,
-            ..after.with(before, |after, before| (after - before) / elapsed_s)
+            ..after.with(before, |after, before| (after - before) / elapsed_s / rate)
         });
         let busiest = nodes.clone().fold(Usage::default(), |most, node| most.with(node, f64::max));
         let all = nodes.fold(Usage::default(), |sum, node| sum.with(node, |a, b| a + b));
         Ok(Run { shape, busiest, all, ticks_per_region_s })
     }
+}
+
+async fn join(servers: &LocalCluster, players: u32) -> anyhow::Result<Vec<Bots>> {
+    let targets: Vec<_> = servers.ready().nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+    let mut waves = Vec::new();
+    for first in (0..players).step_by(WAVE as usize) {
+        let (count, name) = (WAVE.min(players - first) as usize, format!("wave{}", waves.len()));
+        let options = BotOptions { count, name, behaviour: Behaviour::Crowd, ..BotOptions::default() };
+        let bots = Bots::start(BotOptions { targets: targets.clone(), ..options })?;
+        bots.until_here(SETTLED_WITHIN).await?;
+        waves.push(bots);
+        sleep(Duration::from_secs((STEER_AFTER_S + 1).into())).await;
+    }
+    Ok(waves)
 }
 
 /// What each node has used since it started. Dividing a difference by its seconds gives the units of [`Usage`].

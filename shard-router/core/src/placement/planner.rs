@@ -85,16 +85,21 @@ pub fn wanted_hosts(replicas: u32, group: GroupId, nodes: usize) -> usize {
 }
 
 /// The table of a new world. Each group takes the next nodes in a circle, so a node shares groups with few others.
-/// Two failed nodes then rarely have a group in common.
+/// Two failed nodes then rarely have a group in common. Consecutive regions get the same nodes, so that the ghosts of
+/// neighbours travel in few messages.
 #[must_use]
 pub fn first_table(replicas: u32, nodes: &[NodeId], groups: impl IntoIterator<Item = GroupId>) -> Placement {
+    let groups: Vec<_> = groups.into_iter().collect();
+    let regions = groups.iter().filter(|group| group.kind() == Some(GroupKind::Region)).count();
+    let mut firsts: Vec<_> = (0..regions).map(|at| at * replicas as usize % nodes.len()).collect();
+    firsts.sort_unstable();
     let mut table = table_of(replicas, groups, |group| {
         let count = wanted_hosts(replicas, group, nodes.len()).min(nodes.len());
         let first = match group.kind() {
             Some(GroupKind::Directory) => 0,
             // From the other end, so that vaults go to the nodes with fewer regions.
             Some(GroupKind::Vault) => nodes.len() - group.serial() as usize * count % nodes.len(),
-            _ => group.serial().saturating_sub(1) as usize * count,
+            _ => firsts.get(group.serial().saturating_sub(1) as usize).copied().unwrap_or(0),
         };
         (first..first + count).map(|at| nodes[at % nodes.len()].0).collect()
     });
