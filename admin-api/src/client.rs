@@ -47,7 +47,8 @@ const RECORDS_WITHIN: Duration = Duration::from_secs(600);
 const SEED_WITHIN: Duration = Duration::from_secs(10);
 /// Longest time for a directory to take a map: the node itself tries for 5 s.
 const MAP_WITHIN: Duration = Duration::from_secs(10);
-/// Longest time for a region to be tried by another build: the node itself gives its rules 4 s, and has to fetch the state.
+/// Longest time for a region to be tried by another build: the node itself gives its rules 4 s, and has to fetch the
+/// state.
 const RULES_WITHIN: Duration = Duration::from_secs(20);
 /// Longest time for a region to be handed over: the node itself tries for 3 s.
 const MOVE_WITHIN: Duration = Duration::from_secs(6);
@@ -436,13 +437,15 @@ impl ClusterView {
     }
 }
 
-/// What the nodes of a cluster said when they were asked, all at once: a node that is away delays the others by nothing.
+/// What the nodes of a cluster said when they were asked, all at once: a node that is away delays the others by
+/// nothing.
 pub struct Words(Vec<Word>);
 
 struct Word {
     address: String,
     said: Result<StatusReply, CallError>,
-    /// When it said that, by the asker's clock; of no meaning alone. `None` if the answer took so long that this says nothing of clocks.
+    /// When it said that, by the asker's clock; of no meaning alone. `None` if the answer took so long that this says
+    /// nothing of clocks.
     at_ms: Option<i64>,
 }
 

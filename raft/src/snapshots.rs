@@ -75,7 +75,8 @@ pub(crate) async fn send(
     }
 }
 
-/// Cuts a snapshot into chunks, and returns its size in bytes. The receiving end learns of a failure by the absence of an end.
+/// Cuts a snapshot into chunks, and returns its size in bytes. The receiving end learns of a failure by the absence of
+/// an end.
 pub(crate) async fn produce(
     outgoing: &Outgoing,
     mut snapshot: Snapshot,

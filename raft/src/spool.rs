@@ -80,7 +80,8 @@ impl Spooled {
         self.size_bytes += chunks.iter().map(|chunk| chunk.len() as u64).sum::<u64>();
         let size_bytes = self.size_bytes;
         self.with_file(move |file| {
-            // Installing the snapshot takes at least as much space again, and a full disk stops the node's other groups.
+            // Installing the snapshot takes at least as much space again, and a full disk stops the node's other
+            // groups.
             if folder.usable_bytes()? < size_bytes + (size_bytes - offset) {
                 return Err(io::ErrorKind::StorageFull.into());
             }

@@ -201,7 +201,8 @@ enum WorldCommand {
     Replicas {
         /// 3, 5 or 7.
         replicas: u32,
-        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h. [default: 5m, or as set before]
+        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h. [default: 5m, or as set
+        /// before]
         #[arg(long, value_name = "TIME", value_parser = operations::seconds)]
         repair_after: Option<u32>,
         #[command(flatten)]

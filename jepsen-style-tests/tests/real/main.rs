@@ -143,7 +143,10 @@ const TESTS: &[Test] = &[
     alone("stored_grown: a cluster of five nodes with operations, of an earlier version, is opened whole", |scene| {
         Box::pin(stored::grown(scene))
     }),
-    alone("stored_converted: that cluster is converted to three replicas, with players inside", |scene| {
+    alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
+        Box::pin(stored::placed(scene))
+    }),
+    alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))
     }),
     alone("placed_growth: three nodes become nine, one dies, and five remain", |scene| {

@@ -29,6 +29,10 @@ pub async fn grown(scene: &Scene) -> anyhow::Result<Outcome> {
     open(scene, &GROWN, scene.cluster(&[])?).await
 }
 
+pub async fn placed(scene: &Scene) -> anyhow::Result<Outcome> {
+    open(scene, &PLACED, scene.cluster(&[])?).await
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -167,6 +171,17 @@ const GROWN: Stored = Stored {
     characters: 12,
     items: 5,
     operations: 4,
+};
+
+/// Made by commit `15d66ca`: a placed world, to which a node was added and in which a region was split.
+const PLACED: Stored = Stored {
+    file: "cluster-placed.tar.zst",
+    cluster: "dev-539a61ba",
+    nodes: 4,
+    regions: 5,
+    characters: 12,
+    items: 25,
+    operations: 8,
 };
 
 impl Stored {

@@ -114,7 +114,8 @@ impl<S: Seams> Stopped<S> {
         Ok(sources)
     }
 
-    /// Replaces a group's state and log by those of another folder. Only a fenced folder may, because it loses its vote.
+    /// Replaces a group's state and log by those of another folder. Only a fenced folder may, because it loses its
+    /// vote.
     pub(super) async fn copy_group(&self, group: GroupId, source: &Self) -> anyhow::Result<()> {
         self.log(group, LogOp::Forget).await?;
         if group.kind() == Some(GroupKind::Region) {

@@ -1,7 +1,7 @@
 //! Computes the machines that a number of players needs, from costs measured on this machine.
 //!
-//! The model is linear: usage = nodes × node cost + regions × region cost + players × player cost. Three small worlds on
-//! three nodes give the three costs. The runs of `bench scale` take no part in the fit, so they can check it.
+//! The model is linear: usage = nodes × node cost + regions × region cost + players × player cost. Three small worlds
+//! on three nodes give the three costs. The runs of `bench scale` take no part in the fit, so they can check it.
 
 use std::path::Path;
 
