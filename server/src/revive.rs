@@ -183,10 +183,19 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
         let doubtful: Vec<_> = sources.doubtful.iter().map(ToString::to_string).collect();
         match doubtful.is_empty() {
             true => println!("A majority of every group survives, so nothing is lost."),
-            false => println!("No majority survives of: {}. Only these can lose changes.", doubtful.join(", ")),
+            false => println!(
+                "No majority survives of: {}. Only these can lose changes. Name every folder that survives.",
+                doubtful.join(", ")
+            ),
         }
     }
     let (node, lost) = (config.node, if lost.is_empty() { "none".to_owned() } else { lost.join(", ") });
+    ensure!(
+        args.accept_loss || args.survivor.is_empty(),
+        "nothing was changed. Recovery would copy these groups to node {node}, and permanently remove all other nodes, \
+         including the survivors: {lost}.\n\
+         If a majority of every group can be started, do that instead. Otherwise, rerun with --accept-loss."
+    );
     if !args.accept_loss {
         bail!(
             "nothing was changed. Recovery would keep only node {node} and permanently remove these nodes: {lost}.\n\
@@ -200,7 +209,8 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
         "The world now has only node {node}, so its data is on a single disk. Removed nodes: {lost}.\n\
          1. Start node {node}, and run `marchland verify`. If the world is not sound, restore a backup.\n\
          2. Start two nodes with empty data folders, and run `marchland admin node add` for each.\n\
-         Never start nodes from the old data folders again: together they would form a second copy of the world."
+         Never start nodes from the old data folders again: together they would form a second copy of the world.\n\
+         Move the `data` folders of all removed nodes away now, especially before `marchland up`, which starts them all."
     );
     Ok(())
 }

@@ -201,8 +201,8 @@ enum WorldCommand {
     Replicas {
         /// 3, 5 or 7.
         replicas: u32,
-        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h. [default: 5m, or as set
-        /// before]
+        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h, and at least 10s.
+        /// [default: 5m, or as set before]
         #[arg(long, value_name = "TIME", value_parser = operations::seconds)]
         repair_after: Option<u32>,
         #[command(flatten)]
@@ -428,8 +428,7 @@ impl AdminArgs {
                 terminal.upgrade(*like, reason).await
             }
             AdminCommand::World { command: WorldCommand::Replicas { replicas, repair_after, order } } => {
-                let wanted = ReplicaCount { replicas: *replicas, repair_after_s: *repair_after };
-                terminal.order(Change::Replicas(wanted), order).await
+                terminal.replicas(ReplicaCount { replicas: *replicas, repair_after_s: *repair_after }, order).await
             }
             AdminCommand::Map(args) => terminal.map(args).await,
         }

@@ -10,7 +10,7 @@ use indicatif::ProgressBar;
 use marchland_proto::cluster::TicketRequest;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionSplit};
+use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionSplit, ReplicaCount};
 use serde::Serialize;
 
 use super::output::{put, table};
@@ -200,6 +200,19 @@ impl<W: Write> Terminal<'_, W> {
         };
         let begun = operations::order(self.cluster, order, args.dry_run).await?;
         if args.dry_run || args.no_wait { self.print(&begun, one) } else { self.watch(begun.id).await }
+    }
+
+    pub(super) async fn replicas(&mut self, wanted: ReplicaCount, args: &OrderArgs) -> Ended {
+        let world = operations::world(self.cluster).await?;
+        let tolerated = |replicas: usize| replicas.saturating_sub(1) / 2;
+        let before = tolerated(world.regions.iter().map(|region| region.hosts.len()).min().unwrap_or(0));
+        let (after, ended) = (tolerated(wanted.replicas as usize), self.order(Change::Replicas(wanted), args).await?);
+        if after < before && !self.json {
+            eprintln!(
+                "warning: this lowers the number of failed nodes that the world tolerates from {before} to {after}"
+            );
+        }
+        Ok(ended)
     }
 
     async fn watch(&mut self, id: u64) -> Ended {

@@ -25,12 +25,14 @@ pub enum Level {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Groups(pub Vec<GroupId>);
 
+/// The precision is the number of groups that are named.
 impl fmt::Display for Groups {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (at, group) in self.0.iter().take(NAMED_MAX).enumerate() {
+        let named = f.precision().unwrap_or(NAMED_MAX);
+        for (at, group) in self.0.iter().take(named).enumerate() {
             write!(f, "{}{group}", if at > 0 { ", " } else { "" })?;
         }
-        match self.0.len().saturating_sub(NAMED_MAX) {
+        match self.0.len().saturating_sub(named) {
             0 => Ok(()),
             more => write!(f, " and {more} more"),
         }
@@ -93,6 +95,8 @@ pub enum Finding {
     Down {
         /// Which groups.
         groups: Groups,
+        /// Their hosts that are not running.
+        hosts: Vec<u32>,
     },
     /// These groups of a placed world have fewer running replicas than are wanted.
     Degraded {
@@ -317,7 +321,7 @@ impl Finding {
         match self {
             Self::Starts { .. } => "the node has not started yet".into(),
             Self::NoMajority { groups, .. } => format!("no majority: {groups}"),
-            Self::Down { groups } => format!("stopped without a majority: {groups}"),
+            Self::Down { groups, .. } => format!("stopped without a majority: {groups}"),
             Self::Degraded { groups } => format!("a replica is missing: {groups}"),
             Self::Failed { group, .. } => format!("{group} stopped on this node"),
             Self::Halted { group, entry, .. } => format!("{group} is halted at entry {entry}"),
@@ -362,8 +366,8 @@ impl Finding {
                 let since = for_ms.map_or_else(String::new, |ms| format!(", for {}", time(ms)));
                 format!("{groups}: no leader backed by a majority of replicas{since}")
             }
-            Self::Down { groups } => format!("{groups}: stopped, because most of their hosts are down"),
-            Self::Degraded { groups } => format!("{groups}: at risk, with fewer running replicas than are wanted"),
+            Self::Down { groups, .. } => format!("{groups:.40}: stopped, because most of their hosts are down"),
+            Self::Degraded { groups } => format!("{groups:.40}: at risk, with fewer running replicas than are wanted"),
             Self::Failed { group, reason } => format!("{group} stopped: {reason}"),
             Self::Halted { group, entry, reason } => format!("{group} is halted at entry {entry}: {reason}"),
             Self::Diverged { groups } => format!("{groups}: this replica's state differs from the others"),
@@ -434,10 +438,10 @@ impl Finding {
                     .into()
             }
             Self::NoMajority { .. } => "Start the nodes that are down, or repair the network between them.".into(),
-            Self::Down { .. } => {
-                "Start their hosts, which `region list` shows. If those are lost for good, use `marchland recover`."
-                    .into()
-            }
+            Self::Down { hosts, .. } => format!(
+                "Start these nodes: {}. If they are lost for good, use `marchland recover`.",
+                hosts.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
+            ),
             Self::Degraded { .. } => {
                 "Start the nodes that are down. Otherwise the replicas are rebuilt on other nodes after the repair \
                  time, or at once after marchland admin … node remove NODE."

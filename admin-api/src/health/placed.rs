@@ -14,7 +14,8 @@ pub(super) struct Quorums(BTreeMap<GroupId, Quorum>);
 struct Quorum {
     voters: usize,
     running: usize,
-    /// Replicas that the world wants. A restored group has fewer voters at first.
+    absent: Vec<NodeId>,
+    /// Replicas that the world wants, and has the nodes for. A restored group has fewer voters at first.
     wanted: usize,
 }
 
@@ -42,12 +43,15 @@ impl Quorums {
                 led.insert(replica.group, replica.voters.iter().map(|voter| voter.node()).collect());
             }
         }
+        let nodes = facts.iter().filter(|node| !node.is_outside).map(|node| node.peers.len() + 1).max().unwrap_or(0);
         let entries = tables.into_values().flat_map(|table| table.groups.iter().map(|entry| (entry, table.replicas)));
         let quorums = entries.map(|(entry, wanted)| {
             // While a group moves, only its leader knows which nodes vote.
             let voters = led.remove(&entry.id()).unwrap_or_else(|| entry.hosts.iter().copied().map(NodeId).collect());
-            let running = voters.iter().filter(|node| running.contains(&(entry.id(), **node))).count();
-            (entry.id(), Quorum { voters: voters.len(), running, wanted: wanted as usize })
+            let absent: Vec<_> =
+                voters.iter().copied().filter(|node| !running.contains(&(entry.id(), *node))).collect();
+            let (voters, wanted) = (voters.len(), nodes.min(wanted as usize));
+            (entry.id(), Quorum { voters, running: voters - absent.len(), absent, wanted })
         });
         Self(quorums.collect())
     }
@@ -74,7 +78,9 @@ impl Quorums {
         };
         let down = select(|quorum| quorum.spare().is_none());
         let degraded = select(|quorum| quorum.spare().is_some() && quorum.running < quorum.wanted);
-        down.map(|groups| Finding::Down { groups })
+        let absent = self.0.values().filter(|quorum| quorum.spare().is_none()).flat_map(|quorum| &quorum.absent);
+        let hosts = absent.map(|node| node.0).collect::<BTreeSet<_>>().into_iter().collect();
+        down.map(|groups| Finding::Down { groups, hosts })
             .into_iter()
             .chain(degraded.map(|groups| Finding::Degraded { groups }))
     }

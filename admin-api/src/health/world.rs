@@ -161,14 +161,15 @@ fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {
 fn line(health: &WorldHealth) -> String {
     let WorldHealth { nodes, serving, may_fail, findings, .. } = health;
     let serves = format!("{serving} of {nodes} {} serving players", if *nodes == 1 { "node" } else { "nodes" });
-    let Some(worst) = findings.first() else {
-        let spare = match may_fail {
-            0 => "cannot tolerate a node failure".to_owned(),
-            1 => "can tolerate 1 failure".to_owned(),
-            more => format!("can tolerate {more} failures"),
-        };
-        return format!("well: {serves}, {spare}");
+    let spare = match may_fail {
+        0 => "cannot tolerate a node failure".to_owned(),
+        1 => "can tolerate 1 failure".to_owned(),
+        more => format!("can tolerate {more} failures"),
     };
+    let Some(worst) = findings.first() else { return format!("well: {serves}, {spare}") };
+    // In a placed world, the margin does not follow from the number of nodes.
+    let is_degraded = findings.iter().any(|told| matches!(told.finding, Finding::Degraded { .. }));
+    let serves = if is_degraded && worst.level == Level::AtRisk { format!("{serves}, {spare}") } else { serves };
     let verdict = match worst.level {
         Level::NotServed => "NOT WELL",
         Level::AtRisk => "at risk",

@@ -99,9 +99,13 @@ pub async fn outage(scene: &Scene) -> anyhow::Result<Outcome> {
 
     cluster.kill_node(6).await?;
     until_health_says(&desk, &cluster, "at risk, with fewer running replicas").await?;
+    desk.refuses("health", "cannot tolerate a node failure").await?;
     desk.admin("backup --out ~/backups").await?;
     cluster.kill_node(5).await?;
     until_health_says(&desk, &cluster, "stopped, because most of their hosts are down").await?;
+    desk.refuses("health", "Start these nodes: 5, 6.").await?;
+    let is_ownerless = async || Ok(desk.admin("region list").await?["regions"][1]["owner"].is_null());
+    cluster.until("region 2 is listed without an owner", is_ownerless).await?;
     ensure!(stalled_ms(&mut west).await? == 0 && stalled_ms(&mut east).await? > 0, "the wrong player is told");
     let tick = west.view.newest().tick;
     while west.view.newest().tick < tick + 20 {
@@ -119,9 +123,11 @@ pub async fn outage(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.fails(recover, "region(1,2), hosted by nodes 4, 5, 6").await?;
     let said = desk.run(&format!("{recover} --survivor ~/cluster/node-4 --survivor ~/cluster/node-2")).await?;
     ensure!(said.contains("region(1,2): from node 4"), "{said}");
-    cluster.start_node(1)?;
+    (2..=6).try_for_each(|node| std::fs::remove_dir_all(cluster.node_data(node)))?;
+    cluster.start().await?;
     is_whole(&cluster, 1).await?;
-    cluster.stop_all().await?;
+    desk.admin("node add 2").await?;
+    cluster.stop().await?;
 
     std::fs::rename(cluster.data(), scene.folder.join("lost"))?;
     desk.run("restore --from ~/backups --data ~/cluster").await?;

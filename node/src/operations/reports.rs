@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
+use marchland_admin::health::MAJORITY_WITHIN;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateRequest, RegionCensus, RegionReport, ReportRequest};
 use marchland_region::Usage;
@@ -74,9 +75,14 @@ impl<S: Seams> Operations<S> {
         let usage =
             if facts.asleep { Usage { handoffs: facts.usage.handoffs, ..Usage::default() } } else { facts.usage };
         let census = if with_census { timeout(CENSUS_WITHIN, port.census()).await.ok().flatten() } else { None };
+        // A leader that has lost its majority stays leader until it hears of another one.
+        let has_majority =
+            self.raft.group(group).and_then(|group| group.majority_ago()).is_some_and(|ago| ago <= MAJORITY_WITHIN);
+        let leader =
+            status.as_ref().and_then(|status| status.leader).filter(|_| has_majority || !self.members.is_placed());
         Some(RegionReport {
             region,
-            leader: status.as_ref().and_then(|status| status.leader).map_or(0, |leader| leader.node().0),
+            leader: leader.map_or(0, |leader| leader.node().0),
             term: status.as_ref().map_or(0, |status| status.term.0),
             halted: status.is_some_and(|status| status.halted.is_some()),
             asleep: facts.asleep,

@@ -62,7 +62,8 @@ pub struct UpArgs {
     pub replicas: Option<u32>,
     /// Add one node, or N nodes, to the first world of the cluster that another `up` is running in --data. Then exit.
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "1")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..64), conflicts_with_all = ["nodes", "replicas", "bots", "upgrade"])]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..64))]
+    #[arg(conflicts_with_all = ["nodes", "replicas", "bots", "upgrade"])]
     pub add_node: Option<u32>,
     /// Names of the worlds. Each world runs on its own nodes. [default: aurora]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
@@ -395,8 +396,11 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
             node.id, node.pid, node.grpc, node.http, node.ws
         );
     }
-    let pages: Vec<_> =
-        view.worlds.iter().filter_map(|w| view.of_world(w).next()).map(|n| format!("{}/play", n.http)).collect();
+    // A node that was drained or removed still runs, but serves no players.
+    let current = Cluster::of(&view)?.admin().current().await;
+    let is_inside = |node: &&ReadyNode| current.nodes.iter().any(|known| known.address() == node.grpc);
+    let first = |world| view.of_world(world).find(is_inside).or_else(|| view.of_world(world).next());
+    let pages: Vec<_> = view.worlds.iter().filter_map(|w| first(w)).map(|n| format!("{}/play", n.http)).collect();
     println!("ready after {:.1} s; play at {}", started.elapsed().as_secs_f64(), pages.join(", "));
     let bots = start_bots(&view, args.bots)?;
     let data = cluster.layout.data.clone();

@@ -31,7 +31,7 @@ pub enum Unwise {
     TooMany,
     #[error("a world has at most {ROSTER_MAX} nodes: remove one first")]
     Full,
-    #[error("{1} replicas need {1} nodes: add a node, or lower `world replicas`, before node {0} leaves")]
+    #[error("{1} replicas need {1} nodes: add another one before node {0} leaves")]
     FewerThanReplicas(u32, u32),
     #[error("node {0} is the world's last one: use `node replace`")]
     Last(u32),

@@ -136,7 +136,8 @@ proptest! {
         replicas in prop::sample::select(vec![3_u32, 5]),
         count in 1_u32..30,
     ) {
-        let zone = |zone: &u8| Candidate { zone: if has_zones { zone.to_string() } else { String::new() }, ..Candidate::default() };
+        let name = |zone: &u8| if has_zones { zone.to_string() } else { String::new() };
+        let zone = |zone: &u8| Candidate { zone: name(zone), ..Candidate::default() };
         let all: Candidates = (1..).map(NodeId).zip(zones.iter().map(zone)).collect();
         let mut table = Placement { replicas, ..world(founders, count) };
         converge(&mut table, &all);
