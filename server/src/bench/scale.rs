@@ -160,12 +160,11 @@ impl ScaleArgs {
         for &nodes in &self.nodes {
             runs.push(self.measure(Shape { nodes, regions: self.regions, players: self.players }, dir, talk).await?);
         }
-        let tables: [(_, fn(&Run) -> Usage); 2] =
-            [("The busiest node", |run| run.busiest), ("All nodes", |run| run.all)];
-        for (title, usage) in tables.into_iter().filter(|_| talk) {
+        let tables = [("The busiest node", true), ("All nodes", false)];
+        for (title, is_busiest) in tables.into_iter().filter(|_| talk) {
             let row = |run: &Run| {
                 let first = [run.shape.nodes.to_string(), format!("{:.1}", run.ticks_per_region_s)];
-                first.into_iter().chain(usage(run).cells(1)).collect()
+                first.into_iter().chain(if is_busiest { run.busiest } else { run.all }.cells(1)).collect()
             };
             print_table(title, &[&["Nodes", "Ticks/s"], &USAGE_HEADER[..]].concat(), runs.iter().map(row));
         }

@@ -131,11 +131,8 @@ pub fn moves(
     }
     // Other moves would take the places of necessary ones, and a restart must not set any off.
     let is_calm = nodes.values().all(|node| node.liveness != Liveness::Silent);
-    while is_whole && is_calm && !is_paused {
-        match draft.improvement(now_ms) {
-            Some((wanted, cause)) if draft.begin(wanted, cause) => {}
-            _ => break,
-        }
+    if is_whole && is_calm && !is_paused {
+        while draft.improvement(now_ms).is_some_and(|(wanted, cause)| draft.begin(wanted, cause)) {}
     }
     draft.begun
 }

@@ -15,8 +15,10 @@ use marchland_types::{CharacterId, GroupId};
 /// Gathers a vault's records. Records are given first, then the undo records from the cut on, in their order.
 pub struct VaultAtCut {
     cut: DirectoryCut,
-    /// Items of the characters that were kept.
-    kept: BTreeMap<u64, Option<Vec<u64>>>,
+    /// The characters that were kept, each with the end of its part of `items`. Flat, because copying or dropping a map
+    /// of millions would stall the node.
+    kept: Vec<(u64, usize)>,
+    items: Vec<u64>,
     undone: BTreeMap<u64, Option<Vec<u64>>>,
     set_aside: Vec<(u64, Vec<u64>)>,
     outbox: BTreeMap<(u64, u64), (u64, Vec<u64>)>,
@@ -26,12 +28,20 @@ impl VaultAtCut {
     /// For this cut.
     #[must_use]
     pub fn new(cut: DirectoryCut) -> Self {
-        Self { cut, kept: BTreeMap::new(), undone: BTreeMap::new(), set_aside: Vec::new(), outbox: BTreeMap::new() }
+        Self {
+            cut,
+            kept: Vec::new(),
+            items: Vec::new(),
+            undone: BTreeMap::new(),
+            set_aside: Vec::new(),
+            outbox: BTreeMap::new(),
+        }
     }
 
-    /// A character that is kept.
+    /// A character that is kept. They must come in the order of their ids.
     pub fn kept(&mut self, character: CharacterId, kept: VaultCharacter) {
-        self.kept.insert(character.0, Some(kept.items));
+        self.items.extend(kept.items);
+        self.kept.push((character.0, self.items.len()));
     }
 
     /// A message that waits in an outbox.
@@ -80,15 +90,24 @@ impl VaultAtCut {
     /// Characters, ascending but for those that are set aside, and all items that they have.
     #[must_use]
     pub fn held(&self) -> (Vec<u64>, Vec<u64>) {
-        let mut all = self.kept.clone();
-        all.extend(self.undone.clone());
-        let held =
-            all.into_iter().filter_map(|(character, items)| Some((character, items?))).chain(self.set_aside.clone());
-        let (mut characters, mut items) = (Vec::new(), Vec::new());
-        for (character, own) in held {
+        let (mut characters, mut items) = (Vec::with_capacity(self.kept.len()), Vec::with_capacity(self.items.len()));
+        let mut hold = |character: u64, own: &[u64]| {
             characters.push(character);
-            items.extend(own);
+            items.extend_from_slice(own);
+        };
+        let mut undone = self.undone.iter().filter_map(|(character, own)| Some((*character, own.as_ref()?))).peekable();
+        let mut start = 0;
+        for &(character, end) in &self.kept {
+            while let Some((earlier, own)) = undone.next_if(|(earlier, _)| *earlier < character) {
+                hold(earlier, own);
+            }
+            if !self.undone.contains_key(&character) {
+                hold(character, &self.items[start..end]);
+            }
+            start = end;
         }
+        undone.for_each(|(character, own)| hold(character, own));
+        self.set_aside.iter().for_each(|(character, own)| hold(*character, own));
         (characters, items)
     }
 
