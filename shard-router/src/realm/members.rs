@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::StreamExt;
-use marchland_raft::{Group, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating};
+use marchland_raft::{
+    Group, GroupStatus, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating,
+};
 use marchland_types::{GroupId, NodeId, point};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -90,16 +92,28 @@ fn next_step(group: &Group, registry: &Registry) -> Replacement {
         return Replacement::None;
     }
     let seats = registry.seats(group.id());
-    let hosts = registry.placement().and_then(|table| Some(table.get(group.id())?.hosts.len()));
+    let hosts = registry.placement().and_then(|table| Some(table.get(group.id())?.hosts.clone()));
     let stays = |node| seats.get(&node) != Some(&Seat::None);
     match next_replacement(&status, |node| registry.newest(node).filter(|_| stays(node))) {
         idle @ (Replacement::None | Replacement::Wait(_)) if !seats.is_empty() => {
             let step = group
                 .joint_goal()
-                .map_or_else(|| next_seating(&status, &seats, hosts.unwrap_or(ENOUGH)), Replacement::ChangeVoters);
+                .map_or_else(|| seat_next(&status, &seats, hosts.as_deref()), Replacement::ChangeVoters);
             if step == Replacement::None { idle } else { step }
         }
         step => step,
+    }
+}
+
+/// A host that has not registered yet has no seat, so nothing else would keep its predecessor from leaving.
+fn seat_next(status: &GroupStatus, seats: &BTreeMap<NodeId, Seat>, hosts: Option<&[u32]>) -> Replacement {
+    let enough = hosts.map_or(ENOUGH, <[u32]>::len);
+    let unseated = hosts.into_iter().flatten().find(|host| !matches!(seats.get(&NodeId(**host)), Some(Seat::Voter(_))));
+    match (next_seating(status, seats, enough), unseated) {
+        (Replacement::ChangeVoters(voters), Some(host)) if voters.len() < enough.min(status.voters.len()) => {
+            Replacement::Wait(format!("node {host} has not registered"))
+        }
+        (step, _) => step,
     }
 }
 
@@ -149,5 +163,38 @@ async fn take(group: &Group, step: &Replacement, preferred: Option<NodeId>) -> R
             }
             Err(ProposeError::Refused { group: group.id(), reason: "no other voter is reachable and caught up".into() })
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_types::{Incarnation, LogIndex, ReplicaId, Term};
+
+    use super::*;
+
+    #[test]
+    fn an_old_host_stays_until_its_successor_has_registered() {
+        let id = |node| ReplicaId::new(NodeId(node), Incarnation::FIRST);
+        let (voters, last) = ([1, 2, 3].map(id), Some(LogIndex(9)));
+        let status = GroupStatus {
+            role: Role::Leader(Term(1)),
+            term: Term(1),
+            leader: Some(id(2)),
+            last,
+            committed: last,
+            applied: last,
+            durable: None,
+            voters: voters.into(),
+            learners: Vec::new(),
+            matched: voters.map(|voter| (voter, last)).into(),
+            fault: None,
+            halted: None,
+        };
+        let mut seats: BTreeMap<_, _> = [2, 3].map(|node| (NodeId(node), Seat::Voter(id(node)))).into();
+        seats.insert(NodeId(1), Seat::None);
+        let hosts = Some(&[5, 2, 3][..]);
+        assert_eq!(seat_next(&status, &seats, hosts), Replacement::Wait("node 5 has not registered".into()));
+        seats.insert(NodeId(5), Seat::Voter(id(5)));
+        assert_eq!(seat_next(&status, &seats, hosts), Replacement::AddLearner(id(5)));
     }
 }
