@@ -676,6 +676,15 @@ impl Group {
         })
     }
 
+    /// Like [`Group::shutdown`], and then waits until nothing writes the replica's state any more, so that it can be
+    /// deleted.
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.shutdown().await;
+            self.0.state.seal().await;
+        })
+    }
+
     pub(crate) fn check_running(&self) -> Result<(), ProposeError> {
         if let Some(reason) = self.0.fault() {
             return Err(self.stopped(reason));

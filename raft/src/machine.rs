@@ -78,6 +78,8 @@ pub(crate) struct MachineState {
     /// Bytes of commands applied since the last checkpoint.
     unpersisted: AtomicU64,
     running: AtomicBool,
+    /// No further checkpoint may be written.
+    is_sealed: AtomicBool,
     fault: watch::Sender<Option<String>>,
 }
 
@@ -107,6 +109,7 @@ impl MachineState {
             waits,
             unpersisted: AtomicU64::new(0),
             running: AtomicBool::new(false),
+            is_sealed: AtomicBool::new(false),
             fault: watch::Sender::new(None),
         })
     }
@@ -356,11 +359,20 @@ impl MachineState {
         Ok(())
     }
 
+    /// Waits for a checkpoint that is under way, and refuses later ones.
+    pub(crate) async fn seal(&self) {
+        self.is_sealed.store(true, Ordering::Relaxed);
+        drop(self.persisting.lock().await);
+    }
+
     /// Makes the machine's state durable, at least up to `wanted`, after the log up to it. Entries are applied
     /// meanwhile. Whoever asks while another checkpoint is written gets one of his own after that, unless that one
     /// reaches as far. What the system refuses for now fails and ends nothing.
     pub(crate) async fn persist(&self, wanted: Position) -> Result<(), String> {
         let _exclusive = self.persisting.lock().await;
+        if self.is_sealed.load(Ordering::Relaxed) {
+            return Err("the replica is closed".into());
+        }
         // Most of the waiting is done while entries are applied.
         self.store.progress().synced().await?;
         let mut halts = self.halts.watch_stuck();

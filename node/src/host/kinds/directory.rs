@@ -127,7 +127,7 @@ impl<S: Seams> Hosted for Replica<S> {
 
     async fn close(&self) {
         self.served_by.remove(self.service.world());
-        self.service.group().shutdown().await;
+        self.service.group().close().await;
     }
 
     fn read_cut(&self, cut: CutNumber) -> Option<Pieces> {

@@ -136,7 +136,7 @@ impl Hosted for Replica {
     async fn close(&self) {
         self.served_by.remove(self.region.group());
         if let Some(group) = self.raft.group(self.region.group()) {
-            group.shutdown().await;
+            group.close().await;
         }
     }
 

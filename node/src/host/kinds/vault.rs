@@ -62,7 +62,7 @@ impl<S: Seams> Hosted for Replica<S> {
     }
 
     async fn close(&self) {
-        self.service.group().shutdown().await;
+        self.service.group().close().await;
     }
 
     fn read_cut(&self, cut: CutNumber) -> Option<Pieces> {
