@@ -104,6 +104,11 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Who is signed in to the HTTP API.
     fn tickets(&self) -> &Tickets;
 
+    /// The keys of the studio's website.
+    fn api_keys(&self) -> &[crate::ApiKey] {
+        &[]
+    }
+
     /// Everything that is wrong with the node, the worst first. Answered at any time, its start included.
     fn findings(&self) -> Vec<Finding>;
 

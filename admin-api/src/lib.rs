@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod api_key;
 mod audit;
 mod backend;
 pub mod backup;
@@ -23,6 +24,7 @@ mod token;
 pub mod upgrade;
 pub mod verify;
 
+pub use api_key::{ApiKey, EVENTS_SCOPE};
 pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces};
 pub use service::AdminService;
 pub use standard::add_standard_services;

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{OperateReply, OperateRequest};
+use marchland_proto::cluster::{
+    OperateReply, OperateRequest, OutsideCall, ServiceOutcome, ServiceReply, ServiceRequest, service_request,
+};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerCertificate, Role};
 
@@ -41,9 +43,13 @@ impl Operator {
         if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
             (order.actor, order.by_balancer) = (self.name.clone(), false);
         }
-        let Some(What::Order(order)) = &request.what else { return backend.operate(request).await };
+        let order = match request.what {
+            Some(What::Order(ref order)) => order,
+            Some(What::Service(request)) => return self.ask_service(backend, request).await,
+            Some(What::Services(_)) => return refuse(Code::Forbidden, "use `world upgrade` to change rules".into()),
+            _ => return backend.operate(request).await,
+        };
         let (what, why) = (describe(order.change), order.reason.clone());
-        let refuse = |code: Code, reason| OperateReply { code: code as u32, reason, ..OperateReply::default() };
         let reply = if !self.gives_orders {
             refuse(Code::Forbidden, format!("{} is a viewer: changes require the admin role", self.name))
         } else if order.key.starts_with(NODE_KEY) {
@@ -57,6 +63,36 @@ impl Operator {
         tracing::warn!(operator = %self, operation, why, code = reply.code, said = reply.reason, "audit: {what}");
         reply
     }
+
+    async fn ask_service(&self, backend: &dyn AdminBackend, mut request: ServiceRequest) -> OperateReply {
+        let mut change = None;
+        match &mut request.what {
+            Some(service_request::What::Call(call)) => {
+                call.actor = format!("operator {}", self.name);
+                change = Some(call.clone()).filter(|call| !call.is_query);
+            }
+            Some(service_request::What::Save(_)) => {
+                return refuse(Code::Forbidden, "only a task stores its position in the event log".into());
+            }
+            Some(service_request::What::Events(_) | service_request::What::List(_)) | None => {}
+        }
+        if change.is_some() && !self.gives_orders {
+            return refuse(Code::Forbidden, format!("{} is a viewer: calls require the admin role", self.name));
+        }
+        let reply = backend.operate(OperateRequest { what: Some(What::Service(request)) }).await;
+        // The caller repeats its request while the call runs.
+        let outcome = reply.service.as_ref().map(ServiceReply::outcome).filter(|it| *it != ServiceOutcome::Running);
+        if let (Some(OutsideCall { name, target, arguments, idempotency_key: key, .. }), Some(outcome)) =
+            (change, outcome)
+        {
+            tracing::warn!(operator = %self, name, ?target, arguments, key, ?outcome, "audit: service call");
+        }
+        reply
+    }
+}
+
+fn refuse(code: Code, reason: String) -> OperateReply {
+    OperateReply { code: code as u32, reason, ..OperateReply::default() }
 }
 
 impl fmt::Display for Operator {

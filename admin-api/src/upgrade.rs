@@ -3,6 +3,7 @@
 //! ```text
 //! look    which rules have the regions, and which have the builds of the nodes?   refused in words if that cannot work
 //! try     a node with the new build takes over a copy of every region             refused if one of them cannot be taken over
+//! switch  the services get the new rules, and are created if the world has none
 //! change  region after region waits for the new rules, and goes on with them      or with its own, if nobody takes it over
 //! ```
 //!
@@ -129,6 +130,9 @@ pub enum UpgradeError {
         /// Nodes that host all of those regions between them.
         nodes: Vec<u32>,
     },
+    /// The services did not get the new rules, so no region was changed.
+    #[error("the services cannot switch to rules {0}: {1}")]
+    Services(Rules, String),
     /// The new rules cannot take a region over.
     #[error("rules {rules} cannot take over {group}: {reason}")]
     Untaken {
@@ -158,17 +162,18 @@ impl Look {
         self.said().flat_map(move |node| node.groups.iter().filter(is_region).map(move |replica| (node, replica)))
     }
 
-    /// The regions in the newest table, if the world is placed.
-    fn placed_regions(&self) -> impl Iterator<Item = &GroupHosts> {
+    /// The groups of one kind in the newest table, if the world is placed.
+    fn placed(&self, kind: GroupKind) -> impl Iterator<Item = &GroupHosts> {
         let table = self.said().filter_map(|node| node.placement.as_ref()).max_by_key(|table| table.epoch);
-        table.into_iter().flat_map(|table| &table.groups).filter(|entry| entry.id().kind() == Some(GroupKind::Region))
+        table.into_iter().flat_map(|table| &table.groups).filter(move |entry| entry.id().kind() == Some(kind))
     }
 
     /// Fails if some of these placed regions have no host with the new rules, and names further nodes to upgrade.
     fn check_covered(&self, groups: &[GroupId], rules: Rules) -> Result<(), UpgradeError> {
         let has_rules = |node: &&StatusReply| node.rules.as_ref().map(Rules::from) == Some(rules);
         let mut new: BTreeSet<u32> = self.said().filter(has_rules).map(|node| node.node).collect();
-        let old: Vec<_> = self.placed_regions().filter(|entry| groups.binary_search(&entry.id()).is_ok()).collect();
+        let old = self.placed(GroupKind::Region).filter(|entry| groups.binary_search(&entry.id()).is_ok());
+        let old: Vec<_> = old.chain(self.placed(GroupKind::Service)).collect();
         let mut bare: Vec<_> = old.iter().filter(|entry| !entry.hosts.iter().any(|host| new.contains(host))).collect();
         let (regions, mut nodes) = (bare.len(), Vec::new());
         // A region stands still from the moment that its last host with the old rules is replaced.
@@ -190,7 +195,7 @@ impl Look {
     /// The rules of every region, as far as a replica that applies knows them, or else as one that waits does.
     fn regions(&self) -> BTreeMap<GroupId, Option<Rules>> {
         let mut regions: BTreeMap<GroupId, (bool, u64, Option<Rules>)> = BTreeMap::new();
-        regions.extend(self.placed_regions().map(|entry| (entry.id(), Default::default())));
+        regions.extend(self.placed(GroupKind::Region).map(|entry| (entry.id(), Default::default())));
         for (_, replica) in self.replicas() {
             let known = (!replica.awaits_rules, replica.applied_index, replica.rules.as_ref().map(Rules::from));
             let best = regions.entry(GroupId(replica.group)).or_default();
@@ -269,6 +274,7 @@ pub async fn upgrade(
         regions.iter().filter(|(_, had)| had.is_some_and(|had| had != rules)).map(|(group, _)| *group).collect();
     look.check_covered(&old, rules)?;
     try_all(cluster, &look, &old, rules).await?;
+    switch_services(cluster, &look, &regions, rules).await?;
     let mut upgraded =
         Upgraded { rules, regions: regions.len() as u64, changed: 0, longest_still_ms: 0, kept: Vec::new() };
     for (done, group) in (0..).zip(&old) {
@@ -305,6 +311,31 @@ async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules:
         if Code::from_u32(reply.code) == Some(Code::Ok) { Ok(()) } else { Err(untaken(reply.reason)) }
     });
     futures::stream::iter(tries).buffer_unordered(TRIED_AT_ONCE).try_collect().await
+}
+
+/// Services go first, so that they understand whatever a region with the new rules sends.
+async fn switch_services(
+    cluster: &AdminCluster,
+    look: &Look,
+    regions: &BTreeMap<GroupId, Option<Rules>>,
+    rules: Rules,
+) -> Result<(), UpgradeError> {
+    let directory = regions.keys().next().map(|region| GroupId::directory(region.world()));
+    // A build from before services does not report their number, and needs no order.
+    let knows = |at: &usize| look.0[*at].as_ref().is_some_and(|node| node.service_groups.is_some());
+    let Some((directory, at)) = directory.and_then(|it| Some((it, look.trier(it, rules).filter(knows)?))) else {
+        return Ok(());
+    };
+    let end = Instant::now() + CHANGED_WITHIN;
+    loop {
+        let reply =
+            cluster.nodes[at].change_rules(request(directory, rules, false)).await.map_err(UpgradeError::Call)?;
+        match Code::from_u32(reply.code) {
+            Some(Code::Ok) => return Ok(()),
+            Some(Code::Unavailable) if Instant::now() < end => sleep(LOOK_AGAIN).await,
+            _ => return Err(UpgradeError::Services(rules, reply.reason)),
+        }
+    }
 }
 
 /// Why a region was not ordered to change.

@@ -1377,12 +1377,14 @@ function write_client_Welcome(w, m) {
  * @property {boolean} full - forget every alias first: this frame is complete
  * @property {client_AreaEvent[]} area_events - best effort
  * @property {number} frame_seq - counts the frames of this connection: 1, 2, 3, … without gaps
+ * @property {client_Push[]} pushes - events from services; at most once
+ * @property {boolean} resync - pushes may be missing before this frame: fetch the state that they describe
  */
 function new_client_Frame() {
-  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0 };
+  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false };
 }
 
-const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]);
 
 function read_client_Frame(r, m) {
   while (r.pos < r.limit) {
@@ -1449,6 +1451,16 @@ function read_client_Frame(r, m) {
         break;
       case 112:
         m.frame_seq = r.uint32();
+        break;
+      case 122:
+        {
+          const outer = r.enter();
+          m.pushes.push(read_client_Push(r, new_client_Push()));
+          r.leave(outer);
+        }
+        break;
+      case 128:
+        m.resync = r.bool();
         break;
       default:
         r.skip(tag, known_client_Frame);
@@ -1523,6 +1535,55 @@ function write_client_Frame(w, m) {
   if (m.frame_seq !== undefined && m.frame_seq !== 0) {
     w.tag(112);
     w.uint32(m.frame_seq);
+  }
+  for (const value of m.pushes ?? []) {
+    w.tag(122);
+    const start = w.begin();
+    write_client_Push(w, value);
+    w.end(start);
+  }
+  if (m.resync) {
+    w.tag(128);
+    w.bool(m.resync);
+  }
+}
+
+/**
+ * @typedef {object} client_Push
+ * @property {number} code
+ * @property {Uint8Array} body
+ */
+function new_client_Push() {
+  return { code: 0, body: new Uint8Array(0) };
+}
+
+const known_client_Push = new Set([1, 2]);
+
+function read_client_Push(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.code = r.uint32();
+        break;
+      case 18:
+        m.body = r.bytes_();
+        break;
+      default:
+        r.skip(tag, known_client_Push);
+    }
+  }
+  return m;
+}
+
+function write_client_Push(w, m) {
+  if (m.code !== undefined && m.code !== 0) {
+    w.tag(8);
+    w.uint32(m.code);
+  }
+  if (m.body !== undefined && m.body.length !== 0) {
+    w.tag(18);
+    w.bytes_(m.body);
   }
 }
 
@@ -2011,6 +2072,7 @@ export const client = Object.freeze({
   Walls: codec(new_client_Walls, read_client_Walls, write_client_Walls),
   Welcome: codec(new_client_Welcome, read_client_Welcome, write_client_Welcome),
   Frame: codec(new_client_Frame, read_client_Frame, write_client_Frame),
+  Push: codec(new_client_Push, read_client_Push, write_client_Push),
   SelfState: codec(new_client_SelfState, read_client_SelfState, write_client_SelfState),
   Enter: codec(new_client_Enter, read_client_Enter, write_client_Enter),
   Look: codec(new_client_Look, read_client_Look, write_client_Look),

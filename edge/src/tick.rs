@@ -33,6 +33,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let arrived = self.clock.monotonic();
         self.state.borrow_mut().reach.heard(arrived, node);
         for batch in &message.regions {
+            batch.attached.iter().for_each(|answer| self.follow_services(answer.service_groups));
             self.handle_batch(node, batch, arrived);
             self.leave_if_left_out(batch, arrived);
         }

@@ -4,6 +4,7 @@
 //! of sessions are gathered while they are borrowed and performed after.
 
 mod effects;
+mod feeds;
 mod owners;
 mod peers;
 mod regions;
@@ -24,6 +25,7 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::task::{JoinSet, spawn_local};
 use tonic::transport::Channel;
 
+use self::feeds::Feeds;
 pub(crate) use self::regions::Region;
 use crate::EdgePeers;
 use crate::Shared;
@@ -68,6 +70,7 @@ pub(crate) struct Worker<T: Transport, C, E> {
     peers: RefCell<EdgePeers>,
     pub(crate) session: RefCell<SessionConfig>,
     pub(crate) state: RefCell<State<T::Stream>>,
+    feeds: RefCell<Feeds<T::Stream>>,
     channels: RefCell<BTreeMap<NodeId, Channel>>,
     pub(crate) map: RefCell<RegionMap>,
     /// All groups of the world, those of spare regions too.
@@ -135,6 +138,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
                 writer: FrameWriter::default(),
                 out: BytesMut::new(),
             }),
+            feeds: RefCell::default(),
             channels: RefCell::default(),
             map: RefCell::default(),
             planned: RefCell::default(),
@@ -168,6 +172,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
         worker.stop().await;
         loops.shutdown().await;
         worker.state.borrow_mut().links.clear();
+        worker.feeds.take();
     }
 }
 

@@ -19,6 +19,17 @@ pub async fn get(base: &str, path: &str) -> anyhow::Result<(u16, String)> {
 
 /// The same with a ticket for the API. With a JSON body it is a POST.
 pub async fn call(base: &str, path: &str, ticket: &str, body: Option<&str>) -> anyhow::Result<(u16, String)> {
+    call_with(base, path, ticket, "", body).await
+}
+
+/// The same with more header lines, each ending in CRLF.
+pub async fn call_with(
+    base: &str,
+    path: &str,
+    ticket: &str,
+    headers: &str,
+    body: Option<&str>,
+) -> anyhow::Result<(u16, String)> {
     let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
     let fields =
         format!("authorization: Bearer {ticket}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
@@ -26,7 +37,7 @@ pub async fn call(base: &str, path: &str, ticket: &str, body: Option<&str>) -> a
     let ask = async {
         let mut stream = TcpStream::connect(host).await?;
         let request =
-            format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{fields}\r\n\r\n{body}");
+            format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{headers}{fields}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).await?;
         let mut answer = Vec::new();
         stream.take(ANSWER_MAX_BYTES).read_to_end(&mut answer).await?;

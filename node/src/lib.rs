@@ -30,6 +30,8 @@ mod storage;
 
 mod leadership;
 
+mod services;
+
 mod operations;
 
 mod host;

@@ -275,6 +275,19 @@ pub struct Frame {
     /// counts the frames of this connection: 1, 2, 3, … without gaps
     #[prost(uint32, tag = "14")]
     pub frame_seq: u32,
+    /// events from services; at most once
+    #[prost(message, repeated, tag = "15")]
+    pub pushes: ::prost::alloc::vec::Vec<Push>,
+    /// pushes may be missing before this frame: fetch the state that they describe
+    #[prost(bool, tag = "16")]
+    pub resync: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Push {
+    #[prost(uint32, tag = "1")]
+    pub code: u32,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub body: ::prost::bytes::Bytes,
 }
 /// The client's own movement, all of it: enough to predict and to reconcile.
 #[derive(Clone, Copy, PartialEq, ::prost::Message)]

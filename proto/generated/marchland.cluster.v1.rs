@@ -605,6 +605,9 @@ pub struct AttachAnswer {
     /// of the secret with which it was asked: the answer is for nobody else. 0: a node of an earlier version
     #[prost(fixed64, tag = "12")]
     pub secret_tag: u64,
+    /// of the region's rules; 0: they have no services
+    #[prost(uint32, tag = "13")]
+    pub service_groups: u32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionEnd {
@@ -648,6 +651,137 @@ pub struct DeliverAnswer {
     /// the receiver's cut number by then; goes into the sender's ChannelAck
     #[prost(uint64, tag = "4")]
     pub cut: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListenRequest {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// characters that now play at this edge
+    #[prost(uint64, repeated, tag = "2")]
+    pub add: ::prost::alloc::vec::Vec<u64>,
+    /// applied before `add`
+    #[prost(uint64, repeated, tag = "3")]
+    pub remove: ::prost::alloc::vec::Vec<u64>,
+}
+/// In the order of commits. An empty message is a heartbeat.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Notices {
+    #[prost(message, repeated, tag = "1")]
+    pub notices: ::prost::alloc::vec::Vec<Notice>,
+    /// this node does not lead the group
+    #[prost(message, optional, tag = "2")]
+    pub gone: ::core::option::Option<RegionGone>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Notice {
+    #[prost(oneof = "notice::What", tags = "1, 2, 3")]
+    pub what: ::core::option::Option<notice::What>,
+}
+/// Nested message and enum types in `Notice`.
+pub mod notice {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        /// whenever they change; empty after `remove`
+        #[prost(message, tag = "1")]
+        Subscriptions(super::super::super::storage::v1::Subscriptions),
+        #[prost(message, tag = "2")]
+        Publication(super::Publication),
+        /// the answer to `add`
+        #[prost(message, tag = "3")]
+        Listening(super::super::super::storage::v1::Subscriptions),
+    }
+}
+/// For the subscribers of `topic`, or else for `characters`, or else for everyone.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Publication {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic: ::prost::bytes::Bytes,
+    #[prost(uint64, repeated, tag = "2")]
+    pub characters: ::prost::alloc::vec::Vec<u64>,
+    /// not for the subscribers of this topic
+    #[prost(bytes = "bytes", tag = "3")]
+    pub unless: ::prost::bytes::Bytes,
+    #[prost(uint32, tag = "4")]
+    pub code: u32,
+    #[prost(bytes = "bytes", tag = "5")]
+    pub body: ::prost::bytes::Bytes,
+}
+/// From outside the game: the studio's website, an operator or a background task.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceRequest {
+    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4")]
+    pub what: ::core::option::Option<service_request::What>,
+}
+/// Nested message and enum types in `ServiceRequest`.
+pub mod service_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        #[prost(message, tag = "1")]
+        Call(super::OutsideCall),
+        #[prost(message, tag = "2")]
+        Events(super::EventQuery),
+        /// stores a reader's position in the event log
+        #[prost(message, tag = "3")]
+        Save(super::EventCursor),
+        /// describes the calls that the game has
+        #[prost(bool, tag = "4")]
+        List(bool),
+    }
+}
+/// Repeating it with the same actor and idempotency key returns its progress, and runs nothing again.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OutsideCall {
+    #[prost(string, tag = "1")]
+    pub actor: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub idempotency_key: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    /// JSON
+    #[prost(string, tag = "6")]
+    pub arguments: ::prost::alloc::string::String,
+    /// of a character; its result is kept only briefly
+    #[prost(bool, tag = "7")]
+    pub is_query: bool,
+    #[prost(oneof = "outside_call::Target", tags = "4, 5")]
+    pub target: ::core::option::Option<outside_call::Target>,
+}
+/// Nested message and enum types in `OutsideCall`.
+pub mod outside_call {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Target {
+        /// of a service
+        #[prost(string, tag = "4")]
+        Key(::prost::alloc::string::String),
+        /// a name, or else an id
+        #[prost(string, tag = "5")]
+        Character(::prost::alloc::string::String),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EventQuery {
+    #[prost(uint64, tag = "1")]
+    pub after: u64,
+    #[prost(uint32, tag = "2")]
+    pub limit: u32,
+    /// if set, `after` is this reader's stored position
+    #[prost(string, tag = "3")]
+    pub reader: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EventCursor {
+    #[prost(string, tag = "1")]
+    pub reader: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceReply {
+    #[prost(enumeration = "ServiceOutcome", tag = "1")]
+    pub outcome: i32,
+    /// the result as JSON, or the reason for a failure
+    #[prost(string, tag = "2")]
+    pub body: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SignInRequest {
@@ -751,7 +885,7 @@ pub struct RegisterNodeRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
-    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub what: ::core::option::Option<operate_request::What>,
 }
 /// Nested message and enum types in `OperateRequest`.
@@ -781,6 +915,12 @@ pub mod operate_request {
         /// between nodes: this node's replicas of regions
         #[prost(message, tag = "9")]
         Reports(super::ReportRequest),
+        /// passed on to the leader of a service group
+        #[prost(message, tag = "10")]
+        Service(super::ServiceRequest),
+        /// between nodes: gives the services these rules
+        #[prost(message, tag = "11")]
+        Services(super::super::super::storage::v1::ServiceSetup),
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -908,6 +1048,11 @@ pub struct OperateReply {
     pub placement_epoch: u64,
     #[prost(message, repeated, tag = "9")]
     pub reports: ::prost::alloc::vec::Vec<RegionReport>,
+    #[prost(message, optional, tag = "10")]
+    pub service: ::core::option::Option<ServiceReply>,
+    /// with `placement_epoch`: the last entry that the directory's leader has applied
+    #[prost(uint64, tag = "11")]
+    pub directory_index: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -989,7 +1134,7 @@ pub struct RulesId {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ChangeRulesRequest {
-    /// a region
+    /// a region; or the directory, which stands for the services
     #[prost(uint64, tag = "1")]
     pub group: u64,
     /// the new ones
@@ -1158,6 +1303,22 @@ pub struct StatusReply {
     /// written to the raft log since the start
     #[prost(uint64, tag = "44")]
     pub log_bytes: u64,
+    #[prost(message, repeated, tag = "45")]
+    pub troubles: ::prost::alloc::vec::Vec<Trouble>,
+    /// of the world, wherever they are hosted; absent before version 4 of orders
+    #[prost(uint32, optional, tag = "46")]
+    pub service_groups: ::core::option::Option<u32>,
+}
+/// Something in a game's services or background tasks that needs a person.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Trouble {
+    #[prost(enumeration = "TroubleKind", tag = "1")]
+    pub kind: i32,
+    /// of the handler, task or group
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub detail: ::prost::alloc::string::String,
 }
 /// A recent connection between this node and another one that either of them refused.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1805,6 +1966,57 @@ impl CompareCode {
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
+pub enum ServiceOutcome {
+    /// accepted; repeat the request for the result
+    Running = 0,
+    /// accepted; it runs when the character next signs in
+    Queued = 1,
+    Done = 2,
+    /// the handler refused it
+    Refused = 3,
+    /// the request is malformed, or reuses an idempotency key
+    Invalid = 4,
+    /// no such call or character
+    NotFound = 5,
+    /// the handler panicked or hung, and had no effect
+    Failed = 6,
+    /// not accepted; repeat it later
+    Busy = 7,
+}
+impl ServiceOutcome {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Running => "SERVICE_OUTCOME_RUNNING",
+            Self::Queued => "SERVICE_OUTCOME_QUEUED",
+            Self::Done => "SERVICE_OUTCOME_DONE",
+            Self::Refused => "SERVICE_OUTCOME_REFUSED",
+            Self::Invalid => "SERVICE_OUTCOME_INVALID",
+            Self::NotFound => "SERVICE_OUTCOME_NOT_FOUND",
+            Self::Failed => "SERVICE_OUTCOME_FAILED",
+            Self::Busy => "SERVICE_OUTCOME_BUSY",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SERVICE_OUTCOME_RUNNING" => Some(Self::Running),
+            "SERVICE_OUTCOME_QUEUED" => Some(Self::Queued),
+            "SERVICE_OUTCOME_DONE" => Some(Self::Done),
+            "SERVICE_OUTCOME_REFUSED" => Some(Self::Refused),
+            "SERVICE_OUTCOME_INVALID" => Some(Self::Invalid),
+            "SERVICE_OUTCOME_NOT_FOUND" => Some(Self::NotFound),
+            "SERVICE_OUTCOME_FAILED" => Some(Self::Failed),
+            "SERVICE_OUTCOME_BUSY" => Some(Self::Busy),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
 pub enum CallState {
     /// the command may have run, and repeating the request will not tell
     Unknown = 0,
@@ -1836,6 +2048,39 @@ impl CallState {
             "CALL_STATE_DONE" => Some(Self::Done),
             "CALL_STATE_REFUSED" => Some(Self::Refused),
             "CALL_STATE_PANICKED" => Some(Self::Panicked),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum TroubleKind {
+    Unspecified = 0,
+    HandlerHangs = 1,
+    TaskFails = 2,
+    /// no host of a service group has the world's rules
+    LacksRules = 3,
+}
+impl TroubleKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "TROUBLE_KIND_UNSPECIFIED",
+            Self::HandlerHangs => "TROUBLE_KIND_HANDLER_HANGS",
+            Self::TaskFails => "TROUBLE_KIND_TASK_FAILS",
+            Self::LacksRules => "TROUBLE_KIND_LACKS_RULES",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "TROUBLE_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "TROUBLE_KIND_HANDLER_HANGS" => Some(Self::HandlerHangs),
+            "TROUBLE_KIND_TASK_FAILS" => Some(Self::TaskFails),
+            "TROUBLE_KIND_LACKS_RULES" => Some(Self::LacksRules),
             _ => None,
         }
     }
@@ -3234,6 +3479,311 @@ pub mod clocks_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "marchland.cluster.v1.Clocks";
     impl<T> tonic::server::NamedService for ClocksServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Generated client implementations.
+pub mod topics_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    #[derive(Debug, Clone)]
+    pub struct TopicsClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl TopicsClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> TopicsClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> TopicsClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            TopicsClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// One stream per edge worker and service group. It ends when the node stops leading the group.
+        pub async fn listen(
+            &mut self,
+            request: impl tonic::IntoStreamingRequest<Message = super::ListenRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::Notices>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Topics/Listen",
+            );
+            let mut req = request.into_streaming_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Topics", "Listen"));
+            self.inner.streaming(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod topics_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with TopicsServer.
+    #[async_trait]
+    pub trait Topics: std::marker::Send + std::marker::Sync + 'static {
+        /// Server streaming response type for the Listen method.
+        type ListenStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::Notices, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// One stream per edge worker and service group. It ends when the node stops leading the group.
+        async fn listen(
+            &self,
+            request: tonic::Request<tonic::Streaming<super::ListenRequest>>,
+        ) -> std::result::Result<tonic::Response<Self::ListenStream>, tonic::Status>;
+    }
+    #[derive(Debug)]
+    pub struct TopicsServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> TopicsServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for TopicsServer<T>
+    where
+        T: Topics,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/marchland.cluster.v1.Topics/Listen" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListenSvc<T: Topics>(pub Arc<T>);
+                    impl<T: Topics> tonic::server::StreamingService<super::ListenRequest>
+                    for ListenSvc<T> {
+                        type Response = super::Notices;
+                        type ResponseStream = T::ListenStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<
+                                tonic::Streaming<super::ListenRequest>,
+                            >,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Topics>::listen(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListenSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for TopicsServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "marchland.cluster.v1.Topics";
+    impl<T> tonic::server::NamedService for TopicsServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }

@@ -440,7 +440,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -478,6 +478,8 @@ pub mod directory_entry {
         Revival(super::Revival),
         #[prost(message, tag = "17")]
         Placed(super::PlacementUpdate),
+        #[prost(message, tag = "18")]
+        Services(super::ServiceOrder),
     }
 }
 /// Sign-ins that came at once. Each is decided for itself, in this order.
@@ -555,6 +557,9 @@ pub struct DirectoryGenesis {
     pub placement: ::core::option::Option<Placement>,
     #[prost(message, optional, tag = "9")]
     pub roster: ::core::option::Option<Roster>,
+    /// of a world that has services from the start. Also stored with the operations
+    #[prost(message, optional, tag = "10")]
+    pub services: ::core::option::Option<ServiceSetup>,
 }
 /// Many characters at once, dormant in their vaults: `first`, `first + 1`, ... Character n is called by the prefix with n in
 /// decimal behind it, and so is its account. The vaults are told separately (VaultSeed).
@@ -1128,6 +1133,103 @@ pub struct DirectoryOperations {
     /// absent while every node hosts every group
     #[prost(message, optional, tag = "13")]
     pub placement: ::core::option::Option<Placement>,
+    /// absent until the world's rules have services
+    #[prost(message, optional, tag = "14")]
+    pub services: ::core::option::Option<ServiceSetup>,
+}
+/// A world's service groups, and the rules that run their handlers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceSetup {
+    /// never changes, because a key's group depends on it
+    #[prost(uint32, tag = "1")]
+    pub groups: u32,
+    #[prost(uint64, tag = "2")]
+    pub rules_version: u64,
+    #[prost(fixed64, tag = "3")]
+    pub content_hash: u64,
+    /// raised whenever the rules change; set by the directory
+    #[prost(uint64, tag = "4")]
+    pub rules_epoch: u64,
+}
+/// Gives the services other rules. The first such entry creates their groups.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ServiceOrder {
+    #[prost(message, optional, tag = "1")]
+    pub setup: ::core::option::Option<ServiceSetup>,
+    /// of the groups, if they do not exist yet
+    #[prost(message, repeated, tag = "2")]
+    pub plans: ::prost::alloc::vec::Vec<GroupPlan>,
+}
+/// Answered with a VaultAnswer.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ServiceEntry {
+    /// 1
+    #[prost(uint32, tag = "1")]
+    pub format: u32,
+    #[prost(uint64, tag = "2")]
+    pub now_ms: u64,
+    #[prost(oneof = "service_entry::Body", tags = "3, 4, 5")]
+    pub body: ::core::option::Option<service_entry::Body>,
+}
+/// Nested message and enum types in `ServiceEntry`.
+pub mod service_entry {
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    pub enum Body {
+        #[prost(message, tag = "3")]
+        Batch(super::ServiceBatch),
+        #[prost(message, tag = "4")]
+        Ack(super::ChannelAck),
+        #[prost(message, tag = "5")]
+        Cut(super::Cut),
+    }
+}
+/// The results of the handlers that the leader has run. Replicas run no handlers.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ServiceBatch {
+    /// applied only if its batch is the next one, and its epoch is not older
+    #[prost(message, optional, tag = "1")]
+    pub progress: ::core::option::Option<ServiceProgress>,
+    /// the highest of its messages; taken before anything else
+    #[prost(uint64, tag = "2")]
+    pub cut: u64,
+    /// by sender: its messages up to here were handled
+    #[prost(message, repeated, tag = "3")]
+    pub taken: ::prost::alloc::vec::Vec<ChannelAck>,
+    #[prost(message, repeated, tag = "4")]
+    pub writes: ::prost::alloc::vec::Vec<ServiceWrite>,
+    #[prost(message, repeated, tag = "5")]
+    pub posts: ::prost::alloc::vec::Vec<ServicePost>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceProgress {
+    #[prost(uint64, tag = "1")]
+    pub batch: u64,
+    #[prost(uint64, tag = "2")]
+    pub rules_epoch: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceWrite {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    /// absent: the record is removed
+    #[prost(bytes = "bytes", optional, tag = "2")]
+    pub value: ::core::option::Option<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServicePost {
+    #[prost(uint64, tag = "1")]
+    pub to_group: u64,
+    #[prost(message, optional, tag = "2")]
+    pub message: ::core::option::Option<GameMessage>,
+}
+/// The topics of one service group to which a character is subscribed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Subscriptions {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    /// sorted
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub topics: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct VaultEntry {

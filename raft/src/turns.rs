@@ -133,7 +133,10 @@ impl NodeInner {
 
     /// Lets a group act if it need not wait. Returns whether it did.
     pub(crate) fn try_turn(&self, group: &Arc<GroupInner>, act: Act) -> bool {
-        if matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault)) {
+        if matches!(
+            group.id().kind(),
+            Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault | GroupKind::Service)
+        ) {
             group.act(act);
             return true;
         }

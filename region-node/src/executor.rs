@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crossbeam_channel::{Receiver, Select, Sender, TrySendError, bounded};
-use marchland_types::GroupId;
+use marchland_types::{GroupId, GroupKind};
 
 /// Something to run on a worker.
 pub type Job = Box<dyn FnOnce() + Send>;
@@ -66,6 +66,8 @@ impl Executor for InlineExecutor {
 #[derive(Clone)]
 pub struct ThreadExecutor {
     workers: Arc<[Worker]>,
+    /// Runs the handlers of all service groups, so that a slow one delays no tick.
+    services: Arc<Worker>,
     background: Sender<Job>,
     /// Threads that were replaced, by the group that kept them busy; the last one of each.
     busy: Arc<Mutex<BTreeMap<GroupId, i32>>>,
@@ -134,13 +136,21 @@ fn yield_to_all(thread: i32) {
 }
 
 impl ThreadExecutor {
-    /// Starts `workers` threads for regions and one for background work. Fails when the system gives no thread.
+    /// Starts `workers` threads for regions, one for services and one for background work.
     pub fn start(workers: usize) -> std::io::Result<Self> {
         Ok(Self {
             workers: (0..workers.max(1)).map(|i| Worker::start(format!("region-{i}"))).collect::<Result<_, _>>()?,
+            services: Arc::new(Worker::start("services".to_owned())?),
             background: Worker::start("checkpoint".to_owned())?.jobs,
             busy: Arc::default(),
         })
+    }
+
+    fn worker(&self, group: GroupId) -> &Worker {
+        match group.kind() {
+            Some(GroupKind::Service) => &self.services,
+            _ => &self.workers[group.0 as usize % self.workers.len()],
+        }
     }
 }
 
@@ -169,7 +179,7 @@ fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
 
 impl Executor for ThreadExecutor {
     fn submit(&self, group: GroupId, job: Job) -> Result<(), ExecutorError> {
-        send(&self.workers[group.0 as usize % self.workers.len()].jobs, job)
+        send(&self.worker(group).jobs, job)
     }
 
     fn submit_background(&self, _group: GroupId, job: Job) -> Result<(), ExecutorError> {
@@ -177,7 +187,7 @@ impl Executor for ThreadExecutor {
     }
 
     fn replace(&self, group: GroupId) {
-        if let Some(busy) = self.workers[group.0 as usize % self.workers.len()].replace() {
+        if let Some(busy) = self.worker(group).replace() {
             self.busy.lock().unwrap_or_else(PoisonError::into_inner).insert(group, busy);
         }
     }

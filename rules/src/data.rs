@@ -175,7 +175,8 @@ tuples! {
 pub(crate) const FRAMEWORK_CODE: u32 = 1_000_000;
 
 /// The code of a name: its FNV-1a hash, within the range of protobuf field numbers. It is stored, so it cannot change.
-pub(crate) const fn code_of(name: &str) -> u32 {
+#[must_use]
+pub const fn code_of(name: &str) -> u32 {
     const RANGE: std::ops::Range<u32> = 1 << 20..1 << 28;
     let (mut hash, mut at) = (0x811c_9dc5_u32, 0);
     while at < name.len() {

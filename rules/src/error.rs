@@ -6,6 +6,7 @@ use glam::Vec2;
 use marchland_region_core::InventoryError;
 
 use crate::Entity;
+use crate::wire::DecodeError;
 
 /// The result of a handler.
 pub type Result<T = (), E = Error> = std::result::Result<T, E>;
@@ -43,6 +44,14 @@ pub enum Error {
     Item(#[from] InventoryError),
     #[error("the handler panicked")]
     Panicked,
+    #[error("the handler did not return, and was abandoned")]
+    Hung,
+    #[error("these rules have no handler for the message")]
+    NoHandler,
+    #[error("a stored {name} cannot be read: {error}")]
+    Unreadable { name: &'static str, error: DecodeError },
+    #[error("the handler runs again once the data is loaded")]
+    NotLoaded,
 }
 
 impl Error {

@@ -8,6 +8,7 @@
 //! | `app` | registration, and the checks at startup |
 //! | `ctx` | what a handler can do, and the transaction around it |
 //! | `rules` | dispatches the engine's calls to handlers |
+//! | `service` | world-wide services, and what their handlers can do |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`testing`] | a world for tests of rules |
 
@@ -24,6 +25,7 @@ pub mod limits;
 mod map;
 mod rules;
 pub mod schema;
+mod service;
 mod table;
 pub mod testing;
 mod time;
@@ -45,10 +47,14 @@ pub use tracing;
 pub use crate::app::{App, Call, Plugin, SetupError, SetupErrors};
 pub use crate::content::Content;
 pub use crate::ctx::{Ctx, Walk};
-pub use crate::data::{Bundle, Component, Message, Resource, SeenBy};
+pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
 pub use crate::map::MapObject;
 pub use crate::rules::{AnyGround, Rules};
+pub use crate::service::{
+    Answer, Character, Forward, Handler, LoggedEvent, Presence, RowKey, ServiceCtx, Task, TaskError, To, forward,
+    forward_event,
+};
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 
@@ -62,7 +68,7 @@ pub mod prelude {
     pub use crate::filters::{cooldown, rate_limit};
     pub use crate::testing::TestWorld;
     pub use crate::{
-        App, Call, CharacterId, Component, Ctx, Entity, Error, ItemId, MapObject, Message, OrRefuse, Plugin, Resource,
-        Result, Time, Vec2, Walk, content, refuse,
+        App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,
+        OrRefuse, Plugin, Resource, Result, ServiceCtx, Time, To, Vec2, Walk, content, forward, forward_event, refuse,
     };
 }

@@ -1,6 +1,8 @@
 //! The limits that rules can reach. A handler that exceeds one fails with [`Error::Limit`](crate::Error::Limit), and
 //! has no effect. All sizes are those of the encoded data.
 
+use std::time::Duration;
+
 use marchland_region_core::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES};
 use marchland_types::limits::CARRIED_MAX_BYTES;
 
@@ -24,6 +26,49 @@ pub const RESOURCE_MAX_BYTES: usize = 1024 * 1024;
 pub const MESSAGES_MAX: usize = 65_536;
 /// A table's file.
 pub const TABLE_MAX_BYTES: usize = 16 * 1024 * 1024;
+
+/// The key of a service, or the name of a topic. A longer one is a refusal, because it may come from a player.
+pub const KEY_MAX_BYTES: usize = 64;
+/// The state of one key, or one row.
+pub const STATE_MAX_BYTES: usize = 32 * 1024;
+/// The key of a row. A number takes 8 bytes, and a string one more than its length.
+pub const ROW_KEY_MAX_BYTES: usize = 256;
+/// The rows that one read returns, and the events of one page of the event log.
+pub const ROWS_READ_MAX: usize = 256;
+/// The reads of one handler of a service. Each may make the handler run again.
+pub const SERVICE_READS_MAX: usize = 256;
+/// The rows and other records that one handler of a service writes.
+pub const SERVICE_WRITES_MAX: usize = 1024;
+/// Their size.
+pub const SERVICE_WRITES_MAX_BYTES: usize = 1024 * 1024;
+/// The messages that one handler of a service sends, and also its pushes.
+pub const SERVICE_SENDS_MAX: usize = 256;
+/// A timer of a service runs no earlier than this after it is started.
+pub const SERVICE_TIMER_MIN: Duration = Duration::from_millis(50);
+/// The handlers of services in one chain of messages. It ends handlers that answer each other forever.
+pub const HOPS_MAX: usize = 8;
+/// The calls of one character that services have not answered yet.
+pub const OPEN_CALLS_MAX: usize = 64;
+/// The messages that wait for one character.
+pub const LETTERS_MAX: u64 = 1024;
+/// An event that is pushed.
+pub const PUSH_MAX_BYTES: usize = marchland_types::limits::PUSH_MAX_BYTES;
+/// The characters that one push names.
+pub const PUSH_RECIPIENTS_MAX: usize = 256;
+/// One character's subscriptions and muted speakers, in each service group.
+pub const SUBSCRIPTIONS_MAX: usize = 256;
+/// The entities that are pinned for one character.
+pub const PINNED_MAX: usize = 16;
+/// An event for the event log.
+pub const EXPORT_MAX_BYTES: usize = 2 * 1024;
+/// See [`App::keep_events`](crate::App::keep_events).
+pub const EVENTS_KEPT_DEFAULT: u64 = 1_000_000;
+/// See [`App::service_groups`](crate::App::service_groups).
+pub const SERVICE_GROUPS_DEFAULT: u32 = 4;
+/// An idempotency key.
+pub const IDEMPOTENCY_KEY_MAX_BYTES: usize = 255;
+/// How long an idempotency key is remembered after its call has run. Payment providers retry for up to three days.
+pub const IDEMPOTENCY_KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
 
 // A character that reaches every limit must still fit into a vault, and so into the larger handoff.
 const _: () = assert!(

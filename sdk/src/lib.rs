@@ -31,6 +31,8 @@ use std::sync::{Arc, OnceLock};
 pub use marchland_rules::*;
 use marchland_server::command;
 use marchland_server::served::Served;
+/// Chat, friends, parties, guilds and leaderboards.
+pub use marchland_social as social;
 
 #[cfg(feature = "simulation")]
 pub use crate::simulate::simulate;
@@ -42,6 +44,12 @@ pub use simulation::studio;
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/rules.md")]
 struct Manual;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/services.md")]
+#[doc = include_str!("../../docs/social.md")]
+#[doc = include_str!("../../docs/website.md")]
+struct ServicesManual;
 
 /// What most games need.
 pub mod prelude {

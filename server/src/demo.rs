@@ -1,10 +1,12 @@
 //! The demo world, as this server serves it.
 
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::Context;
 use frontier::map::FrontierMap;
 use frontier::{ANIMALS_MAX, Frontier, Parameters};
+use marchland_rules::Rules;
 use prost::Message;
 
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
@@ -18,11 +20,18 @@ pub struct Demo;
 
 impl AnyServe for Demo {
     fn serve(&self, world: &WorldConfig) -> anyhow::Result<AnyServed<Production>> {
-        Ok(serve(world)?.into())
+        if !world.social {
+            return Ok(serve(world)?.into());
+        }
+        // The page `/play` has the demo's own client.
+        Ok(AnyServed { guide_json: "null".into(), ..serve_social(world)?.into() })
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
-        crate::replay::main(args, serve)
+        match crate::replay::is_recorded_with(args, serve_social) {
+            true => crate::replay::main(args, serve_social),
+            false => crate::replay::main(args, serve),
+        }
     }
 }
 
@@ -55,6 +64,17 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     let parameters = parameters.village(world.edition == DemoEdition::Village);
     let map_json = map_json(world.ground, world.grid, game.aurora())?;
     Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
+}
+
+/// The same with chat, friends, parties, guilds and a leaderboard.
+///
+/// # Errors
+/// See [`serve`].
+pub fn serve_social(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
+    let Served { game, parameters, map_json } = serve(world)?;
+    let game = Arc::into_inner(game).context("the game is shared")?;
+    let rules = frontier::social::app(game, parameters.clone()).build()?;
+    Ok(Served { map_json, ..Served::new(rules, parameters) })
 }
 
 /// The ground as the browser client draws it.

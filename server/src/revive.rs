@@ -168,6 +168,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         replicas: world.replicas,
         animals: Some(world.animals),
         edition: Some(world.edition),
+        social: Some(world.social),
         ..Asked::default()
     };
     Ok(Layout::open(asked, &SystemEntropy)?)

@@ -6,6 +6,7 @@ mod keyed;
 mod options;
 mod peers;
 mod realm;
+mod service;
 mod vault;
 
 pub use channels::delivery::{Deliver, DeliverError, PeerDelivery, Routes};
@@ -34,6 +35,7 @@ pub use realm::members::keep_members;
 pub use realm::registry::Registry;
 pub use realm::report::report_to_realm;
 pub use realm::service::{RealmService, RealmSlot};
+pub use service::ServiceGroup;
 pub use vault::Vault;
 pub use vault::server::Vaults;
 pub use vault::service::VaultService;

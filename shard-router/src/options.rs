@@ -113,6 +113,12 @@ impl ClientOptions {
 }
 
 impl PumpOptions {
+    /// For groups that send many small messages. A region takes only one delivery per tick.
+    #[must_use]
+    pub fn for_services() -> Self {
+        Self { batch_messages: 512, ..Self::default() }
+    }
+
     /// Checks the relations between the values.
     pub fn validate(&self) -> Result<(), BadOptions> {
         if [self.batch_messages, self.destinations_at_once, self.deliveries_at_once].contains(&0)

@@ -238,6 +238,12 @@ impl GroupId {
         Self::new(GroupKind::Vault, world, k)
     }
 
+    /// Service group `k` of `world`, from 1.
+    #[must_use]
+    pub const fn service(world: WorldId, k: u32) -> Self {
+        Self::new(GroupKind::Service, world, k)
+    }
+
     /// The realm. It belongs to no world.
     #[must_use]
     pub const fn realm() -> Self {

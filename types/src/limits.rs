@@ -98,6 +98,11 @@ pub const LOG_MEMORY_MAX_BYTES: usize = 256 * 1024 * 1024;
 /// Largest value that is given to the keyed store in one piece; larger ones are split.
 pub const KEYED_VALUE_MAX_BYTES: usize = 32 * 1024;
 
+/// Service groups of one world. An edge keeps one bit for each.
+pub const SERVICE_GROUPS_MAX: u32 = 64;
+/// Body of one push from a service to clients.
+pub const PUSH_MAX_BYTES: usize = 1024;
+
 /// Longest key, operator's name or reason of an operation.
 pub const ORDER_TEXT_MAX_BYTES: usize = 256;
 /// Regions whose ground the audit log shows for one change of borders.

@@ -9,6 +9,7 @@ mod direct;
 mod nodes;
 mod operations;
 mod output;
+mod services;
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -26,6 +27,7 @@ use self::direct::{MapArgs, reason};
 use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
 use self::output::{overview, put, verdict, wellness};
+use self::services::{EventsCommand, ServiceCommand};
 use crate::backup::{BackupError, ShelfError};
 use crate::call::CallGameError;
 use crate::client::{AdminCluster, AdminEndpoint, CallError, EndpointError, Worlds, ask_all, cluster_status};
@@ -147,6 +149,12 @@ enum AdminCommand {
         marchland admin --ready-file r.json call purse.grant '{\"gold\": 5}' --character Ada\n\n\
         Exit code 0: done in every region that it was meant for. 1: refused, failed, or the outcome is unknown.")]
     Call(CallArgs),
+    /// Call the game's services, and characters wherever they are.
+    #[command(subcommand)]
+    Service(ServiceCommand),
+    /// Read the world's event log.
+    #[command(subcommand)]
+    Events(EventsCommand),
     /// Manage characters.
     Character {
         #[command(subcommand)]
@@ -383,6 +391,8 @@ impl AdminArgs {
             | AdminCommand::World { .. }
             | AdminCommand::Map(_)
             | AdminCommand::Call(_)
+            | AdminCommand::Service(_)
+            | AdminCommand::Events(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
             | AdminCommand::Dashboard(_)
@@ -393,6 +403,8 @@ impl AdminArgs {
         match &self.command {
             AdminCommand::Node(command) => terminal.node(command).await,
             AdminCommand::Call(args) => terminal.call(args).await,
+            AdminCommand::Service(command) => terminal.service(command).await,
+            AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,

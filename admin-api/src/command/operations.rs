@@ -163,8 +163,7 @@ pub(super) fn seconds(text: &str) -> Result<u32, &'static str> {
 
 /// 128 bits in hex.
 pub(super) fn random() -> Result<String, CommandError> {
-    let bytes = ring::rand::generate(&ring::rand::SystemRandom::new()).map_err(|_| CommandError::NoEntropy)?;
-    Ok(format!("{:032x}", u128::from_le_bytes(bytes.expose())))
+    crate::operations::random_key().ok_or(CommandError::NoEntropy)
 }
 
 #[derive(Default, Serialize)]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland_proto::cluster::{GroupStatus, StatusReply};
+use marchland_proto::cluster::{GroupStatus, StatusReply, Trouble};
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::Placement;
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, WorldId};
@@ -65,6 +65,8 @@ pub struct NodeFacts {
     pub lineage: Option<(WorldId, u64)>,
     /// Recent connections with other nodes that either side refused.
     pub refusals: Vec<Refusal>,
+    /// What is wrong with the game's services and background tasks here.
+    pub troubles: Vec<Trouble>,
 }
 
 /// One replica of one group.
@@ -222,6 +224,7 @@ impl From<&StatusReply> for NodeFacts {
             placement: said.placement.clone().map(Arc::new),
             lineage: said.lineage.map(|lineage| (WorldId(said.lineage_of), lineage)),
             refusals: said.refusals.iter().map(Refusal::from).collect(),
+            troubles: said.troubles.clone(),
         }
     }
 }

@@ -260,6 +260,25 @@ pub enum Finding {
         /// How often that was found.
         times: u64,
     },
+    /// Calls of a service's handler did not return, and their threads were abandoned.
+    HandlerHangs {
+        /// The name of its function.
+        handler: String,
+        /// How many, and what follows from it.
+        detail: String,
+    },
+    /// A background task or a webhook has failed, and has not worked since.
+    TaskFails {
+        /// Its name.
+        task: String,
+        /// Its last error.
+        reason: String,
+    },
+    /// Service groups run no handlers, because none of their running hosts has their rules.
+    ServicesLackRules {
+        /// Their names.
+        groups: String,
+    },
     /// The node says that it is not ready, for a reason that this build does not know.
     NotReady {
         /// In its own words.
@@ -311,6 +330,9 @@ impl Finding {
             | Self::DiskLow { .. }
             | Self::DescriptorsLow { .. }
             | Self::CertificateEnds { .. }
+            | Self::HandlerHangs { .. }
+            | Self::TaskFails { .. }
+            | Self::ServicesLackRules { .. }
             | Self::Rot { .. } => Level::AtRisk,
         }
     }
@@ -353,6 +375,9 @@ impl Finding {
             Self::DiskLow { .. } => "the disk is nearly full".into(),
             Self::DescriptorsLow { .. } => "nearly all file descriptors are in use".into(),
             Self::Rot { .. } => "stored data is corrupt".into(),
+            Self::HandlerHangs { .. } => "a service's handler hangs".into(),
+            Self::TaskFails { .. } => "a webhook or background task is failing".into(),
+            Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::NotReady { .. } => "the node is not ready".into(),
         }
     }
@@ -423,6 +448,11 @@ impl Finding {
             Self::DescriptorsLow { open, limit } => format!("{open} of {limit} file descriptors are in use"),
             Self::Rot { times } => {
                 format!("data corruption was detected on disk {times} times since the node started")
+            }
+            Self::HandlerHangs { handler, detail } => format!("the service handler {handler} hangs: {detail}"),
+            Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
+            Self::ServicesLackRules { groups } => {
+                format!("{groups}: calls wait, because no running host has the services' rules")
             }
             Self::NotReady { reason } => reason.clone(),
         }
@@ -526,6 +556,17 @@ impl Finding {
                 "Raise the open file limit (ulimit -n, LimitNOFILE), or lower edge.connections_max.".into()
             }
             Self::Rot { .. } => "Check the disk. The node's log lists the affected files.".into(),
+            Self::HandlerHangs { .. } => {
+                "Fix the loop or the blocking call in the handler. Restarting the node frees its threads.".into()
+            }
+            Self::TaskFails { .. } => {
+                "Repair what it connects to. It is retried automatically, and continues where it stopped.".into()
+            }
+            Self::ServicesLackRules { .. } => {
+                "Start the build of the last upgrade on one of their hosts, or give them the rules of a running node: \
+                 marchland admin … world upgrade --like NODE"
+                    .into()
+            }
             Self::NotReady { .. } => "Check the node's log.".into(),
         }
     }

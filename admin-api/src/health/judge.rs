@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_types::{GroupId, GroupKind, planted};
 
 use super::facts::{CertificateFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen};
@@ -85,6 +86,7 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     if let Some(ahead_ms) = node.clock_ahead_ms.filter(|ahead_ms| is_off(*ahead_ms)) {
         findings.push(Finding::ClockOff { ahead_ms });
     }
+    findings.extend(node.troubles.iter().cloned().filter_map(judge_trouble));
     if node.rot_found > 0 {
         findings.push(Finding::Rot { times: node.rot_found });
     }
@@ -94,6 +96,15 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     // Stable: what was looked at first stays first.
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.level()));
     findings
+}
+
+fn judge_trouble(trouble: Trouble) -> Option<Finding> {
+    match trouble.kind() {
+        TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
+        TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
+        TroubleKind::LacksRules => Some(Finding::ServicesLackRules { groups: trouble.detail }),
+        TroubleKind::Unspecified => None,
+    }
 }
 
 fn is_placed(node: &NodeFacts, replica: &ReplicaFacts) -> bool {

@@ -41,6 +41,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .route("/operations/{id}", get(show))
         .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
         .route("/calls", super::calls::route())
+        .merge(super::website::router())
 }
 
 /// A refusal with its cause.
@@ -59,8 +60,12 @@ pub(super) fn malformed(why: impl ToString) -> Problem {
     Problem(StatusCode::BAD_REQUEST, why.to_string())
 }
 
+pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
+    headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")
+}
+
 fn signed_in(backend: &dyn AdminBackend, headers: &HeaderMap) -> Option<Operator> {
-    backend.tickets().holder(headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?)
+    backend.tickets().holder(bearer(headers)?)
 }
 
 impl FromRequestParts<Arc<dyn AdminBackend>> for Operator {
@@ -72,7 +77,7 @@ impl FromRequestParts<Arc<dyn AdminBackend>> for Operator {
     }
 }
 
-fn checked(reply: OperateReply) -> Result<OperateReply, Problem> {
+pub(super) fn checked(reply: OperateReply) -> Result<OperateReply, Problem> {
     let status = match Code::from_u32(reply.code) {
         Some(Code::Ok) => return Ok(reply),
         Some(Code::Unavailable) => StatusCode::SERVICE_UNAVAILABLE,

@@ -1,9 +1,9 @@
 //! The pages of a node: health, metrics, dashboard, browser client.
 //!
-//! Only `/api/v1` changes anything, and only for an operator. No page reveals a secret, except `/play/token`, which
-//! answers only in development clusters. The browser fetches the other nodes' status itself, so no node calls another
-//! on behalf of an unknown client. A page of another origin can read a response only if that origin is a cluster member
-//! or is configured.
+//! Only `/api/v1` changes anything, and only for an operator or an API key. No page reveals a secret, except
+//! `/play/token`, which answers only in development clusters. The browser fetches the other nodes' status itself, so no
+//! node calls another on behalf of an unknown client. A page of another origin can read a response only if that origin
+//! is a cluster member or is configured.
 
 mod api;
 mod caller;
@@ -11,6 +11,7 @@ mod calls;
 mod pages;
 mod regions;
 mod serve;
+mod website;
 
 use std::sync::Arc;
 use std::time::Duration;

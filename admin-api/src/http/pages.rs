@@ -69,6 +69,7 @@ mod tests {
             let code = String::from_utf8_lossy(code);
             for import in code
                 .lines()
+                .filter(|line| !line.contains("@import"))
                 .filter_map(|line| line.split_once("from './"))
                 .filter_map(|(_, rest)| rest.split('\'').next())
             {

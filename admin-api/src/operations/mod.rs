@@ -43,6 +43,12 @@ pub enum OperateError {
     NoOperation(u64),
 }
 
+/// 128 random bits in hex. `None` if the system's generator fails.
+pub(crate) fn random_key() -> Option<String> {
+    let bytes = ring::rand::generate(&ring::rand::SystemRandom::new()).ok()?;
+    Some(format!("{:032x}", u128::from_le_bytes(bytes.expose())))
+}
+
 async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, OperateError> {
     ask_for(cluster, what, ASK_FOR).await
 }

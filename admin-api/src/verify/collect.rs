@@ -8,7 +8,7 @@
 //! Owners change and nodes restart meanwhile: an attempt that fails for such a reason is made anew until the time is
 //! over. A loss is looked at once more, at another cut: what is lost stays lost.
 //!
-//! Regions, vaults and the directory must answer. So must the realm, if the nodes that were asked are all of its hosts.
+//! Every group of the world must answer. So must the realm, if the nodes that were asked are all of its hosts.
 //! In a placed world the table says which groups there are, and a node that votes in none of them may be down.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,9 +140,11 @@ pub(crate) async fn look_at_all(
     looks.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
-/// Fails if a split has made a region since the survey. What was handed to that one only seems to be lost.
+/// Fails if a split or an upgrade has made a group since the survey. What was handed to that one only seems to be lost.
 pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -> Result<(), VerifyError> {
-    let is_new = |group: &GroupId| group.kind() == Some(GroupKind::Region) && !before.groups.contains_key(group);
+    let is_new = |group: &GroupId| {
+        matches!(group.kind(), Some(GroupKind::Region | GroupKind::Service)) && !before.groups.contains_key(group)
+    };
     match survey(cluster).await?.groups.into_keys().find(is_new) {
         Some(group) => Err(VerifyError::NoCut {
             group,
@@ -156,6 +158,7 @@ pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -
 pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
     let mut survey = Survey { nodes: BTreeMap::new(), groups: BTreeMap::new(), present: BTreeMap::new() };
     let (mut seen, mut realm_hosts) = (BTreeSet::new(), BTreeSet::new());
+    let is_directory = |group: &GroupId| group.kind() == Some(GroupKind::Directory);
     let (mut facts, mut standbys, mut silence) = (Vec::new(), Vec::new(), None);
     for node in &cluster.nodes {
         let status = match node.status().await {
@@ -167,23 +170,27 @@ pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyE
         };
         let is_placed = status.placement.is_some();
         seen.extend(status.placement.iter().flat_map(|table| &table.groups).map(GroupHosts::id));
+        for world in status.groups.iter().map(|replica| GroupId(replica.group)).filter(is_directory).map(GroupId::world)
+        {
+            seen.extend((1..=status.service_groups.unwrap_or(0)).map(|number| GroupId::service(world, number)));
+        }
         facts.push((node.address(), NodeFacts::from(&status)));
         survey.nodes.insert(NodeId(status.node), node);
         for replica in status.groups {
             let group = GroupId(replica.group);
             let owned = match group.kind() {
                 Some(GroupKind::Region) => replica.owner,
-                Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault) => {
+                Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault | GroupKind::Service) => {
                     replica.has_role(ReplicaRole::Leader)
                 }
-                Some(GroupKind::Service | GroupKind::Bench) | None => continue,
+                Some(GroupKind::Bench) | None => continue,
             };
             seen.insert(group);
             if group == GroupId::realm() {
                 realm_hosts.extend(replica.voters.iter().chain(&replica.learners).map(|id| ReplicaId(*id).node()));
             }
             survey.present.insert((group, ReplicaId(replica.replica)), (replica.diverged, replica.fault));
-            if is_placed && group.kind() == Some(GroupKind::Directory) && replica.learners.contains(&replica.replica) {
+            if is_placed && is_directory(&group) && replica.learners.contains(&replica.replica) {
                 standbys.push((group, ReplicaId(replica.replica)));
             }
             if owned {

@@ -16,6 +16,7 @@ use marchland_types::limits::{
 };
 
 use crate::interest::{Changes, InterestConfig, PickScratch, Seen, Standing, Viewer};
+use crate::pushes::PUSH_BYTES_PER_FRAME;
 use crate::replies::Replies;
 use crate::view::{Hot, NO_DELTA, RegionView};
 use crate::views::{ViewId, Views};
@@ -35,6 +36,7 @@ const _: () = assert!(
     KEPT_REPLIES_MAX_BYTES
         + VISIBLE_MAX * (NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES)
         + EVENT_BYTES_PER_FRAME
+        + PUSH_BYTES_PER_FRAME
         + (EVENTS_PER_FRAME_MAX + 2) * FIELDS_MAX_BYTES
         <= SERVER_MESSAGE_MAX_BYTES
 );
@@ -145,6 +147,7 @@ impl FrameWriter {
             put_uint(body, 12, u64::from(full));
             put_events(body, views, viewer, config, at);
             put_uint(body, 14, u64::from(frame_seq));
+            viewer.pushes.write(body);
         });
         own.changed = false;
         (viewer.is_new, viewer.came) = (false, false);

@@ -158,6 +158,8 @@ pub struct Viewer {
     /// Where the cells were chosen, in metres, and by which map.
     cells_at: Option<([f32; 2], u32)>,
     pinned: Vec<u64>,
+    /// From services, for its next frames.
+    pub pushes: crate::Pushes,
     /// The client was sent nothing that it may build upon.
     pub(crate) is_new: bool,
     /// The frame before was another region's.
@@ -202,6 +204,7 @@ impl Viewer {
             free: u128::MAX,
             cells_at: None,
             pinned: Vec::new(),
+            pushes: crate::Pushes::default(),
             is_new: true,
             came: true,
             server_ms: 0,

@@ -6,6 +6,7 @@
 //! - [`interest`]: which entities of all of them one client is shown ([`Viewer`]).
 //! - [`frame`]: the bytes of one client's frame ([`FrameWriter`]).
 //! - [`map`]: the world's regions on its ground ([`RegionMap`]).
+//! - [`topics`] and [`pushes`]: who receives what services publish, and one client's queue of it.
 //! - [`uplink`]: what goes to a region's owner, gathered into one message.
 //!
 //! Time is an argument everywhere; randomness is given at construction. Nothing here trusts a length or a number that a
@@ -14,11 +15,13 @@
 pub mod frame;
 pub mod interest;
 pub mod map;
+pub mod pushes;
 pub mod rate;
 pub mod replies;
 pub mod session;
 #[cfg(test)]
 mod test_owner;
+pub mod topics;
 pub mod uplink;
 pub mod view;
 pub mod views;
@@ -27,7 +30,9 @@ mod wire;
 pub use frame::{FrameWriter, OwnView};
 pub use interest::{InterestConfig, Viewer};
 pub use map::RegionMap;
+pub use pushes::{EncodedPush, Pushes};
 pub use session::{Effect, Session, SessionConfig};
+pub use topics::Topics;
 pub use uplink::Uplink;
 pub use view::{Applied, RegionView};
 pub use views::{ViewId, Views};

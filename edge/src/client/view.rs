@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use marchland_proto::client::{AreaEvent, Reply, SelfState};
+use marchland_proto::client::{AreaEvent, Push, Reply, SelfState};
 use marchland_proto::records::{ClientMotion, client_motions, metres};
 use prost::Message;
 
@@ -112,6 +112,8 @@ pub struct PlayerView {
     replies: Vec<Reply>,
     last_reply_seq: u64,
     area_events: Vec<AreaEvent>,
+    pushes: Vec<Push>,
+    resyncs: u32,
     faults: Vec<Fault>,
 }
 
@@ -128,6 +130,8 @@ impl Default for PlayerView {
             replies: Vec::new(),
             last_reply_seq: 0,
             area_events: Vec::new(),
+            pushes: Vec::new(),
+            resyncs: 0,
             faults: Vec::new(),
         }
     }
@@ -194,6 +198,17 @@ impl PlayerView {
         std::mem::take(&mut self.area_events)
     }
 
+    /// The pushes of the newest frame. The next frame replaces them.
+    pub fn take_pushes(&mut self) -> Vec<Push> {
+        std::mem::take(&mut self.pushes)
+    }
+
+    /// How often the server has said that pushes may be missing. The first time means that they have begun.
+    #[must_use]
+    pub fn resyncs(&self) -> u32 {
+        self.resyncs
+    }
+
     /// What a correct server never does, and this one did. At most a few are kept.
     #[must_use]
     pub fn faults(&self) -> &[Fault] {
@@ -211,6 +226,7 @@ impl PlayerView {
         let (mut time_rate, mut applied_seq, mut frame_seq) = (100, 0, 0);
         let (mut leaves, mut motion): (&[u8], &[u8]) = (&[], &[]);
         let mut some_enters = false;
+        self.pushes.clear();
         fields(frame, |field, value| {
             match field {
                 1 => info.region = value.uint(field)? as u32,
@@ -224,6 +240,8 @@ impl PlayerView {
                 9 => motion = value.bytes(field)?,
                 12 => info.full = value.uint(field)? != 0,
                 14 => frame_seq = value.uint(field)? as u32,
+                15 => self.pushes.push(Push::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
+                16 => self.resyncs += 1,
                 _ => {}
             }
             Ok(())

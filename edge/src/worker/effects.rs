@@ -151,6 +151,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 let mut viewer = Viewer::new(welcome.character_id, welcome.self_entity, phase);
                 viewer.pin(&std::mem::take(&mut conn_mut.pinned));
                 conn_mut.viewer = Some(viewer);
+                self.feeds.borrow_mut().add(welcome.character_id, conn);
                 self.shared.counters.client_came();
                 let home = conn_mut.session.home();
                 if conn_mut.send_message(Body::Welcome(*welcome)).is_err() {
@@ -218,7 +219,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let state = &mut *self.state.borrow_mut();
         state.connections.remove(&conn_mut.id);
         let viewer = conn_mut.viewer.take();
-        if viewer.is_some() {
+        if let Some(viewer) = &viewer {
+            self.feeds.borrow_mut().remove(viewer.character(), conn);
             self.shared.counters.client_went();
         }
         if let Some((group, key)) = conn_mut.place.take() {

@@ -7,6 +7,7 @@
 //! - `actions/`: one file for each thing that a player can do;
 //! - `animals.rs`: what moves by itself, thousands of them in a region, and costs little;
 //! - `village.rs`: the edition that new worlds get, with a starting village;
+//! - [`social`]: plugins and services on top of these rules, with the typed API;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
 //! - `edition.rs`: later versions of the rules, and their migrations;
@@ -18,6 +19,9 @@
 //! iterate over a `HashMap`: three replicas run them and must agree to the bit. `clippy.toml` forbids the usual ways
 //! out.
 
+// The derives refer to `::marchland`.
+extern crate marchland_rules as marchland;
+
 mod actions;
 mod animals;
 pub mod components;
@@ -27,6 +31,7 @@ pub mod map;
 mod messages;
 mod ore;
 mod parameters;
+pub mod social;
 mod talk;
 mod village;
 mod words;

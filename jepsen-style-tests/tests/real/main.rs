@@ -39,11 +39,13 @@ mod rubbish;
 mod rules;
 mod rules_log;
 mod scene;
+mod services;
 mod sleepers;
 mod stall;
 mod stored;
 mod take_over;
 mod upgrade;
+mod website;
 
 use std::env::VarError;
 use std::process::ExitCode;
@@ -164,6 +166,18 @@ const TESTS: &[Test] = &[
     }),
     shared("game_commands: a game's admin commands run once, by CLI and HTTP", |scene| {
         Box::pin(game_commands::run(scene))
+    }),
+    alone("services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
+        Box::pin(services::kills(scene))
+    }),
+    shared("services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
+        Box::pin(services::faults(scene))
+    }),
+    alone("services_gained: a world of an earlier version gains services by an upgrade", |scene| {
+        Box::pin(services::gained(scene))
+    }),
+    shared("website: grants apply once, and a webhook gets every event in order", |scene| {
+        Box::pin(website::run(scene))
     }),
     shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
     shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),

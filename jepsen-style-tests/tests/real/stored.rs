@@ -163,7 +163,7 @@ pub const V1: Stored = Stored {
 };
 
 /// Made by commit `44cf2fd`: the same world after splits and a merge.
-const GROWN: Stored = Stored {
+pub const GROWN: Stored = Stored {
     file: "cluster-44cf2fd.tar.zst",
     cluster: "dev-2f23e74e",
     nodes: 5,
@@ -191,10 +191,15 @@ impl Stored {
         self.certificates(binary, data).await
     }
 
-    async fn is_in(&self, scene: &Scene, cluster: &Cluster) -> anyhow::Result<()> {
+    pub async fn has_all(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let found = cluster.verify().await?;
         let counts = (found.regions, found.characters, found.items);
         ensure!(found.sound() && counts == (self.regions, self.characters, self.items), "verify: {found:?}");
+        Ok(())
+    }
+
+    async fn is_in(&self, scene: &Scene, cluster: &Cluster) -> anyhow::Result<()> {
+        self.has_all(cluster).await?;
         let operations = Desk::of(scene, cluster).admin("operation list").await?;
         ensure!(operations.as_array().map(Vec::len) == Some(self.operations), "{operations}");
         Ok(())

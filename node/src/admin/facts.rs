@@ -51,6 +51,7 @@ impl<C: Clock> NodeAdmin<C> {
             placement: self.members.registry.placement(),
             lineage: self.members.lineage(),
             refusals: self.members.refusals.all(),
+            troubles: self.services.troubles(),
         }
     }
 

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
 use marchland_admin::health::{Finding, judge_node};
-use marchland_admin::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
+use marchland_admin::{AdminBackend, Answer, ApiKey, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply, MoveOwnerReply,
@@ -21,6 +21,7 @@ use marchland_proto::cluster::{
     TakeCutReply,
 };
 use marchland_proto::codes::Code;
+use marchland_proto::storage::ServiceSetup;
 use marchland_raft::{Group, ProposeError, RaftNode};
 use marchland_region::RegionPort;
 use marchland_region_core::skip_entry;
@@ -35,6 +36,7 @@ use crate::host::{Hosted, Replicas};
 use crate::members::Members;
 use crate::metrics::system::System;
 use crate::operations::{self, Operate};
+use crate::services::ServiceHub;
 use crate::settings::NodeSettings;
 use crate::storage::last_backup::LastBackup;
 use crate::storage::scrubber::RotCount;
@@ -77,6 +79,8 @@ pub(crate) struct Groups {
     pub(crate) template: Result<Bytes, String>,
     /// The rules of this build.
     pub(crate) rules: RulesId,
+    /// What they need of the world's services.
+    pub(crate) services: ServiceSetup,
 }
 
 /// A node's own view of itself. It is there before the node has started, and says what that waits for.
@@ -92,6 +96,7 @@ pub struct NodeAdmin<C> {
     pub(crate) stands_still: AtomicBool,
     /// Filled while the node starts. Operators see it only once `groups` is set.
     pub(crate) replicas: Replicas,
+    pub(crate) services: ServiceHub,
     groups: OnceLock<Groups>,
     pub(crate) edge: Arc<OnceLock<Edge>>,
     pub(crate) rot_found: RotCount,
@@ -100,6 +105,7 @@ pub struct NodeAdmin<C> {
     certificates: Mutex<Vec<CertificateFacts>>,
     pub(crate) host: System,
     tickets: Tickets,
+    pub(crate) api_keys: OnceLock<Vec<ApiKey>>,
     pub(crate) site_keys: Option<marchland_router::SiteKeys>,
 }
 
@@ -119,9 +125,11 @@ impl<C: Clock> NodeAdmin<C> {
             certificates: Mutex::default(),
             host: System::default(),
             tickets: Tickets::default(),
+            api_keys: OnceLock::new(),
             site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
             stands_still: AtomicBool::new(false),
             replicas: Replicas::default(),
+            services: ServiceHub::default(),
             groups: OnceLock::new(),
             edge: Arc::default(),
             rot_found: RotCount::default(),
@@ -330,6 +338,10 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn tickets(&self) -> &Tickets {
         &self.tickets
+    }
+
+    fn api_keys(&self) -> &[ApiKey] {
+        self.api_keys.get().map_or(&[], Vec::as_slice)
     }
 
     fn findings(&self) -> Vec<Finding> {

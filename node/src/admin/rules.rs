@@ -1,7 +1,8 @@
 //! Handles an operator's order to upgrade a region's rules. A node with the new rules tries them first, then the
 //! region's owner waits for them.
 
-use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest};
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest, OperateRequest};
 use marchland_proto::codes::Code;
 use marchland_raft::{Fit, Group, ProposeError};
 use marchland_region::RulesFacts;
@@ -26,6 +27,9 @@ impl<C: Clock> NodeAdmin<C> {
         let Some(wanted) = request.rules.map(|rules| RulesId::from((rules.rules_version, rules.content_hash))) else {
             return refuse(Code::Malformed, "the request specifies no rules");
         };
+        if group == GroupId::directory(self.world) {
+            return self.service_rules(wanted).await;
+        }
         let Some((raft, region)) = self.region(group) else {
             return refuse(Code::Refused, format!("node {} has no replica of {group}", self.node));
         };
@@ -54,6 +58,21 @@ impl<C: Clock> NodeAdmin<C> {
             Ok(()) => ChangeRulesReply::default(),
             Err(reason) => refuse(Code::Refused, reason),
         }
+    }
+
+    /// Gives the services the rules of this build, which alone knows how many groups they need.
+    async fn service_rules(&self, wanted: RulesId) -> ChangeRulesReply {
+        let (Some(groups), Some(operations)) = (self.groups.get(), self.operations()) else {
+            return refuse(Code::Unavailable, "the node has not started yet");
+        };
+        if wanted != RulesId::from((groups.rules.rules_version, groups.rules.content_hash)) {
+            return refuse(Code::Refused, format!("node {} does not have {wanted}", self.node));
+        }
+        if groups.services.groups == 0 && self.services.setup.borrow().groups == 0 {
+            return ChangeRulesReply::default();
+        }
+        let reply = operations.answer(OperateRequest { what: Some(What::Services(groups.services)) }).await;
+        ChangeRulesReply { code: reply.code, reason: reply.reason, ..ChangeRulesReply::default() }
     }
 }
 

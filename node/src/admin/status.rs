@@ -30,6 +30,8 @@ impl<C: Clock> NodeAdmin<C> {
             lineage: facts.lineage.map(|(_, lineage)| lineage),
             lineage_of: facts.lineage.map_or(0, |(world, _)| world.0),
             refusals: facts.refusals.into_iter().map(Into::into).collect(),
+            troubles: facts.troubles,
+            service_groups: Some(self.services.setup.borrow().groups),
             roster,
             cards,
             node: self.node.0,

@@ -19,6 +19,9 @@ pub enum SettingsError {
     /// The file of `admin.token_file` is empty.
     #[error("{0}: the admin token is empty")]
     EmptyAdminToken(PathBuf),
+    /// A file of `[website]` has no secret, or a short one.
+    #[error("{0} must hold a secret of at least {1} characters: make one with `openssl rand -hex 32`")]
+    ShortSecret(PathBuf, usize),
     /// The certificate or key for players is unusable.
     #[error("edge.tls: {0}")]
     EdgeTls(SecurityError),

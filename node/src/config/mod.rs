@@ -11,6 +11,7 @@ mod grid;
 pub(crate) mod keys;
 mod paths;
 mod realm;
+pub(crate) mod website;
 mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,7 @@ pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::realm::{RealmAddress, RealmConfig};
+pub use self::website::{ApiKeyConfig, WebhookConfig, WebsiteConfig};
 pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
 
 /// Why a configuration cannot be used.
@@ -107,6 +109,9 @@ pub struct NodeConfig {
     /// With whose tokens players sign in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<AccountsConfig>,
+    /// The API keys and webhooks of the studio's website.
+    #[serde(default, skip_serializing_if = "WebsiteConfig::is_empty")]
+    pub website: WebsiteConfig,
     /// Present in development only.
     #[serde(default)]
     pub development: Option<DevelopmentConfig>,
@@ -412,7 +417,7 @@ impl NodeConfig {
             ("accounts.keys_file", self.accounts.as_mut().and_then(|accounts| accounts.keys_file.as_mut())),
             ("development.token_key", self.development.as_mut().map(|development| &mut development.token_key)),
         ];
-        for (key, path) in paths.into_iter().filter_map(|(key, path)| Some((key, path?))) {
+        for (key, path) in paths.into_iter().chain(self.website.paths()).filter_map(|(key, path)| Some((key, path?))) {
             let kind = if matches!(key, "data" | "world.map") { PathKind::Other } else { PathKind::Credentials };
             check_path(base, path, kind).map_err(|bad| format!("{key} {bad}"))?;
             *path = base.join(&*path);
@@ -489,6 +494,7 @@ impl NodeConfig {
         if let Some(accounts) = &self.accounts {
             accounts.validate()?;
         }
+        self.website.validate()?;
         let raft = &self.raft;
         let heartbeat_max = marchland_raft::Timings::default().append_ms;
         check(

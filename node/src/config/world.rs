@@ -54,6 +54,10 @@ pub struct WorldConfig {
     /// The edition of the demo. Used only when the world is created.
     #[serde(default, skip_serializing_if = "DemoEdition::is_default")]
     pub edition: DemoEdition,
+    /// The demo has chat, friends, parties, guilds and a leaderboard. It is part of the rules, so an existing world
+    /// changes it by an upgrade.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub social: bool,
     /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
     #[serde(default)]
     pub exists: bool,
@@ -79,6 +83,7 @@ impl WorldConfig {
             replicas: None,
             animals: 0,
             edition: DemoEdition::default(),
+            social: false,
             exists: false,
         }
     }

@@ -11,6 +11,7 @@ use marchland_maps::TiledMap;
 use marchland_proto::client::Walls;
 use marchland_proto::storage::Genesis;
 use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
+use marchland_region_core::service::Services;
 use marchland_region_core::{DecodeError, Game, Ground, Region, character_template};
 use marchland_router_core::{RegionMap, grid};
 use marchland_types::{MapEpoch, WorldId};
@@ -79,11 +80,27 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// # Errors
     /// These rules cannot read the state.
     fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError>;
+    /// The game, for its services.
+    fn with_services(&self) -> Option<Arc<dyn WithServices>> {
+        None
+    }
     /// A replica of a region, which has nothing yet.
     fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit>;
 }
 
+/// A game of any type, as far as its services go.
+pub trait WithServices: Send + Sync {
+    /// See [`Game::services`].
+    fn services(&self) -> Option<&dyn Services>;
+}
+
 struct Typed<G>(Arc<G>);
+
+impl<G: Game> WithServices for Typed<G> {
+    fn services(&self) -> Option<&dyn Services> {
+        self.0.services()
+    }
+}
 
 impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
     fn rules_version(&self) -> u64 {
@@ -113,6 +130,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError> {
         Region::decode(self.0.clone(), state).map(|region| region.state_hash())
+    }
+
+    fn with_services(&self) -> Option<Arc<dyn WithServices>> {
+        Some(Arc::new(Self(self.0.clone())))
     }
 
     fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit> {

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
-use marchland_proto::storage::Genesis;
+use marchland_proto::storage::{Genesis, ServiceSetup};
 use marchland_raft::RaftNode;
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::{PeerDelivery, Peers};
@@ -22,6 +22,7 @@ use crate::error::NodeError;
 use crate::game::served::AnyServed;
 use crate::members::{LocalRoutes, Members};
 use crate::seams::Seams;
+use crate::services::ServiceHub;
 use crate::settings::NodeSettings;
 
 /// What is needed to open a replica and keep it in service. A [`super::Hosted`] must not hold it, because it leads back
@@ -44,6 +45,7 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) front: Front<S::Keyed, NodeClock<S::Clock>>,
     pub(crate) replicas: Replicas,
     pub(crate) regions: RegionsService,
+    pub(crate) services: ServiceHub,
     pub(crate) ghosts: GhostPosts,
     pub(crate) edge: Arc<OnceLock<Edge>>,
     /// Why the node cannot continue.
@@ -78,6 +80,13 @@ impl<S: Seams> Context<S> {
     /// The rules of this build.
     pub(crate) fn rules(&self) -> RulesId {
         RulesId { rules_version: self.served.game.rules_version(), content_hash: self.served.game.content_hash() }
+    }
+
+    /// What this build's rules need of the world's services. The number of groups is 0 if they have none.
+    pub(crate) fn service_setup(&self) -> ServiceSetup {
+        let (RulesId { rules_version, content_hash }, game) = (self.rules(), self.served.game.with_services());
+        let groups = game.as_ref().and_then(|game| game.services()).map_or(0, |services| services.groups());
+        ServiceSetup { groups, rules_version, content_hash, rules_epoch: 1 }
     }
 
     /// The replicas that bootstrap a group, as far as the directory here has recorded them.

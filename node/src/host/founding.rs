@@ -78,7 +78,10 @@ pub(crate) async fn found_world<S: Seams>(
     let (id, nodes) = (directory.group().id(), Vec::from_iter(settings.members.keys().copied()));
     let vaults = (1..=settings.vaults).map(|number| GroupId::vault(settings.world, number));
     let others: Vec<_> = vaults.chain(map.regions().iter().map(|region| region.group)).collect();
-    let groups = || [id].into_iter().chain(others.iter().copied());
+    // Their hosts initialise them when they open them.
+    let services = Some(context.service_setup()).filter(|setup| setup.groups > 0);
+    let later = (1..=services.map_or(0, |setup| setup.groups)).map(|number| GroupId::service(settings.world, number));
+    let groups = || [id].into_iter().chain(others.iter().copied()).chain(later.clone());
     let placement = settings.replicas.map(|replicas| first_table(replicas, &nodes, groups()));
     let founders = |group: GroupId| -> BTreeSet<_> {
         let hosts = placement.as_ref().and_then(|table| table.get(group));
@@ -96,6 +99,7 @@ pub(crate) async fn found_world<S: Seams>(
         vaults: settings.vaults,
         roster: is_placed.then(|| Roster { epoch: 1, nodes: members.entries(), placed: true, ..Roster::default() }),
         placement,
+        services,
     };
     let founding = Founding {
         realm,

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 pub(crate) use self::context::Context;
-use self::kinds::{directory, realm, region, vault};
+use self::kinds::{directory, realm, region, service, vault};
 use self::placed::Sweeper;
 pub(crate) use self::placed::confirm;
 use self::reconcile::{Reconciled, Reconciler};
@@ -48,6 +48,7 @@ pub(crate) async fn start<S: Seams>(context: Arc<Context<S>>) -> Result<impl Fut
         .with(realm::Realms(context.clone()))
         .with(directory::Directories(context.clone()))
         .with(vault::Vaults(context.clone()))
+        .with(service::Services(context.clone()))
         .with(region::Regions(context.clone()));
     let first = reconciler.reconcile().await?;
     Ok(async move {

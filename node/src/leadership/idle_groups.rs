@@ -1,4 +1,4 @@
-//! Lets the groups of realm, directories and vaults rest when nothing is written to them.
+//! Lets the groups of realm, directories, vaults and services rest when nothing is written to them.
 //!
 //! Any request wakes such a group, even a read, so callers need not know that it rests.
 
@@ -21,7 +21,10 @@ pub(crate) async fn let_rest(raft: RaftNode) {
         sleep(LOOK_EVERY).await;
         let groups = raft.groups();
         let keyed = |group: &&Group| {
-            matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault))
+            matches!(
+                group.id().kind(),
+                Some(GroupKind::Realm | GroupKind::Directory | GroupKind::Vault | GroupKind::Service)
+            )
         };
         for group in groups.iter().filter(keyed).filter(|group| !group.is_at_rest()) {
             if idle.look(group.id(), &group.status(), Instant::now()) && group.rest().await {

@@ -111,6 +111,7 @@ impl<'a, S: Seams> Start<'a, S> {
         );
         regions.add_to(&mut routes, Arc::new(front.clone()));
         routes.add_service(clock.server(self.members.clone()));
+        routes.add_service(crate::services::server(source.services.clone(), self.members.clone()));
         routes.add_service(front.realm().clone().into_server());
         routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
         routes.add_service(crate::admin::peers::server(source.clone(), settings.world));
@@ -225,6 +226,7 @@ impl<'a, S: Seams> Start<'a, S> {
             front: self.front.clone(),
             replicas: source.replicas.clone(),
             regions: self.regions.clone(),
+            services: source.services.clone(),
             ghosts: self.ghosts.clone(),
             edge: source.edge.clone(),
             fatal: self.fatal.clone(),
@@ -235,7 +237,8 @@ impl<'a, S: Seams> Start<'a, S> {
         });
         self.tasks.spawn(host::start(context.clone()).await?);
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
-        source.set_groups(Groups { raft: raft.clone(), log: storage.log.clone(), template, rules: context.rules() });
+        let (rules, services) = (context.rules(), context.service_setup());
+        source.set_groups(Groups { raft: raft.clone(), log: storage.log.clone(), template, rules, services });
         Ok(())
     }
 

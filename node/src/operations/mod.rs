@@ -2,13 +2,15 @@
 //!
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
-//! - `placement.rs` moves the replicas of a placed world.
+//! - `placement.rs` moves the replicas of a placed world;
+//! - `services.rs` reaches the service groups, and upgrades them.
 
 mod driver;
 mod load;
 mod nodes;
 mod placement;
 mod reports;
+mod services;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -40,6 +42,7 @@ use self::steps::Next;
 use crate::clocks::NodeClock;
 use crate::members::Members;
 use crate::seams::Seams;
+use crate::services::ServiceHub;
 
 /// How long another node may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
@@ -81,6 +84,9 @@ pub(super) trait Operate: Send + Sync {
 
     /// Answers what another node has passed on.
     fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
+
+    /// Waits briefly until this node's copy of the directory has all that was committed before the call.
+    fn catch_up(&self) -> Answer<'_, ()>;
 }
 
 type Directory<S> = DirectoryService<Group, <S as Seams>::Keyed, NodeClock<<S as Seams>::Clock>>;
@@ -90,6 +96,7 @@ pub(super) struct Operations<S: Seams> {
     pub(super) directory: Arc<Directory<S>>,
     pub(super) raft: RaftNode,
     pub(super) regions: RegionsService,
+    pub(super) services: ServiceHub,
     pub(super) edge: Arc<OnceLock<Edge>>,
     pub(super) peers: Peers<S::Transport>,
     pub(super) members: Members,
@@ -117,6 +124,9 @@ impl<S: Seams> Operate for Operations<S> {
                 }
             });
         }
+        if let Some(What::Service(request)) = request.what {
+            return Box::pin(async move { self.pass_to_service(&request).await.unwrap_or_else(Into::into) });
+        }
         if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
             return self.answer_here(request);
         }
@@ -130,6 +140,10 @@ impl<S: Seams> Operate for Operations<S> {
 
     fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
         Box::pin(async move { self.reply(request).await.unwrap_or_else(Into::into) })
+    }
+
+    fn catch_up(&self) -> Answer<'_, ()> {
+        Box::pin(self.catch_up_with_leader())
     }
 }
 
@@ -176,7 +190,11 @@ impl<S: Seams> Operations<S> {
         };
         if !matches!(
             what,
-            What::Look(LookRequest { local: true, .. }) | What::Own(_) | What::Call(_) | What::Reports(_)
+            What::Look(LookRequest { local: true, .. })
+                | What::Own(_)
+                | What::Call(_)
+                | What::Reports(_)
+                | What::Service(_)
         ) {
             let current = self.directory.group().read_barrier().await;
             current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
@@ -199,7 +217,10 @@ impl<S: Seams> Operations<S> {
             What::Look(look) => reply.world = Some(self.look(look).await?),
             What::Call(call) => reply.call = Some(self.call(call).await?),
             What::Reports(request) => reply.reports = self.own_reports(request).await,
+            What::Service(request) => reply.service = Some(self.ask_service(request).await?),
+            What::Services(setup) => self.set_services(setup).await?,
             What::Placement(_) => {
+                reply.directory_index = self.directory.group().applied().map_or(0, |applied| applied.index.0);
                 reply.placement_epoch =
                     self.directory.view().operations().await?.placement.map_or(0, |table| table.epoch)
             }

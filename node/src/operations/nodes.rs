@@ -10,7 +10,7 @@ use marchland_proto::cluster::{NodeLook, OperateRequest};
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
-use marchland_router_core::operation::{ORDERS_VERSION, Objection, PLACEMENT_VERSION};
+use marchland_router_core::operation::{ORDERS_VERSION, Objection, PLACEMENT_VERSION, SERVICES_VERSION};
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
 use tokio::time::timeout;
@@ -25,13 +25,16 @@ const LOOK_WITHIN: Duration = Duration::from_secs(1);
 
 impl<S: Seams> Operations<S> {
     pub(super) async fn own_look(&self, change: NodeChange) -> Result<NodeLook, Unanswered> {
-        let (recorded, regions) = (self.directory.view().operations().await?.regions, self.regions.regions());
+        let (recorded, regions) = (self.directory.view().operations().await?, self.regions.regions());
         let (open, registry) = (self.raft.groups(), &self.members.registry);
         let is_common = |group: &&Group| matches!(group.id().kind(), Some(GroupKind::Realm | GroupKind::Directory));
         // The table says how far the other groups of a placed world are.
         let is_placed = self.members.is_placed();
         let groups: Vec<_> = open.iter().filter(|group| !is_placed || is_common(group)).cloned().collect();
-        let unopened = if is_placed { 0 } else { recorded.saturating_sub(regions.len() as u32) };
+        let services = open.iter().filter(|group| group.id().kind() == Some(GroupKind::Service)).count() as u32;
+        let missing = recorded.regions.saturating_sub(regions.len() as u32)
+            + recorded.services.map_or(0, |setup| setup.groups).saturating_sub(services);
+        let unopened = if is_placed { 0 } else { missing };
         let roster_epoch = registry.roster().epoch;
         let is_settled = |group: &&Group| {
             let (status, seats) = (group.status(), registry.seats(group.id()));
@@ -113,7 +116,10 @@ impl<S: Seams> Operations<S> {
             if look.disk_full {
                 return refuse(format!("the disk of node {add} is full: free some space first"));
             }
-            if all.placement.is_some() && look.version < PLACEMENT_VERSION {
+            let is_older = |version, is_needed| is_needed && look.version < version;
+            if is_older(PLACEMENT_VERSION, all.placement.is_some())
+                || is_older(SERVICES_VERSION, all.services.is_some())
+            {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }
             if realm && !self.members.own_the_realm() {

@@ -67,15 +67,19 @@ impl<S: Seams> Operations<S> {
                 return Ok(Step::Reuse(spare.region));
             }
         }
-        let newest =
-            |node: &NodeId| ReplicaId::new(*node, self.members.registry.newest(*node).unwrap_or(Incarnation::FIRST)).0;
         let hosts = match &all.placement {
             Some(table) => {
                 hosts_of_new(table, &self.candidates(table, &self.live_looks().await), self.group_id(region))
             }
             None => self.members.active().into_iter().collect(),
         };
-        Ok(Step::Create(NewRegion { replicas: hosts.iter().map(newest).collect(), model }))
+        Ok(Step::Create(NewRegion { replicas: self.newest_replicas(&hosts), model }))
+    }
+
+    /// The first members of a new group on these nodes.
+    pub(super) fn newest_replicas(&self, hosts: &[NodeId]) -> Vec<u64> {
+        let newest = |node| self.members.registry.newest(node).unwrap_or(Incarnation::FIRST);
+        hosts.iter().map(|node| ReplicaId::new(*node, newest(*node)).0).collect()
     }
 
     async fn merge(&self, RegionMerge { region, into }: RegionMerge) -> Result<Step, String> {

@@ -24,7 +24,8 @@ pub(crate) fn run(file: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> 
     let listeners = config.listeners().into_iter().map(|(key, address)| {
         can_listen(address).with_context(|| format!("cannot listen on {address} ({key}) on this machine"))
     });
-    let checks = [has_sign_in(file, config), data_folder(config)].into_iter().chain(listeners);
+    let secrets = config.website.api_keys().map(drop).map_err(Into::into);
+    let checks = [has_sign_in(file, config), data_folder(config), secrets].into_iter().chain(listeners);
     problems.extend(checks.filter_map(Result::err).map(|error| format!("{error:#}")));
     for problem in &problems {
         output::error_line(format_args!("{problem}"));

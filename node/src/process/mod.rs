@@ -10,6 +10,8 @@ mod pages;
 mod renewal;
 mod rules_log;
 mod site_keys;
+mod tasks;
+mod webhook;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -218,6 +220,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let number = config.node;
     let admin = Arc::new(NodeAdmin::new(&settings, seams.clock()));
     admin.set_certificates(certificates::certificates(&config)?);
+    drop(admin.api_keys.set(config.website.api_keys()?));
     renewal::watch(renewal::replaceable(&config, &settings, &security, &admin), asked)?;
     let upkeep = metrics.clone();
     // Or what is measured is kept until somebody asks for it.
@@ -226,6 +229,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let mut served = serve(&config.world)?;
     let [map_json, guide_json] = [&mut served.map_json, &mut served.guide_json].map(std::mem::take);
     admin.set_pages(pages::pages(&config, metrics, [map_json, guide_json], &admin)?);
+    let tasks = tasks::start(&config, &served, &admin).context("cannot start the background tasks")?;
     let node = tokio::select! {
         biased;
         kind = signals.stop() => {
@@ -258,6 +262,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
         }
     }
     let stopped = tokio::time::timeout(STOP_WITHIN, node.stop_as(kind)).await;
+    tasks.stopped().await;
     pages.stop().await;
     anyhow::ensure!(fault.is_none(), "node {number} cannot continue: {}", fault.unwrap_or_default());
     stopped.with_context(|| format!("node {number} did not stop within {} s", STOP_WITHIN.as_secs()))??;

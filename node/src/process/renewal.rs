@@ -19,7 +19,8 @@ use marchland_types::text;
 use super::certificates::certificates;
 use super::site_keys;
 use crate::admin::NodeAdmin;
-use crate::config::NodeConfig;
+use crate::config::website::read_secrets;
+use crate::config::{ApiKeyConfig, NodeConfig};
 use crate::settings::NodeSettings;
 
 /// How often the files are looked at.
@@ -94,6 +95,12 @@ pub(crate) fn replaceable<C: Clock>(
     all.extend(settings.edge_tls.clone().and_then(|tls| of_players(config, tls, admin.clone())));
     all.extend(settings.accounts.clone().and_then(|accounts| of_site(config, accounts)));
     all.extend(settings.admin_token.clone().and_then(|token| of_operators(config, token)));
+    for (key, ApiKeyConfig { secret_file, .. }) in admin.api_keys().iter().zip(config.website.keys.clone()) {
+        let secret = key.secret.clone();
+        all.push(Watched::new("an API key", vec![secret_file.clone()], move || {
+            secret.replace(&read_secrets(&secret_file)?.join("\n")).then_some(()).context("it has no secret")
+        }));
+    }
     all
 }
 

@@ -90,12 +90,12 @@ fn apply(text: &[u8], origin: &str, keys: &SiteKeys) -> Result<(), BadKeys> {
     Ok(())
 }
 
-fn agent() -> Agent {
-    // The configuration says where the keys are, and nobody else: a redirect is an answer without keys.
+pub(super) fn agent() -> Agent {
+    // Only the configuration says where a request goes, so redirects are not followed.
     let direct = Agent::config_builder().max_redirects(0).max_redirects_will_error(false).proxy(None);
     let within = Some(WITHIN);
     let sent = direct.timeout_resolve(Some(LOOKUP_TIMEOUT)).timeout_connect(within).timeout_send_request(within);
-    sent.timeout_recv_response(within).timeout_recv_body(within).build().into()
+    sent.timeout_send_body(within).timeout_recv_response(within).timeout_recv_body(within).build().into()
 }
 
 /// What is kept of an answer.

@@ -49,8 +49,8 @@ pub fn check(
         let hash = match group.kind() {
             Some(GroupKind::Region) => region_hash(served, shelf, state),
             Some(GroupKind::Directory) => records_hash(shelf, state, |key, value| described.read(key, value)),
-            Some(GroupKind::Vault) => records_hash(shelf, state, |_, _| Ok(())),
-            Some(GroupKind::Realm | GroupKind::Service | GroupKind::Bench) | None => {
+            Some(GroupKind::Vault | GroupKind::Service) => records_hash(shelf, state, |_, _| Ok(())),
+            Some(GroupKind::Realm | GroupKind::Bench) | None => {
                 bail!("the manifest is damaged at {group}")
             }
         };

@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::entity::Spawn;
 use crate::ground::Ground;
 use crate::guide::Guide;
+use crate::service::Services;
 use crate::timer::Timer;
 use crate::upgrade::RulesId;
 use crate::world::World;
@@ -179,6 +180,17 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// derives it.
     fn schema(&self) -> Option<String> {
         None
+    }
+
+    /// The game's world-wide services. The `marchland` crate derives them.
+    fn services(&self) -> Option<&dyn Services> {
+        None
+    }
+
+    /// The entities that a character's player sees even in a crowd, if they are in range. Edges learn of a change with
+    /// the character's next reply or event.
+    fn pinned(&self, _world: &World, _who: EntityId) -> Vec<EntityId> {
+        Vec::new()
     }
 
     /// What an action asks for, in words, for tools that show people what was done: `drop item 7`. `None`: its name will do.

@@ -30,6 +30,7 @@ mod inventory;
 mod random;
 mod record;
 mod region;
+pub mod service;
 mod session;
 mod step;
 mod stub;

@@ -127,6 +127,8 @@ pub struct Region<G: Game> {
     pub(crate) outputs: Outputs,
     /// Where the last handler asked for its command to be run again.
     pub(crate) retry_in: Option<Neighbour>,
+    /// Whether the last handler left its command unanswered.
+    pub(crate) defers_reply: bool,
     /// Slots that walk in this tick; kept for its memory.
     pub(crate) walking: Vec<u32>,
     pub(crate) doing: Arc<Doing>,
@@ -175,6 +177,7 @@ impl<G: Game> Region<G> {
             world: World::new(state),
             outputs: Outputs::default(),
             retry_in: None,
+            defers_reply: false,
             walking: Vec::new(),
             doing: Arc::default(),
             last_panic: None,

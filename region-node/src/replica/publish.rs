@@ -75,6 +75,7 @@ impl<G: Game> Replica<G> {
             let batch = sessions.entry(reply.character).or_insert_with(|| SessionBatch {
                 character: reply.character.0,
                 epoch: reply.epoch.0,
+                pinned: pinned(&self.region, reply.character),
                 ..SessionBatch::default()
             });
             batch.replies.push(reply.reply);
@@ -85,6 +86,11 @@ impl<G: Game> Replica<G> {
         changes.events = self.effects.area_events.drain(..).map(|event| (event.event, event.cell)).collect();
         changes
     }
+}
+
+fn pinned<G: Game>(region: &Region<G>, character: CharacterId) -> Vec<u64> {
+    let who = region.world().entity_of(character);
+    who.into_iter().flat_map(|who| region.game().pinned(region.world(), who)).map(|entity| entity.0).collect()
 }
 
 fn wire(handed: &HandedOff) -> cluster::HandedOff {
@@ -108,7 +114,13 @@ impl<G: Game> ViewSource for Source<'_, G> {
         let session = self.0.session(character)?;
         let replies: Vec<StoredReply> = session.session.replies.iter().cloned().collect();
         let move_number = self.0.world().at_slot(session.slot)?.identity.move_number.0;
-        Some(SessionBatch { character: character.0, epoch: session.epoch.0, replies, pinned: Vec::new(), move_number })
+        Some(SessionBatch {
+            character: character.0,
+            epoch: session.epoch.0,
+            replies,
+            pinned: pinned(self.0, character),
+            move_number,
+        })
     }
 
     fn moved(&self, character: CharacterId) -> Option<SessionMoved> {

@@ -86,8 +86,9 @@ impl App {
             let prefixes = name.match_indices('.').map(|(end, _)| &name[..end]);
             self.errors.extend(prefixes.filter(|prefix| names.contains(prefix)).map(|it| SetupError::Prefix(it, name)));
         }
-        let unhandled = self.messages.values().filter(|message| message.received.is_none());
-        self.errors.extend(unhandled.map(|message| SetupError::NoHandler(message.name)));
+        let is_served = |code: u32| self.services.handlers.keys().any(|handler| handler.message == code);
+        let unhandled = self.messages.iter().filter(|(code, message)| message.received.is_none() && !is_served(**code));
+        self.errors.extend(unhandled.map(|(_, message)| SetupError::NoHandler(message.name)));
         self.errors.extend(self.plugins.missing());
         self.errors.extend(self.max_speed.filter(|speed| !(speed.is_finite() && *speed > 0.0)).map(SetupError::Speed));
     }
@@ -157,7 +158,8 @@ impl App {
             .chain(map_entities.iter().map(|entity| entity.key))
             .chain(self.max_speed.map(|speed| speed.to_bits().into()))
             .chain(self.linger.map(crate::time::millis))
-            .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))));
+            .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))))
+            .chain(self.services_hash());
         parts.fold(mix(ground_hash, json(serde_json::to_vec(&self.stored))), mix)
     }
 }

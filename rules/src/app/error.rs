@@ -47,6 +47,8 @@ pub enum SetupError {
     ObjectId { file: &'static str, id: u32, selector: &'static str },
     #[error("the maximum speed must be a positive number, not {0}")]
     Speed(f32),
+    #[error("the number of service groups must be between 1 and 64, not {0}")]
+    ServiceGroups(u32),
 }
 
 /// All mistakes in a game's setup, one per line.

@@ -5,6 +5,7 @@ mod error;
 mod hooks;
 mod plugin;
 mod routes;
+mod services;
 
 use std::any::{Any, TypeId, type_name};
 use std::collections::BTreeMap;
@@ -21,6 +22,7 @@ pub(crate) use self::routes::{Command, Filter, Route};
 use crate::data::Stored;
 use crate::rules::{Wrapped, Wrapper};
 use crate::schema::{Role, Shape, StoredType, Type, Types};
+use crate::service::Catalogue;
 use crate::{Bundle, Component, Content, Ctx, Entity, MapObject, Message, Resource, Result, SeenBy};
 
 /// Collects a game's components, routes, systems and content.
@@ -40,6 +42,8 @@ pub struct App {
     pub(crate) filters: Vec<Filter>,
     pub(crate) commands: BTreeMap<&'static str, Command>,
     pub(crate) hooks: Hooks,
+    pub(crate) services: Catalogue,
+    pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
     pub(crate) retired: Vec<&'static str>,
     /// Each is a `Table` of its type, with its hash.
@@ -82,6 +86,12 @@ impl TypeInfo {
         let mut types = Types::default();
         (self.describe)(&mut types);
         types
+    }
+
+    /// Its fields with their types, for people.
+    pub(crate) fn field_types(&self) -> BTreeMap<String, String> {
+        let fields = self.types().definitions.remove(self.name).into_iter().flat_map(|definition| definition.fields);
+        fields.map(|field| (field.name, field.ty.to_string())).collect()
     }
 }
 
@@ -178,6 +188,19 @@ impl App {
             Err(errors) => self.errors.extend(errors.into_iter().map(SetupError::Table)),
         }
         self
+    }
+
+    /// Keeps a plugin's settings for its handlers, which read them by type with [`Ctx::setting`]. A later value of the
+    /// same type replaces an earlier one. A change is not detected, so raise the [version](App::version) with it.
+    pub fn setting<T: Any + Send + Sync>(&mut self, value: T) -> &mut Self {
+        self.settings.insert(0, Box::new(value));
+        self
+    }
+
+    /// Whether a setting of this type was added. Plugins with a common part use it to register that part once.
+    #[must_use]
+    pub fn has_setting<T: Any>(&self) -> bool {
+        self.settings.iter().any(|setting| setting.is::<T>())
     }
 
     /// Registers a component. The methods that name a component's type register it too.

@@ -2,8 +2,9 @@
 
 use super::{App, SetupError, TypeInfo};
 use crate::data::code_of;
+use crate::service::mail::Outcome;
 use crate::wire::{self, Source};
-use crate::{Ctx, Entity, Error, Message, Result};
+use crate::{Answer, Ctx, Entity, Error, Message, Result};
 
 /// Decodes a request, runs a handler and encodes its reply.
 type Handler = Box<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>> + Send + Sync>;
@@ -39,7 +40,7 @@ pub(crate) struct Command {
     pub(crate) for_character: bool,
     /// The entity is the character, if the command is for one.
     pub(crate) handler: Handler,
-    plugin: &'static str,
+    pub(super) plugin: &'static str,
 }
 
 /// The call of a route, as a filter sees it.
@@ -62,19 +63,22 @@ impl Call<'_> {
         self.route.request.is::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
     }
 
-    /// The reply, if the route has run and its reply is an `M`.
+    /// The reply, if the route has run, has not been forwarded, and its reply is an `M`.
     #[must_use]
     pub fn reply<M: Message>(&self) -> Option<M> {
         M::decode(self.reply.as_ref().filter(|_| self.route.reply.is::<M>())?).ok()
     }
 }
 
-fn typed<Request: Message, Reply: Message>(
+fn typed<Request: Message, Reply: Answer>(
     handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
 ) -> Handler {
     Box::new(move |ctx, who, bytes| {
         let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
-        Ok(handler(ctx, who, request)?.encode())
+        match handler(ctx, who, request)?.into_forward().outcome {
+            Outcome::Reply(reply) => Ok(reply),
+            Outcome::Forward(draft) => ctx.forward(who, *draft).map(|()| Vec::new()),
+        }
     })
 }
 
@@ -84,12 +88,14 @@ impl App {
     ///
     /// If the handler needs an entity that is across a border, the call is rolled back, the caller is handed to that
     /// region, and the call runs there.
-    pub fn route<Request: Message, Reply: Message>(
+    ///
+    /// To let a service reply, return [`forward`](crate::forward).
+    pub fn route<Request: Message, Reply: Answer>(
         &mut self,
         name: &'static str,
         handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
     ) -> &mut Self {
-        self.add_route(name, [TypeInfo::of::<Request>(), TypeInfo::of::<Reply>()], false, typed(handler))
+        self.add_route(name, [TypeInfo::of::<Request>(), TypeInfo::of::<Reply::Reply>()], false, typed(handler))
     }
 
     /// Adds a route without a reply. It is as reliable as any other, but generated clients do not wait for it.
@@ -152,6 +158,7 @@ impl App {
     }
 
     /// Adds a command that an operator runs on an online character: `marchland admin call NAME JSON --character Ada`.
+    /// In a game with services, `admin service call` and the studio's website can also run it for an offline one.
     pub fn character_command<Request: Message, Reply: Message>(
         &mut self,
         name: &'static str,
@@ -167,15 +174,12 @@ impl App {
         for_character: bool,
         handler: Handler,
     ) -> &mut Self {
-        self.check_name(name);
-        let plugin = self.plugins.current();
-        if let Some(other) = self.commands.insert(name, Command { request, reply, for_character, handler, plugin }) {
-            self.errors.push(SetupError::Duplicate { what: "command", name, first: other.plugin, second: plugin });
-        }
+        self.check_outside_name(name);
+        self.commands.insert(name, Command { request, reply, for_character, handler, plugin: self.plugins.current() });
         self
     }
 
-    fn check_name(&mut self, name: &'static str) {
+    pub(super) fn check_name(&mut self, name: &'static str) {
         let is_word = |word: &str| {
             word.starts_with(|first: char| first.is_ascii_lowercase())
                 && word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))

@@ -8,7 +8,6 @@
 //! A character returns to the place where it left the world. That place is near the region that holds its messages, so
 //! they arrive after the next sign-in.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -124,10 +123,7 @@ impl Ctx<'_> {
         // The message was retired, or the sender's region is already upgraded.
         let Some((receiver, _)) = receiver else { return self.send_back(envelope) };
         // Held messages are delivered in a tick, where a panic would halt the region every time.
-        let result = self.attempt_as(Some(entity), |ctx| {
-            catch_unwind(AssertUnwindSafe(|| (receiver.run)(ctx, entity, body))).unwrap_or(Err(Error::Panicked))
-        });
-        if let Err(error) = result {
+        if let Err(error) = self.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body)) {
             self.log_failure(receiver.name, &error);
             self.send_back(envelope);
         }

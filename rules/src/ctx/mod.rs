@@ -4,11 +4,14 @@ mod components;
 mod events;
 mod items;
 pub(crate) mod mail;
+pub(crate) mod mailbox;
 pub(crate) mod replicate;
+pub(crate) mod services;
 mod space;
 pub(crate) mod timers;
 mod transaction;
 
+use std::any::Any;
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -44,13 +47,27 @@ pub struct Ctx<'a> {
     pub(crate) removals: u64,
     /// The last ghost that the handler could not read or change.
     pub(crate) needed: Cell<Option<Entity>>,
+    /// The running route has passed its call on to a service.
+    pub(crate) is_forwarded: bool,
     scratch: Writer,
 }
 
 impl<'a> Ctx<'a> {
     pub(crate) fn new(raw: Context<'a, Rules>, rules: &'a Rules) -> Self {
         let (touched, unsent, outbox, needed, scratch) = Default::default();
-        Self { raw, rules, subject: None, touched, unsent, outbox, sent: 0, removals: 0, needed, scratch }
+        Self {
+            raw,
+            rules,
+            subject: None,
+            touched,
+            unsent,
+            outbox,
+            sent: 0,
+            removals: 0,
+            needed,
+            is_forwarded: false,
+            scratch,
+        }
     }
 
     /// The time of this tick. It follows the servers' clocks, and never goes back.
@@ -72,8 +89,12 @@ impl<'a> Ctx<'a> {
 
     /// The table that [`App::table`](crate::App::table) loaded.
     pub fn table<R: Message>(&self) -> Result<&'a Table<R>> {
-        let table = self.rules.app.tables.iter().find_map(|(table, _)| table.downcast_ref());
-        table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
+        self.rules.table()
+    }
+
+    /// The value that [`App::setting`](crate::App::setting) keeps.
+    pub fn setting<T: Any>(&self) -> Result<&'a T> {
+        self.rules.setting()
     }
 
     /// A character's name. Other entities have an empty one.

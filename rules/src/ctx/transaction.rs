@@ -2,6 +2,8 @@
 //!
 //! A handler changes components in place, so limits are checked and clients' views are updated when it commits.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use super::Ctx;
 use crate::data::Stored;
 use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
@@ -72,6 +74,16 @@ impl Ctx<'_> {
         let result = self.attempt(work);
         self.subject = outer;
         result
+    }
+
+    /// [`Ctx::attempt_as`], where a panic fails only `work`.
+    pub(crate) fn attempt_guarded<T>(
+        &mut self,
+        subject: Entity,
+        work: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        let guarded = |ctx: &mut Self| catch_unwind(AssertUnwindSafe(|| work(ctx))).unwrap_or(Err(Error::Panicked));
+        self.attempt_as(Some(subject), guarded)
     }
 
     /// Runs a handler that has no caller, and logs its failure.

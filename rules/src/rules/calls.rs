@@ -1,7 +1,6 @@
 //! Runs the calls of players and operators.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
 use bytes::Bytes;
@@ -74,14 +73,14 @@ impl Rules {
         request: &[u8],
     ) -> Result<Bytes, Refusal> {
         let result = ctx.attempt_as(Some(who), |ctx| {
-            let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>| {
+            let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>, is_before: bool| {
                 let filters = route.filters.iter().map(|at| &self.app.filters[*at]);
-                filters.filter(|it| it.is_before == call.reply.is_none()).try_for_each(|it| (it.run)(ctx, who, call))
+                filters.filter(|it| it.is_before == is_before).try_for_each(|it| (it.run)(ctx, who, call))
             };
             let mut call = Call { route, request, reply: None };
-            filter(ctx, &call)?;
-            call.reply = Some((route.handler)(ctx, who, request)?);
-            filter(ctx, &call)?;
+            filter(ctx, &call, true)?;
+            call.reply = Some((route.handler)(ctx, who, request)?).filter(|_| !ctx.is_forwarded);
+            filter(ctx, &call, false)?;
             // A handler that ignored a ghost's error would otherwise give another result near a border.
             if let Some(ghost) = ctx.needed.get().filter(|ghost| request_move(ctx, who, *ghost).is_some()) {
                 return Err(Error::Remote(ghost));
@@ -89,7 +88,12 @@ impl Rules {
             checked_reply(call.reply.unwrap_or_default())
         });
         let error = match result {
-            Ok(reply) => return Ok(reply),
+            Ok(reply) => {
+                if ctx.is_forwarded {
+                    ctx.raw.defer_reply();
+                }
+                return Ok(reply);
+            }
             Err(error) => error,
         };
         if let Some(moves) = ctx.needed.get().and_then(|ghost| request_move(ctx, who, ghost)) {
@@ -111,8 +115,7 @@ impl Rules {
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
         };
-        let request = command.request.types().encode_json(command.request.name, &order.arguments);
-        let request = request.map_err(|error| refusal(Code::Malformed, format!("invalid arguments: {error}")))?;
+        let request = encode_arguments(command, &order.arguments)?;
         let who = match (command.for_character, order.character) {
             (true, Some(character)) => Some(find_character(ctx, &character)?),
             (false, None) => None,
@@ -128,15 +131,34 @@ impl Rules {
         Ok(reply.to_string().into())
     }
 
+    /// Runs a character command that came through the character's home.
+    pub(crate) fn call_queued(
+        &self,
+        ctx: &mut Ctx<'_>,
+        who: Entity,
+        name: &str,
+        json: &[u8],
+    ) -> Result<Bytes, Refusal> {
+        let Some((name, command)) = self.app.commands.get_key_value(name).filter(|(_, it)| it.for_character) else {
+            return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
+        };
+        let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default())?;
+        let reply = ctx.attempt_guarded(who, |ctx| checked_reply((command.handler)(ctx, who, &request)?));
+        reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())).map_err(crate::service::run::refusal)
+    }
+
     fn list_commands(&self) -> Json {
         let describe = |(name, command): (&&str, &Command)| {
-            let types = command.request.types();
-            let fields = types.definitions[command.request.name].fields.iter();
-            let arguments: BTreeMap<_, _> = fields.map(|field| (&field.name, field.ty.to_string())).collect();
+            let arguments = command.request.field_types();
             json!({ "name": name, "character": command.for_character, "arguments": arguments })
         };
         self.app.commands.iter().map(describe).collect()
     }
+}
+
+fn encode_arguments(command: &Command, arguments: &Json) -> Result<Vec<u8>, Refusal> {
+    let request = command.request.types().encode_json(command.request.name, arguments);
+    request.map_err(|error| refusal(Code::Malformed, format!("invalid arguments: {error}")))
 }
 
 /// By name, or else by id.

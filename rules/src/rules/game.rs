@@ -1,6 +1,7 @@
 //! The engine's calls. Each goes to the wrapped game, if there is one, and then to the app's handlers.
 
 use bytes::Bytes;
+use marchland_region_core::service::{MESSAGE_CODE, Services};
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, Entrance, Game, GroupId, Guide, LINGER_DEFAULT_MS,
     Letter, OpenGround, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
@@ -11,7 +12,9 @@ use super::life_cycle::{Record, run_hooks, run_systems};
 use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
 use crate::Entity;
 use crate::ctx::mail::Held;
+use crate::ctx::mailbox::{Departures, Mailbox};
 use crate::ctx::replicate::Stale;
+use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
 
@@ -51,6 +54,11 @@ impl Game for Rules {
         registry.add::<Stored<Stale>>();
         registry.add_resource::<Stored<Held>>();
         registry.add_resource::<Stored<Record>>();
+        if self.services().is_some() {
+            registry.add::<Stored<Mailbox>>();
+            registry.add::<Stored<Pinned>>();
+            registry.add_resource::<Stored<Departures>>();
+        }
     }
 
     fn actions(&self) -> &'static [ActionName] {
@@ -63,6 +71,15 @@ impl Game for Rules {
 
     fn schema(&self) -> Option<String> {
         serde_json::to_string(&self.schema).ok()
+    }
+
+    fn services(&self) -> Option<&dyn Services> {
+        (self.app.services.groups > 0).then_some(self)
+    }
+
+    fn pinned(&self, world: &World, who: Entity) -> Vec<Entity> {
+        let own = world.get::<Stored<Pinned>>(who).into_iter().flat_map(|pinned| &pinned.0.entities).copied();
+        own.chain(self.wrapped().into_iter().flat_map(|game| game.pinned(world, who))).collect()
     }
 
     fn describe(&self, action: Action<'_>) -> Option<String> {
@@ -119,7 +136,10 @@ impl Game for Rules {
         self.wrapped().inspect(|game| game.signed_in(raw, who, account));
         raw.set(who, Stored(Account { id: account.to_owned() }));
         raw.remove::<Stored<Moves>>(who);
-        self.with_ctx(raw, |ctx| ctx.send_all_owned(who));
+        self.with_ctx(raw, |ctx| {
+            ctx.send_all_owned(who);
+            ctx.open_mailbox(who, true);
+        });
     }
 
     fn entered(&self, raw: &mut Context<'_, Self>, who: Entity, entrance: Entrance) {
@@ -130,6 +150,7 @@ impl Game for Rules {
     fn leaving(&self, raw: &mut Context<'_, Self>, who: Entity) {
         self.wrapped().inspect(|game| game.leaving(raw, who));
         self.with_ctx(raw, |ctx| run_hooks(ctx, &self.app.hooks.left, who));
+        self.with_ctx(raw, |ctx| ctx.close_mailbox(who));
     }
 
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
@@ -158,6 +179,7 @@ impl Game for Rules {
             }
             if ctx.raw.tick().0.is_multiple_of(RETRY_EVERY_TICKS) {
                 ctx.retry_held();
+                ctx.tend_mailboxes();
                 let stale: Vec<_> = ctx.raw.with::<Stored<Stale>>().map(|(entity, _)| entity).collect();
                 stale.into_iter().for_each(|who| ctx.send_all_owned(who));
             }
@@ -196,6 +218,7 @@ impl Game for Rules {
     fn letter(&self, raw: &mut Context<'_, Self>, letter: Letter<'_>) {
         match letter.code {
             FRAMEWORK_CODE => self.with_ctx(raw, |ctx| ctx.receive(letter.body, false)),
+            MESSAGE_CODE => self.with_ctx(raw, |ctx| ctx.take_letter(letter.body)),
             _ => _ = self.wrapped().inspect(|game| game.letter(raw, letter)),
         }
     }

@@ -133,6 +133,7 @@ impl Rules {
         ctx.run_logged("showing an entity", None, |ctx| ctx.refresh_look(entity));
         if ctx.character_id(entity).is_some() {
             run_hooks(ctx, &self.app.hooks.equip, entity);
+            ctx.tend_mailbox(entity);
         }
     }
 
@@ -140,6 +141,7 @@ impl Rules {
         if ctx.character_id(entity).is_some() {
             run_hooks(ctx, &self.app.hooks.equip, entity);
             ctx.send_all_owned(entity);
+            ctx.open_mailbox(entity, false);
         }
     }
 }

@@ -13,7 +13,7 @@ const REPEAT_AFTER: Duration = Duration::from_secs(10);
 pub(crate) struct Log {
     /// When each handler's failure was last logged.
     logged: Mutex<BTreeMap<&'static str, Time>>,
-    /// The first failure of a handler without a caller since a test last looked.
+    /// The first panic of a service, or failure of a handler without a caller, since a test last looked.
     unseen: Mutex<Option<String>>,
 }
 
@@ -27,8 +27,10 @@ impl Log {
 
     /// A route failed. A malformed request is the client's mistake, and is not logged.
     pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
-        if !matches!(error, Error::Malformed(_)) {
-            self.write(route, error, now);
+        match error {
+            Error::Malformed(_) => {}
+            Error::Panicked => self.failure(route, error, now),
+            _ => drop(self.write(route, error, now)),
         }
     }
 

@@ -6,6 +6,7 @@ mod life_cycle;
 mod log;
 mod wrapped;
 
+use std::any::{Any, type_name};
 use std::sync::Mutex;
 
 use glam::Vec2;
@@ -18,7 +19,7 @@ pub(crate) use self::wrapped::{Wrapped, Wrapper};
 use crate::app::Spawn;
 use crate::map::{Map, SPAWN_LAYER};
 use crate::schema::Schema;
-use crate::{App, Bytes, Ctx, Message, Result, SeenBy};
+use crate::{App, Bytes, Ctx, Error, Message, Result, SeenBy, Table};
 
 /// The kind of every character.
 const CHARACTER_KIND: u32 = 1;
@@ -107,6 +108,16 @@ impl Rules {
     #[must_use]
     pub fn parameters(&self) -> Bytes {
         self.app.parameters.clone()
+    }
+
+    pub(crate) fn table<R: Message>(&self) -> Result<&Table<R>> {
+        let table = self.app.tables.iter().find_map(|(table, _)| table.downcast_ref());
+        table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
+    }
+
+    pub(crate) fn setting<T: Any>(&self) -> Result<&T> {
+        let setting = self.app.settings.iter().find_map(|setting| setting.downcast_ref());
+        setting.ok_or(Error::NotRegistered { name: type_name::<T>(), method: "setting" })
     }
 
     /// Runs the framework's part of one call from the engine.

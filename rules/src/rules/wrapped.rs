@@ -118,6 +118,7 @@ forward! {
         fn may_cross(world: &World, who: Entity) -> bool;
         fn attached(world: &World, who: Entity) -> Vec<Entity>;
         fn carrier(world: &World, who: Entity) -> Option<Entity>;
+        fn pinned(world: &World, who: Entity) -> Vec<Entity>;
         fn max_speed() -> f32;
         fn speed(world: &World, who: Entity) -> f32;
         fn linger_ms() -> u64;

@@ -27,8 +27,8 @@ pub(super) struct Client {
     pub(super) epoch: u64,
     /// Whether it acknowledges nothing.
     pub(super) is_stalled: bool,
-    /// The reply to the latest command, with the command's number.
-    pub(super) reply: Option<StoredReply>,
+    /// The replies that no test has taken, by the number of their command.
+    pub(super) replies: BTreeMap<u64, StoredReply>,
     pub(super) events: VecDeque<(u32, Bytes)>,
     pub(super) own: BTreeMap<u32, Bytes>,
     last_seq: u64,
@@ -73,8 +73,11 @@ impl Client {
             match (reply.command_seq, reply.code) {
                 (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &reply.body),
                 (0, code) => self.events.push_back((code, reply.body.clone())),
-                _ => self.reply = Some(reply.clone()),
+                (seq, _) => drop(self.replies.insert(seq, reply.clone())),
             }
+        }
+        while self.replies.len() > EVENTS_MAX {
+            self.replies.pop_first();
         }
         let Some([x, _, z]) = region.world().position(session.entity) else { return };
         for area in country.effects.values().flat_map(|effects| &effects.area_events) {

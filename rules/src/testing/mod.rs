@@ -25,6 +25,7 @@
 mod client;
 mod players;
 mod random;
+mod services;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -38,6 +39,8 @@ use marchland_types::RegionId;
 use serde_json::{Value as Json, json};
 
 use self::client::Client;
+pub use self::players::Pending;
+use self::services::ServiceGroups;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::{App, Bundle, Component, Ctx, Entity, Plugin, Result, Rules, Time};
 
@@ -74,9 +77,11 @@ pub struct TestWorld {
     rules: Arc<Rules>,
     regions: u32,
     clients: BTreeMap<Entity, Client>,
+    services: ServiceGroups,
     orders: u64,
     /// When a region last had players or work.
     active_ms: u64,
+    restarts: bool,
 }
 
 fn build(game: impl Plugin) -> Arc<Rules> {
@@ -103,8 +108,16 @@ impl TestWorld {
         let mut country = Country::with_cells(rules.clone(), &rules.parameters(), [columns, rows], origin, size);
         country.add_replicas();
         let active_ms = country.now_ms();
-        let mut world =
-            Self { country, rules, regions: columns * rows, clients: BTreeMap::new(), orders: 0, active_ms };
+        let mut world = Self {
+            country,
+            rules,
+            regions: columns * rows,
+            clients: BTreeMap::new(),
+            services: ServiceGroups::default(),
+            orders: 0,
+            active_ms,
+            restarts: false,
+        };
         world.tick();
         world.settle();
         world
@@ -121,6 +134,10 @@ impl TestWorld {
         self.clients.values_mut().for_each(|client| client.send(&mut self.country));
         self.country.tick();
         self.clients.values_mut().for_each(|client| client.receive(&self.country));
+        self.run_services();
+        if self.restarts {
+            (1..=self.regions).for_each(|region| self.country.restore(region));
+        }
         if self.each_region().any(|region| region.world().session_count() > 0 || region.is_busy()) {
             self.active_ms = self.country.now_ms();
         }
@@ -137,7 +154,8 @@ impl TestWorld {
         let end_ms = (self.now() + duration).unix_ms();
         while self.country.now_ms() < end_ms {
             if self.country.now_ms() >= self.active_ms + IDLE_MS {
-                let due_ms = self.each_region().filter_map(Region::next_due_ms).min();
+                let due_ms =
+                    self.each_region().filter_map(Region::next_due_ms).chain(self.services.next_due_ms()).min();
                 self.country.sleep(due_ms.unwrap_or(end_ms).min(end_ms));
             }
             self.tick();
@@ -149,6 +167,12 @@ impl TestWorld {
         (1..=self.regions).for_each(|region| self.country.restore(region));
         self.country.leap(crate::time::millis(downtime));
         self.tick();
+    }
+
+    /// Makes every region crash after each tick and resume from a checkpoint, or ends that. Services have no state
+    /// but their stored records, so a crash cannot change what they do.
+    pub fn restart_after_each_tick(&mut self, restarts: bool) {
+        self.restarts = restarts;
     }
 
     /// Moves the borders to another grid, as splits and merges do. It can have at most as many regions as the first.
@@ -175,13 +199,14 @@ impl TestWorld {
         for _ in 0..PATIENCE_TICKS {
             self.tick();
             let is_done = |region: &Region<Rules>| {
-                region.left_behind() == 0 && region.outbox().all(|(_, mut waiting)| waiting.next().is_none())
+                let is_empty = region.outbox().all(|(_, mut waiting)| waiting.next().is_none());
+                region.left_behind() == 0 && (is_empty || self.services.is_held(region.world().region().0))
             };
             if self.each_region().all(is_done) {
                 break;
             }
         }
-        (0..if self.regions > 1 { 4 } else { 0 }).for_each(|_| self.tick());
+        (0..if self.regions > 1 || self.rules.services().is_some() { 4 } else { 0 }).for_each(|_| self.tick());
     }
 
     fn each_region(&self) -> impl Iterator<Item = &Region<Rules>> {

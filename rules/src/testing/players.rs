@@ -14,6 +14,13 @@ use crate::data::code_of;
 use crate::limits::REQUEST_MAX_BYTES;
 use crate::{CharacterId, Component, Entity, Error, Message};
 
+/// A call that has no reply yet. See [`TestWorld::begin`].
+#[derive(Debug)]
+pub struct Pending {
+    who: Entity,
+    seq: u64,
+}
+
 impl TestWorld {
     /// Signs a player in, and returns their character. Its account has the same name. A name that was used before
     /// returns to its character.
@@ -85,11 +92,29 @@ impl TestWorld {
         self.call_encoded(who, route, request).map(drop)
     }
 
+    /// Sends a call without running a tick, so that several calls can race. Pass the result to [`TestWorld::outcome`].
     #[track_caller]
-    fn call_encoded<M: Message>(&mut self, who: Entity, route: &str, request: M) -> Result<bytes::Bytes, Refused> {
+    pub fn begin(&mut self, who: Entity, route: &str, request: impl Message) -> Pending {
+        let (code, body) = (self.route_code(route, &request), request.encode().into());
+        Pending { who, seq: self.client(who).input(0, What::Action(StoredAction { code, body })) }
+    }
+
+    /// Runs ticks until a call that was begun has its reply.
+    #[track_caller]
+    pub fn outcome(&mut self, call: Pending) -> Result<(), Refused> {
+        self.await_reply(call).map(drop)
+    }
+
+    #[track_caller]
+    fn route_code<M: Message>(&self, route: &str, _request: &M) -> u32 {
         let Some(found) = self.rules.app.routes.get(&code_of(route)) else { panic!("the game has no route {route}") };
         assert!(found.request.is::<M>(), "route {route} takes {}, not {}", found.request.name, M::NAME);
-        self.call_code(who, code_of(route), request.encode())
+        code_of(route)
+    }
+
+    #[track_caller]
+    fn call_encoded<M: Message>(&mut self, who: Entity, route: &str, request: M) -> Result<bytes::Bytes, Refused> {
+        self.call_code(who, self.route_code(route, &request), request.encode())
     }
 
     /// Sends an action with any code and body, for example to a [wrapped](crate::App::wrap) game.
@@ -99,14 +124,19 @@ impl TestWorld {
             .map_err(Refusal::from)?;
         self.wait_for(who);
         let seq = self.client(who).input(0, What::Action(StoredAction { code, body: body.into() }));
+        self.await_reply(Pending { who, seq })
+    }
+
+    #[track_caller]
+    fn await_reply(&mut self, Pending { who, seq }: Pending) -> Result<bytes::Bytes, Refused> {
         for _ in 0..PATIENCE_TICKS {
-            self.tick();
-            if let Some(reply) = self.client(who).reply.take_if(|reply| reply.command_seq == seq) {
+            if let Some(reply) = self.client(who).replies.remove(&seq) {
                 return match Code::from_u32(reply.code).unwrap_or(Code::Internal) {
                     Code::Ok => Ok(reply.body),
                     code => Err(Refusal { code, body: reply.body }.into()),
                 };
             }
+            self.tick();
         }
         panic!("character {who} got no reply");
     }

@@ -7,6 +7,7 @@ mod codec;
 mod handlers;
 mod limits;
 mod schema_changes;
+mod services;
 mod setup;
 mod stored;
 mod tables;

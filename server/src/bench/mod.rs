@@ -4,6 +4,8 @@
 
 mod backup;
 mod border;
+mod calls;
+mod chat;
 mod commit;
 mod crowd;
 mod disk;
@@ -20,6 +22,7 @@ mod process;
 mod rebalance;
 mod scale;
 mod sizing;
+mod social;
 mod spread;
 mod surge;
 mod upgrade;
@@ -101,6 +104,10 @@ enum What {
     Sizing(sizing::SizingArgs),
     /// Cost of thousands of roaming animals, versus the same players and terrain without animals.
     Npc(npc::NpcArgs),
+    /// Latency of a call to a service, versus an action that the region answers. Also the memory of keys at rest.
+    Calls(calls::CallsArgs),
+    /// Cost of a line of world chat, versus a broadcast by a bare WebSocket server.
+    Chat(chat::ChatArgs),
     /// The bare WebSocket server used by `crowd`.
     #[command(hide = true)]
     Bare(crowd::bare::BareArgs),
@@ -208,6 +215,8 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
         }
         What::Scale(scale) => scale::run(scale, &Scratch::new(args.dir.as_ref(), "scale")?.0, !args.json).await?,
         What::Sizing(sizing) => sizing::run(sizing, &Scratch::new(args.dir.as_ref(), "sizing")?.0, !args.json).await?,
+        What::Calls(calls) => calls::run(calls, &Scratch::new(args.dir.as_ref(), "calls")?.0).await?,
+        What::Chat(chat) => chat::run(chat, &Scratch::new(args.dir.as_ref(), "chat")?.0).await?,
         What::Npc(npc) => {
             let scratch = Scratch::new(args.dir.as_ref(), "npc")?;
             npc::run(npc, &scratch.0, !args.json).await?

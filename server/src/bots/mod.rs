@@ -4,6 +4,7 @@ mod command;
 mod demo_protocol;
 mod player;
 mod report;
+mod social;
 mod tls;
 mod token;
 mod truth;
@@ -17,7 +18,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use clap::ValueEnum;
+use futures::future::OptionFuture;
 use marchland_edge::client::ClientOptions;
+use marchland_types::seam::Clock;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -26,6 +29,8 @@ pub use self::command::{BotsArgs, run};
 use self::player::Player;
 pub use self::report::{Counters, Report, Times, Window};
 use self::report::{LongestGap, Shared, times_in};
+pub use self::social::SocialReport;
+use self::social::{Chatter, Ledger};
 pub use self::tls::player_tls;
 pub use self::token::fetch as fetch_token;
 pub use self::truth::histogram;
@@ -52,6 +57,8 @@ pub enum Behaviour {
     Crowd,
     /// Walk back and forth across the nearest region border.
     Cross,
+    /// Cross borders, call services and whisper, and check that nothing is lost, doubled or reordered.
+    Social,
 }
 
 /// An edge, and where its tokens come from.
@@ -112,6 +119,7 @@ pub struct Bots {
     shared: Arc<Shared>,
     clock: SystemClock,
     count: usize,
+    ledger: Option<Ledger>,
     stop: watch::Sender<bool>,
     running: tokio::task::JoinHandle<()>,
 }
@@ -145,9 +153,12 @@ impl Bots {
             (true, None) => bail!("an edge uses TLS, but no certificate authority was specified"),
         };
         let ways = Arc::default();
+        let ledger = (options.behaviour == Behaviour::Social).then(|| social::ledger(clock.wall_ms())).transpose()?;
+        let name_of = |number: usize| format!("{}-{}", options.name, number % options.count);
         let players = (0..options.count).map(|number| Player {
             number,
-            name: format!("{}-{number}", options.name),
+            name: name_of(number),
+            chatter: ledger.clone().map(|ledger| Chatter::new(ledger, name_of(number), name_of(number + 1))),
             targets: targets.clone(),
             options: ClientOptions { tls: tls.clone(), client_name: "marchland bots".into() },
             behaviour: options.behaviour,
@@ -168,7 +179,7 @@ impl Bots {
                 }
             }
         });
-        Ok(Self { shared, clock, count: options.count, stop, running })
+        Ok(Self { shared, clock, count: options.count, ledger, stop, running })
     }
 
     /// Live figures.
@@ -220,11 +231,12 @@ impl Bots {
 
     /// Lets every player ask its last question and leave.
     pub async fn stop(self) -> Report {
+        let social = OptionFuture::from(self.ledger.as_ref().map(SocialReport::of)).await;
         self.stop.send_replace(true);
         if tokio::time::timeout(STOP_WITHIN, self.running).await.is_err() {
             tracing::warn!("some players did not disconnect in time; their results are missing from the report");
         }
-        self.shared.report(self.count)
+        Report { social, ..self.shared.report(self.count) }
     }
 }
 

@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::demo_protocol::{GATHER, Gathered, INVENTORY, Items, ORE, has_ore};
 use super::report::{LongestGap, Shared};
+use super::social::Chatter;
 use super::token;
 use super::truth::Truth;
 use super::walk::Walk;
@@ -57,6 +58,7 @@ pub(super) struct Player {
     pub(super) targets: Arc<[Target]>,
     pub(super) options: ClientOptions,
     pub(super) behaviour: Behaviour,
+    pub(super) chatter: Option<Chatter>,
     pub(super) clock: SystemClock,
     pub(super) shared: Arc<Shared>,
     pub(super) stop: watch::Receiver<bool>,
@@ -92,6 +94,7 @@ impl Player {
                 Ok(Ok(mut client)) => {
                     let welcome = client.welcome();
                     truth.joined(welcome.session_epoch, welcome.next_seq);
+                    self.chatter.iter_mut().for_each(|chatter| chatter.joined(welcome.session_epoch));
                     let since = self.clock.monotonic();
                     self.shared.joined();
                     let end = self.play(&mut client, &mut truth, &mut rng).await;
@@ -143,7 +146,7 @@ impl Player {
 
     async fn connect(&self, target: usize, resume: Option<&ResumeKey>) -> anyhow::Result<Client> {
         let target = &self.targets[target % self.targets.len()];
-        if self.behaviour == Behaviour::Cross {
+        if matches!(self.behaviour, Behaviour::Cross | Behaviour::Social) {
             self.ways.get_or_init(|| learn_ways(&target.http)).await;
         }
         let login = match resume {
@@ -237,8 +240,9 @@ impl Player {
         }
     }
 
-    fn reply(&self, truth: &mut Truth, reply: &Reply) {
-        if reply.code != Code::Ok as u32 {
+    fn reply(&mut self, truth: &mut Truth, reply: &Reply) {
+        let is_social = self.chatter.as_mut().is_some_and(|it| it.told(reply.command_seq, reply.code, &reply.body));
+        if is_social || reply.code != Code::Ok as u32 {
             return;
         }
         if let Ok(gathered) = Gathered::decode(reply.body.clone())
@@ -253,20 +257,21 @@ impl Player {
 
     /// One command: a step, or a grab at ore.
     async fn act(
-        &self,
+        &mut self,
         client: &mut Client,
         truth: &mut Truth,
         walk: &mut Walk,
         rng: &mut SmallRng,
     ) -> Result<(), ClientError> {
         let now = self.clock.monotonic();
+        self.chatter.iter_mut().for_each(|it| it.act(|code, body| ask(client, truth, now, code, body).ok()));
         let own = client.view.own();
         let here = [own.x, own.z];
         let strolls = self.behaviour == Behaviour::Populate && self.number.is_multiple_of(4) && self.number < 32;
         let vein = match self.behaviour {
             Behaviour::Gather => nearest_vein(client, here, |_| true),
             Behaviour::Populate if !strolls => nearest_vein(client, here, has_ore),
-            Behaviour::Populate | Behaviour::Wander | Behaviour::Crowd | Behaviour::Cross => None,
+            Behaviour::Populate | Behaviour::Wander | Behaviour::Crowd | Behaviour::Cross | Behaviour::Social => None,
         };
         match vein {
             Some((_, distance_m)) if distance_m < REACH_M && walk.may_gather() => {
@@ -274,7 +279,7 @@ impl Player {
             }
             _ => {
                 match self.behaviour {
-                    Behaviour::Cross => {
+                    Behaviour::Cross | Behaviour::Social => {
                         let region = client.view.newest().region;
                         let known = self.ways.get().and_then(Option::as_ref);
                         if !known.is_some_and(|ways| walk.cross_by(ways, here, region)) {

@@ -10,6 +10,7 @@ use hdrhistogram::Histogram;
 use marchland_types::seam::Clock;
 use serde::Serialize;
 
+use super::SocialReport;
 use super::truth::{Figures, histogram};
 use crate::seams::SystemClock;
 
@@ -248,6 +249,9 @@ pub struct Report {
     pub rollbacks: u64,
     /// The first contradictions and losses, in words.
     pub complaints: Vec<String>,
+    /// What social bots have found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub social: Option<SocialReport>,
 }
 
 impl Report {
@@ -272,12 +276,16 @@ impl Report {
             bytes_per_player_s: (figures.frame_bytes * 1000).checked_div(figures.connected_ms).unwrap_or(0),
             rollbacks: figures.rollbacks,
             complaints: figures.complaints,
+            social: None,
         }
     }
 
     /// Whether nothing that must never happen did.
     pub fn sound(&self) -> bool {
-        self.commands_lost == 0 && self.commands_duplicated == 0 && self.rollbacks == 0
+        self.commands_lost == 0
+            && self.commands_duplicated == 0
+            && self.rollbacks == 0
+            && self.social.iter().all(SocialReport::sound)
     }
 }
 
@@ -317,6 +325,6 @@ impl fmt::Display for Report {
         for complaint in &self.complaints {
             write!(f, "\n  {complaint}")?;
         }
-        Ok(())
+        self.social.iter().try_for_each(|social| write!(f, "\n{social}"))
     }
 }

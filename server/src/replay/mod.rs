@@ -15,6 +15,7 @@ mod tell;
 use std::io::{BufWriter, ErrorKind, IsTerminal};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -133,19 +134,32 @@ fn failure(summary: &Summary) -> Option<String> {
     summary.error.clone().or_else(|| summary.damage.first().map(|damage| format!("the folder is damaged: {damage}")))
 }
 
+/// Whether the region was recorded with the content of this game. False if that cannot be read.
+#[cfg(feature = "demo")]
+pub(crate) fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: Serve<G>) -> bool {
+    let Ok(mut source) = Source::open(&args.data, args.region) else { return false };
+    game_of(args, &mut source, serve).is_ok_and(|game| source.content_hash(args.from) == Some(game.content_hash()))
+}
+
+fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<G>) -> anyhow::Result<Arc<G>> {
+    // Only the rules are needed: each region's genesis has the parameters that it was created with.
+    let config =
+        WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(source.group.world().0, "replay") };
+    let game = serve(&config)?.game;
+    // Without a version, the map is read by the first reader that accepts it. A newer world needs a later one.
+    let recorded = source.content_hash(args.from);
+    if args.map.is_none() || recorded == Some(game.content_hash()) {
+        return Ok(game);
+    }
+    let newer = serve(&WorldConfig { map_reader: Reader::LATEST.version(), ..config }).map(|served| served.game);
+    Ok(newer.ok().filter(|newer| recorded == Some(newer.content_hash())).unwrap_or(game))
+}
+
 fn run<G: Game>(args: &ReplayArgs, serve: Serve<G>, output: &mut dyn Output) -> anyhow::Result<Summary> {
     let clock = SystemClock::start();
     let mut source = Source::open(&args.data, args.region)?;
     let world = source.group.world();
-    // Only the rules are needed: each region's genesis has the parameters that it was created with.
-    let config = WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(world.0, "replay") };
-    let mut game = serve(&config)?.game;
-    // Without a version, the map is read by the first reader that accepts it. A newer world needs a later one.
-    let recorded = source.content_hash(args.from);
-    if args.map.is_some() && recorded != Some(game.content_hash()) {
-        let newer = serve(&WorldConfig { map_reader: Reader::LATEST.version(), ..config }).map(|served| served.game);
-        game = newer.ok().filter(|newer| recorded == Some(newer.content_hash())).unwrap_or(game);
-    }
+    let game = game_of(args, &mut source, serve)?;
     let filter = Filter { entity: args.entity.clone(), item: args.item };
     let wanted = Wanted { from: args.from, to: args.to, summary: args.summary, filter };
     let (folder, node) = (source.folder.display().to_string(), source.owner.node.0);

@@ -6,6 +6,7 @@
 //! DATA/authority.{pem,key}     development authority of the cluster
 //! DATA/admin.{pem,key,token}   what operators' tools present
 //! DATA/token.key               signs sign-in tokens
+//! DATA/website.key             an API key with every scope; it also signs webhooks
 //! DATA/node-K/node.toml, node.{pem,key}, node.log, data/
 //! DATA/node-K/added            marks a node that `up --add-node` has added
 //! DATA/node-K/players.{pem,key}  what players are shown, with --tls
@@ -33,12 +34,13 @@ use super::claim::{Claim, no_node_runs, ports_are_free};
 use super::plan::NODES_MAX;
 pub use super::plan::{Asked, ClusterPlan, OwnMap};
 use crate::config::{
-    self, AdminConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig, ListenConfig,
-    MemberConfig, NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig,
-    TlsConfig, TokensFor, WorldConfig,
+    self, AdminConfig, ApiKeyConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig,
+    ListenConfig, MemberConfig, NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig,
+    StorageConfig, TlsConfig, TokensFor, WebhookConfig, WebsiteConfig, WorldConfig,
 };
 
 const FORMAT: u32 = 1;
+const WEBSITE_KEY: &str = "website.key";
 const ADDED: &str = "added";
 /// Mode of the folder: it has secrets, logs, and what players own.
 const OWNER_ALONE: u32 = 0o700;
@@ -83,6 +85,12 @@ pub struct ClusterFile {
     /// The edition of the demo. Folders without it are older than the village edition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edition: Option<DemoEdition>,
+    /// Whether the demo has its social features. Folders without it are older, and get them with their next upgrade.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub social: Option<bool>,
+    /// Where events are posted during the current run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook: Option<String>,
     /// Node k listens on this plus 100, 200 and 300, plus k.
     pub base_port: u16,
 }
@@ -110,6 +118,7 @@ pub enum LayoutError {
          --data folder{}",
         match *what {
             "map" => ", or add --upgrade to give the world this map",
+            "social" => ", or add --upgrade to change it",
             "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
             "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
             _ => "",
@@ -201,6 +210,8 @@ impl ClusterFile {
             vaults: asked.vaults,
             replicas: asked.replicas,
             edition: Some(asked.edition.unwrap_or_default()),
+            social: Some(asked.social.unwrap_or(asked.edition.unwrap_or_default() == DemoEdition::Village)),
+            webhook: asked.webhook.clone(),
             base_port: plan.base_port,
         };
         Ok((cluster, plan))
@@ -344,8 +355,9 @@ impl Claimed {
         let (cluster, plan) = match found {
             Some(found) => {
                 no_node_runs(&data, found.nodes_in(&data))?;
-                let plan = asked.of(&found, serves_by_tls(&data))?;
-                (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), ..found }, plan)
+                let social = asked.social.or(found.social).or(asked.changes_map.then_some(true));
+                let (webhook, plan) = (asked.webhook.clone(), asked.of(&found, serves_by_tls(&data))?);
+                (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), social, webhook, ..found }, plan)
             }
             None => ClusterFile::new(&asked, entropy)?,
         };
@@ -364,6 +376,7 @@ impl Claimed {
             "admin.key",
             "admin.token",
             "token.key",
+            WEBSITE_KEY,
             "cluster.toml",
             LOCK_FILE,
         ];
@@ -394,6 +407,7 @@ impl Claimed {
         let authority = authority(&data, &cluster.cluster)?;
         let admin_token = secret(&data.join("admin.token"), entropy)?;
         secret(&data.join("token.key"), entropy)?;
+        secret(&data.join(WEBSITE_KEY), entropy)?;
         certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
         let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
         Ok(Layout { data, cluster, nodes, admin_token, _claim: claim })
@@ -474,6 +488,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             replicas: cluster.replicas,
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
+            social: cluster.social == Some(true) && cfg!(feature = "demo"),
             ..WorldConfig::new(id.0, name)
         },
         raft: RaftConfig::default(),
@@ -486,12 +501,21 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         },
         admin: Some(AdminConfig { token_file: "../admin.token".into() }),
         accounts: None,
+        website: website(cluster),
         development: Some(DevelopmentConfig {
             token_key: "../token.key".into(),
             tokens_for: TokensFor::default(),
             origins: EDITOR_ORIGINS.map(str::to_owned).to_vec(),
         }),
     }
+}
+
+fn website(cluster: &ClusterFile) -> WebsiteConfig {
+    let (name, secret_file) = ("development".to_owned(), Path::new("..").join(WEBSITE_KEY));
+    let key = ApiKeyConfig { name, secret_file, scopes: vec!["*".into(), marchland_admin::EVENTS_SCOPE.into()] };
+    let webhook =
+        |url| WebhookConfig { name: key.name.clone(), url, secret_file: key.secret_file.clone(), types: Vec::new() };
+    WebsiteConfig { webhooks: Vec::from_iter(cluster.webhook.clone().map(webhook)), keys: vec![key] }
 }
 
 fn at(path: &Path, error: io::Error) -> LayoutError {

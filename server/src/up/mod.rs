@@ -81,6 +81,13 @@ pub struct UpArgs {
     /// Edition of the demo game. [default: village]
     #[arg(long)]
     pub edition: Option<DemoEdition>,
+    /// Give the demo chat, friends, parties, guilds and a leaderboard. An existing world needs --upgrade to change it.
+    /// [default: on in the village edition, and after the upgrade of a world that is older than this option]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub social: Option<bool>,
+    /// Post the event log to this URL, signed with website.key in the data folder.
+    #[arg(long, value_name = "URL")]
+    pub webhook: Option<String>,
     /// Number of bot players, spread across all worlds. A few stay where new players start.
     #[arg(long, default_value_t = 0)]
     pub bots: usize,
@@ -172,6 +179,8 @@ impl UpArgs {
             replicas: self.replicas,
             animals: self.animals,
             edition: self.edition,
+            social: self.social,
+            webhook: self.webhook.clone(),
             base_port: self.base_port,
             tls: self.tls,
         }

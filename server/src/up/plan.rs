@@ -54,7 +54,7 @@ pub struct Asked {
     pub ground: Option<GroundConfig>,
     /// The map of each, if it is not the demo map.
     pub map: Option<OwnMap>,
-    /// Worlds that are there get this map in place of their own.
+    /// This is an upgrade: existing worlds get this map, and the social features, in place of what they have.
     pub changes_map: bool,
     /// The regions of each.
     pub grid: Option<GridConfig>,
@@ -66,6 +66,10 @@ pub struct Asked {
     pub animals: Option<u32>,
     /// The edition of the demo.
     pub edition: Option<DemoEdition>,
+    /// Whether the demo has its social features.
+    pub social: Option<bool>,
+    /// Where events are posted during this run.
+    pub webhook: Option<String>,
     /// Node k listens on this plus 100 (gRPC), 200 (HTTP) and 300 (WebSocket), plus k.
     pub base_port: Option<u16>,
     /// Serve players by TLS with a certificate of the development authority's making.
@@ -110,6 +114,8 @@ impl From<&ClusterPlan> for Asked {
             replicas: None,
             animals: Some(plan.animals),
             edition: Some(DemoEdition::Classic),
+            social: None,
+            webhook: None,
             base_port: Some(plan.base_port),
             tls: Some(plan.tls),
         }
@@ -152,6 +158,7 @@ impl Asked {
         same(data, "vaults", self.vaults, found.vaults.unwrap_or(DEFAULT_VAULTS))?;
         same(data, "animals", self.animals, found.animals)?;
         same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
+        same(data, "social", self.social.filter(|_| !self.changes_map), found.social.unwrap_or(false))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,

@@ -88,6 +88,9 @@ fn fullest() -> NodeConfig {
     });
     config.development =
         Some(DevelopmentConfig { token_key: "t".into(), tokens_for: TokensFor::default(), origins: vec![] });
+    let (key, webhook) = ("name = 'n', secret_file = 's', scopes = []", "name = 'n', secret_file = 's', url = 'u'");
+    let website = format!("keys = [{{ {key} }}]\nwebhooks = [{{ {webhook}, types = ['t'] }}]");
+    config.website = toml::from_str(&website).expect("a website");
     config.members.push(MemberConfig { node: 2, grpc: "g".into(), ws: "w".into(), http: Some("h".into()) });
     config
 }
@@ -99,6 +102,7 @@ fn every_key_is_on_the_page_and_no_other() {
     (config.world.map, config.world.map_reader) = (Some("m".into()), Some(2));
     (config.world.edition, config.world.vaults) = (DemoEdition::Classic, Some(8));
     (config.world.replicas, config.edge.steer_after_s) = (Some(3), Some(60));
+    config.world.social = true;
     config.world.ground = GroundConfig::Open { side_m: 100.0 };
     keys.extend(keys_of(&config).into_keys());
     assert_eq!(page_keys().into_keys().collect::<BTreeSet<_>>(), keys);

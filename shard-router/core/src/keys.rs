@@ -67,6 +67,10 @@ pub enum Key {
     Operation(u64),
     /// Which operation was ordered with a key: its id, as a `UInt64Value`.
     OperationKey(String),
+    /// The last batch that a service group has applied (`ServiceProgress`).
+    Progress,
+    /// A record of a game's services. Only the game knows what it means.
+    Service(Bytes),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -106,6 +110,8 @@ impl Key {
             Self::Operations => 25,
             Self::Operation(_) => 26,
             Self::OperationKey(_) => 27,
+            Self::Progress => 28,
+            Self::Service(_) => 29,
         }
     }
 
@@ -115,7 +121,14 @@ impl Key {
         let mut out = BytesMut::with_capacity(32);
         out.put_u8(self.ordinal());
         match self {
-            Self::Applied | Self::Counters | Self::World | Self::Channels | Self::Realm | Self::Operations => {}
+            Self::Applied
+            | Self::Counters
+            | Self::World
+            | Self::Channels
+            | Self::Realm
+            | Self::Operations
+            | Self::Progress => {}
+            Self::Service(key) => out.put_slice(key),
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
             Self::Node(node) | Self::WorldOf(node) => out.put_u32(node.0),
             Self::RealmWorld(world) => out.put_u32(world.0),
@@ -152,7 +165,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 | 25 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 | 28 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -182,6 +195,8 @@ impl Key {
             25 => Some(Self::Operations),
             26 => number(rest).map(Self::Operation),
             27 => text(rest).map(Self::OperationKey),
+            28 => Some(Self::Progress),
+            29 => Some(Self::Service(Bytes::copy_from_slice(rest))),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -237,6 +252,8 @@ mod tests {
             (Key::Operations, 25),
             (Key::Operation(1), 26),
             (Key::OperationKey("a".into()), 27),
+            (Key::Progress, 28),
+            (Key::Service("a".into()), 29),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);

@@ -44,6 +44,7 @@ pub mod placement;
 mod realm;
 mod records;
 pub mod roster;
+mod service;
 #[cfg(test)]
 mod testing;
 mod token;
@@ -67,6 +68,7 @@ pub use map::{BadChange, BadMap, MapCache, MapRegion, NEIGHBOURS_WITHIN_M, Regio
 pub use names::{BadName, FOLDED_NAME_MAX_BYTES, Name, fold};
 pub use realm::{WORLD_NODES_MAX, apply_realm, encode_realm_entry};
 pub use records::{KEYED_FORMAT, record_hash};
+pub use service::{apply_service, encode_service_entry};
 pub use token::{BadToken, SignInToken, TOKEN_MAX_BYTES, TOKEN_PREFIX, TokenSigner, TokenVerifier};
 pub use txn::{Lookup, Read};
 pub use vault::{UNDO_MAX, VaultAtCut, apply_vault, encode_vault_entry, taken_at};

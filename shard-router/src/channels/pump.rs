@@ -161,7 +161,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
         loop {
             // Before the outbox is read: what is posted after wakes this loop again.
             posted.borrow_and_update();
-            let mut failed = None;
+            let (mut failed, mut awaits_trim) = (None, false);
             match self.outbox.pending(to, self.options.batch_messages).await {
                 Err(error) => failed = Some(error.to_string()),
                 Ok(pending) => {
@@ -173,7 +173,9 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                             let (pump, taken) = (self.clone(), ack.seq);
                             calls.spawn(async move { pump.deliver(to, first, taken, messages).await });
                         }
-                        (Some(_), _) if calls.is_empty() => failed = Some("not trimmed yet".into()),
+                        (Some(_), _) if calls.is_empty() => {
+                            (failed, awaits_trim) = (Some("not trimmed yet".into()), true)
+                        }
                         (None, _) if calls.is_empty() => return,
                         _ => {}
                     }
@@ -200,11 +202,17 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
             }
             point!("pump.before_trim");
             let acked = if ack.seq > 0 { self.outbox.acked(ack).await.map_err(|e| e.to_string()) } else { Ok(()) };
+            awaits_trim &= acked.is_ok();
             match failed.or(acked.err()) {
                 None => pause_ms = self.options.pause_ms,
                 Some(why) => {
                     tracing::debug!(group = %self.group, %to, %why, "delivery paused");
-                    tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+                    tokio::select! {
+                        biased;
+                        // The receiver is fine, so a new message need not wait for the pause.
+                        Ok(()) = posted.changed(), if awaits_trim => {}
+                        () = tokio::time::sleep(Duration::from_millis(pause_ms)) => {}
+                    }
                     pause_ms = (pause_ms * 2).min(self.options.pause_max_ms);
                 }
             }

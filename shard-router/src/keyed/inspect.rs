@@ -95,8 +95,8 @@ async fn located<K: KeyedStore>(records: &Records<K>, before: u64) -> Result<Vec
     Ok(characters)
 }
 
-/// Of the realm, which has neither characters nor items: its state hash tells replicas apart.
-pub(crate) async fn realm<K: KeyedStore>(id: GroupId, records: &Records<K>, cut: CutNumber) -> InspectReply {
+/// Of the realm or a service group, which has neither characters nor items: its state hash tells replicas apart.
+pub(crate) async fn plain<K: KeyedStore>(id: GroupId, records: &Records<K>, cut: CutNumber) -> InspectReply {
     let told = async {
         if cut.0 != 0 {
             return Ok(reply(&kept_cut(id, records, cut).await?));

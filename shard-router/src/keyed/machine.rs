@@ -20,7 +20,7 @@ use bytes::Bytes;
 use marchland_proto::storage::{DirectoryApplied, DirectoryChannel};
 use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot};
 use marchland_router_core::{
-    KEYED_FORMAT, Key, Lookup, MapCache, NotApplied, Read, Transition, apply, apply_realm, apply_vault,
+    KEYED_FORMAT, Key, Lookup, MapCache, NotApplied, Read, Transition, apply, apply_realm, apply_service, apply_vault,
 };
 use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
 use marchland_types::{GroupId, LogIndex, Position, Term, point};
@@ -44,6 +44,7 @@ enum Kind {
     /// A directory. The registry learns of every node that it has.
     Directory(Registry),
     Vault,
+    Service,
     /// The realm. The registry learns of every node that it has.
     Realm(Registry),
 }
@@ -100,6 +101,7 @@ impl Kind {
         match self {
             Self::Directory(_) => apply(view, index, command).map(encoded),
             Self::Vault => apply_vault(view, group, index, command).map(encoded),
+            Self::Service => apply_service(view, group, index, command).map(encoded),
             Self::Realm(_) => apply_realm(view, index, command).map(encoded),
         }
     }
@@ -110,7 +112,7 @@ impl Kind {
             Self::Directory(registry) | Self::Realm(registry) => {
                 registry.read(&Records::new(store.clone())).await.map_err(|e| e.to_string())
             }
-            Self::Vault => Ok(()),
+            Self::Vault | Self::Service => Ok(()),
         }
     }
 
@@ -120,7 +122,7 @@ impl Kind {
             Self::Directory(registry) | Self::Realm(registry) => {
                 written.into_iter().try_for_each(|node| registry.learn(node))
             }
-            Self::Vault => Ok(()),
+            Self::Vault | Self::Service => Ok(()),
         }
     }
 }
@@ -135,6 +137,11 @@ impl<K: KeyedStore> KeyedMachine<K> {
     /// A vault's, over a store that holds nothing, or what an earlier run left in it.
     pub async fn vault(group: GroupId, store: K) -> Result<Self, MachineFault> {
         Self::open(group, store, Kind::Vault).await
+    }
+
+    /// A service group's, over a store that holds nothing, or what an earlier run left in it.
+    pub async fn service(group: GroupId, store: K) -> Result<Self, MachineFault> {
+        Self::open(group, store, Kind::Service).await
     }
 
     /// The realm's, over a store that holds nothing, or what an earlier run left in it. The registry is told of every node in it.

@@ -121,7 +121,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Audited for RealmService<G, K, C> {
     }
 
     fn inspect(&self, cut: CutNumber) -> BoxFuture<'_, InspectReply> {
-        Box::pin(inspect::realm(self.orders.id, self.view.records(), cut))
+        Box::pin(inspect::plain(self.orders.id, self.view.records(), cut))
     }
 
     fn seed(&self, _request: SeedCharactersRequest, _record: Bytes) -> BoxFuture<'_, SeedCharactersReply> {

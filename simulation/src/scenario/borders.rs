@@ -33,7 +33,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 
 const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
 /// Side of the world, in metres: from everywhere it is seconds to the next border.
-const SIDE_M: f32 = 96.0;
+pub(super) const SIDE_M: f32 = 96.0;
 pub(super) const VARIATION: Variation = Variation {
     edges: 2,
     players: 6,

@@ -23,6 +23,8 @@ mod placement;
 mod rebalance;
 #[cfg(feature = "demo")]
 mod rough_weather;
+#[cfg(feature = "demo")]
+mod services;
 mod stack;
 mod standard;
 #[cfg(feature = "demo")]
@@ -108,6 +110,8 @@ pub static ALL: &[Scenario] = &[
     rebalance::SCENARIO,
     #[cfg(feature = "demo")]
     placement::SCENARIO,
+    #[cfg(feature = "demo")]
+    services::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

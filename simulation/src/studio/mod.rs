@@ -46,6 +46,14 @@ pub trait Studio: 'static {
     fn invariants() -> Vec<Box<dyn RegionInvariant<Self::Game>>> {
         Vec::new()
     }
+
+    /// Judges a run after it has been quiet and every command is answered, and counts what has happened in it.
+    ///
+    /// # Errors
+    /// What is wrong. It is asked again for some seconds, because events may still be on their way.
+    fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
+        Ok(Vec::new())
+    }
 }
 
 /// What one player sees when it decides what to do.
@@ -78,6 +86,13 @@ pub trait Player: 'static {
     /// # Errors
     /// The server answered what it never may; that is a violation.
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String>;
+
+    /// It has connected: in a new session, or in the same one again.
+    fn joined(&mut self, _session_epoch: u64) {}
+
+    /// Asked after [`Player::act`], for a player that matches replies to its calls. `send` returns the number of the
+    /// command, or `None` if too many are unacknowledged.
+    fn call(&mut self, _send: &mut dyn FnMut(Action) -> Option<u64>) {}
 }
 
 /// A region as a tick left it, on one replica.

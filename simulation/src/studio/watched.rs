@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use marchland_node::served::Served;
+use marchland_region_core::service::Services;
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order,
     Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
@@ -120,6 +121,14 @@ impl<G: Game> Game for Watched<G> {
     fn tick(&self, ctx: &mut Context<'_, Self>) {
         self.game.tick(&mut ctx.lend());
         super::odd::end_of_tick(ctx);
+    }
+
+    fn services(&self) -> Option<&dyn Services> {
+        self.game.services()
+    }
+
+    fn pinned(&self, world: &World, who: EntityId) -> Vec<EntityId> {
+        self.game.pinned(world, who)
     }
 
     fn may_cross(&self, world: &World, who: EntityId) -> bool {

@@ -59,11 +59,14 @@ impl<S: Seams> Kind for Directories<S> {
             let map: Vec<_> = self.0.first_map.regions().iter().map(MapRegion::record).collect();
             check_shape(&world, &map, settings.vaults)?;
         }
-        members.registry.follow(directory.view().operations().await?);
+        let recorded = directory.view().operations().await?;
+        self.0.services.follow(recorded.services);
+        members.registry.follow(recorded);
         let operations = Operations::<S> {
             directory: directory.service(),
             raft: raft.clone(),
             regions: regions.clone(),
+            services: self.0.services.clone(),
             edge: edge.clone(),
             peers: peers.clone(),
             members: members.clone(),
@@ -100,12 +103,15 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.until_stop(members.clone().follow(move |members| client.set_hosts(members.realm_hosts()))));
         // A split adds a region, and a move changes its hosts.
         let (mut changed, wanted) = (directory.operations_changed(), context.wanted_changed.clone());
-        let (view, registry) = (directory.view().clone(), members.registry.clone());
+        let (view, registry, services) = (directory.view().clone(), members.registry.clone(), context.services.clone());
         changed.mark_changed();
         tasks.spawn(context.until_stop(async move {
             while changed.changed().await.is_ok() {
                 match view.operations().await {
-                    Ok(operations) => registry.follow(operations),
+                    Ok(operations) => {
+                        services.follow(operations.services);
+                        registry.follow(operations);
+                    }
                     Err(error) => tracing::error!(%error, "cannot read the placement"),
                 }
                 wanted.send_replace(());
@@ -115,6 +121,7 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
         tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }
 }

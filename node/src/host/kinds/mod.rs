@@ -3,4 +3,5 @@
 pub(super) mod directory;
 pub(super) mod realm;
 pub(super) mod region;
+pub(super) mod service;
 pub(super) mod vault;

@@ -10,7 +10,7 @@ use marchland_proto::cluster;
 use marchland_proto::records::quantize;
 use marchland_proto::storage::{GameMessage, Neighbour};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{CellId, CharacterId, EntityId, GroupId, MoveNumber};
+use marchland_types::{CellId, CharacterId, CommandSeq, EntityId, GroupId, MoveNumber};
 
 pub use self::inventory::InventoryError;
 pub use self::savepoint::Savepoint;
@@ -55,11 +55,13 @@ pub struct AreaEvent {
 /// What a handler says to the outside. It is said when the handler returns.
 #[derive(Debug, Default)]
 pub(crate) struct Outputs {
-    pub(crate) events: Vec<(CharacterId, u32, Bytes)>,
+    pub(crate) events: Vec<(CharacterId, CommandSeq, u32, Bytes)>,
     pub(crate) areas: Vec<AreaEvent>,
     pub(crate) posts: Vec<(GroupId, MessageBody)>,
     /// See [`Context::retry_in`].
     pub(crate) retry_in: Option<Neighbour>,
+    /// See [`Context::defer_reply`].
+    pub(crate) defers_reply: bool,
 }
 
 impl Outputs {
@@ -68,6 +70,7 @@ impl Outputs {
         self.areas.clear();
         self.posts.clear();
         self.retry_in = None;
+        self.defers_reply = false;
     }
 }
 
@@ -304,18 +307,34 @@ impl<'a, G: Game> Context<'a, G> {
 
     /// Tells a character's client something. It is numbered with the replies and kept until acknowledged.
     pub fn tell(&mut self, character: CharacterId, code: u32, body: impl Into<Bytes>) -> Result<(), TellError> {
-        let body = body.into();
+        self.reply(character, CommandSeq(0), code, body.into())
+    }
+
+    /// Leaves the running command unanswered if its handler succeeds. A later handler must call [`Context::reply`].
+    pub fn defer_reply(&mut self) {
+        self.outputs.defers_reply = true;
+    }
+
+    /// Answers a command of the character's current session. It needs the same room as [`Context::tell`].
+    pub fn reply(&mut self, character: CharacterId, to: CommandSeq, code: u32, body: Bytes) -> Result<(), TellError> {
         let Some((_, session, _)) = self.world.session_of(character) else { return Err(TellError::Absent(character)) };
         if body.len() > REPLY_MAX_BYTES {
             return Err(TellError::TooLarge(body.len()));
         }
-        let pending = self.outputs.events.iter().filter(|(to, _, _)| *to == character);
-        let (count, bytes) = pending.fold((0, 0), |(count, bytes), (_, _, body)| (count + 1, bytes + body.len()));
+        let pending = self.outputs.events.iter().filter(|(to, ..)| *to == character);
+        let (count, bytes) = pending.fold((0, 0), |(count, bytes), (.., body)| (count + 1, bytes + body.len()));
         if !session.has_room_for_event(body.len(), count, bytes) {
             return Err(TellError::Full(character));
         }
-        self.outputs.events.push((character, code, body));
+        self.outputs.events.push((character, to, code, body));
         Ok(())
+    }
+
+    /// The number that a character's next reply or event will have.
+    #[must_use]
+    pub fn next_reply_seq(&self, character: CharacterId) -> u64 {
+        let pending = self.outputs.events.iter().filter(|(to, ..)| *to == character).count() as u64;
+        self.world.session(character).map_or(0, |session| session.last_reply_seq.0) + pending + 1
     }
 
     /// Whether the handler may announce another event. See [`AREA_EVENTS_MAX`].
@@ -356,12 +375,17 @@ impl<'a, G: Game> Context<'a, G> {
         self.post(group, GameMessage { code, character, body: body.into(), entity: to.0, ..GameMessage::default() })
     }
 
+    /// How many of this region's messages another group has not acknowledged, including those of this handler.
+    #[must_use]
+    pub fn unacknowledged(&self, by: GroupId) -> usize {
+        self.world.state.channels.waiting(by) + self.outputs.posts.iter().filter(|(group, _)| *group == by).count()
+    }
+
     /// Sends a message to another group. It arrives once, in order.
     pub fn post(&mut self, to: GroupId, message: GameMessage) -> Result<(), PostError> {
         use prost::Message as _;
-        let pending = self.outputs.posts.iter().filter(|(group, _)| *group == to).count();
         // One place is kept for answers of the core.
-        if self.world.state.channels.waiting(to) + pending + 1 >= CHANNEL_MESSAGES_MAX {
+        if self.unacknowledged(to) + 1 >= CHANNEL_MESSAGES_MAX {
             return Err(PostError::Full(to));
         }
         let found = message.encoded_len() + 64;

@@ -2,8 +2,6 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use marchland_types::CommandSeq;
-
 use crate::context::Context;
 use crate::deed::DeedOutcome;
 use crate::doing::Handler;
@@ -67,14 +65,14 @@ impl<G: Game> Region<G> {
     }
 
     fn say(&mut self, outputs: &mut crate::context::Outputs, effects: &mut Effects<G>) {
-        for (character, code, body) in outputs.events.drain(..) {
+        for (character, command, code, body) in outputs.events.drain(..) {
             // There was room when the handler asked; it may have sent the character away since.
             let Some(slot) = self.world.slot_of_character(character) else { continue };
             let Some(session) = self.world.session_mut(slot) else { continue };
-            let reply = session.push(CommandSeq(0), code, body).clone();
+            let reply = session.push(command, code, body).clone();
             effects.replies.push(SessionReply { character, epoch: session.epoch, reply });
         }
-        self.retry_in = outputs.retry_in;
+        (self.retry_in, self.defers_reply) = (outputs.retry_in, outputs.defers_reply);
         effects.area_events.append(&mut outputs.areas);
         for (to, body) in outputs.posts.drain(..) {
             self.post(to, body);

@@ -94,8 +94,11 @@ impl<G: Game> Region<G> {
                 }
                 let (character, previous) = (session.character, mover.applied_seq);
                 self.pass(slot, expected);
-                self.retry_in = None;
+                (self.retry_in, self.defers_reply) = (None, false);
                 let (mut code, body) = self.act(slot, Action { code: action.code, body: &action.body }, effects);
+                if self.defers_reply {
+                    return Ok(());
+                }
                 if let Some(to) = self.retry_in.take() {
                     self.pass(slot, previous);
                     if self.hand_off_on_request(slot, &to, effects) {

@@ -363,6 +363,10 @@ impl<G: Game> Country<G> {
             };
             for (to, messages) in posted {
                 let Some(last) = messages.last().map(|message| message.seq) else { continue };
+                if to.kind() == Some(marchland_types::GroupKind::Service) {
+                    // The caller plays the service groups.
+                    continue;
+                }
                 if to.kind() != Some(marchland_types::GroupKind::Region) {
                     // The directory: it takes everything.
                     self.ack(number, to, last);

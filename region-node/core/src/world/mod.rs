@@ -419,6 +419,12 @@ impl World {
         self.items(entity).iter().find(|held| held.item == item)
     }
 
+    /// The session of a character that is in this region.
+    #[must_use]
+    pub fn session(&self, character: CharacterId) -> Option<&Session> {
+        self.session_of(character).map(|(_, session, _)| session)
+    }
+
     pub(crate) fn session_at(&self, slot: u32) -> Option<(&Session, &Mover)> {
         Some((self.state.sessions.get(slot)?, self.state.movers.get(slot)?))
     }

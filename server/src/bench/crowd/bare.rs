@@ -21,6 +21,7 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 
 use crate::seams::SystemClock;
 
+use super::baseline::BareLoad;
 use super::walker::{Counts, sample_command_bytes};
 
 /// Arguments of the hidden `marchland bench bare`.
@@ -95,24 +96,24 @@ async fn player(stream: TcpStream, frame_bytes: usize, clock: SystemClock) -> an
     }
 }
 
-/// Connects so many players to the server at `port`. They send as a crowd does, and note how old their frames are.
-pub async fn players(
+/// Connects so many players to the server at `port`. They note how old their frames are.
+pub(super) async fn players(
     port: u16,
-    count: usize,
+    load: BareLoad,
     counts: Arc<Counts>,
     times: Arc<Mutex<Histogram<u64>>>,
 ) -> anyhow::Result<JoinSet<()>> {
     let clock = SystemClock::start();
     let mut players = JoinSet::new();
-    for number in 0..count {
+    for number in 0..load.players {
         let (counts, times) = (counts.clone(), times.clone());
         let stream = TcpStream::connect(("127.0.0.1", port)).await.context("cannot connect to the bare server")?;
         stream.set_nodelay(true)?;
         let (mut socket, _) = tokio_tungstenite::client_async(format!("ws://127.0.0.1:{port}/"), stream).await?;
         players.spawn(async move {
-            let every = Duration::from_millis(100);
+            let every = if load.send_commands { Duration::from_millis(100) } else { Duration::from_hours(24) };
             let command = vec![0x5a; sample_command_bytes()];
-            let mut next = Instant::now() + every * (number as u32 % 100) / 100;
+            let mut next = Instant::now() + every * (number as u32 % 100 + 1) / 100;
             loop {
                 match timeout_at(next, socket.next()).await {
                     Ok(Some(Ok(Message::Binary(frame)))) if frame.len() >= 8 => {

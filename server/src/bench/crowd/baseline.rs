@@ -12,22 +12,31 @@ use indicatif::ProgressBar;
 use tokio::time::sleep;
 
 use super::bare;
-use super::measure::Scene;
 use super::walker::Counts;
 use crate::bench::pass;
 use crate::bench::ports::free_base_port;
 use crate::bench::process::cpu_us;
 
+/// The clients of the bare server.
+#[derive(Clone, Copy)]
+pub(in crate::bench) struct BareLoad {
+    pub(in crate::bench) players: usize,
+    pub(in crate::bench) seconds: u64,
+    pub(in crate::bench) servers_on: Option<usize>,
+    /// Ten a second each, as a crowd does.
+    pub(in crate::bench) send_commands: bool,
+}
+
 /// What the bare server took.
-pub(super) struct Bare {
-    pub(super) cpu_us_per_update: f64,
+pub(in crate::bench) struct Bare {
+    pub(in crate::bench) cpu_us_per_update: f64,
     pub(super) p50_ms: u64,
     pub(super) p99_ms: u64,
     pub(super) updates: u64,
 }
 
 /// Frames of the same size at the same rate from a bare server, to as many players.
-pub(super) async fn bare(scene: &Scene, dir: &Path, frame_bytes: usize, talk: bool) -> anyhow::Result<Bare> {
+pub(in crate::bench) async fn bare(load: BareLoad, dir: &Path, frame_bytes: usize, talk: bool) -> anyhow::Result<Bare> {
     let port = free_base_port()?;
     let mut command = tokio::process::Command::new(std::env::current_exe()?);
     command
@@ -37,25 +46,25 @@ pub(super) async fn bare(scene: &Scene, dir: &Path, frame_bytes: usize, talk: bo
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .kill_on_drop(true);
-    crate::up::pin_child(&mut command, scene.servers_on);
+    crate::up::pin_child(&mut command, load.servers_on);
     let mut server = command.spawn().context("cannot start the bare server")?;
     let pid = server.id().context("the bare server exited immediately")?;
     sleep(Duration::from_millis(300)).await;
-    let measured = bare_load(scene, port, pid, talk).await;
+    let measured = bare_load(load, port, pid, talk).await;
     server.kill().await.context("cannot stop the bare server")?;
     measured
 }
 
-async fn bare_load(scene: &Scene, port: u16, pid: u32, talk: bool) -> anyhow::Result<Bare> {
+async fn bare_load(load: BareLoad, port: u16, pid: u32, talk: bool) -> anyhow::Result<Bare> {
     let counts = Arc::new(Counts::default());
     let times = Arc::new(Mutex::new(Histogram::<u64>::new(3)?));
-    let mut players = bare::players(port, scene.players, counts.clone(), times.clone()).await?;
-    let bar = if talk { ProgressBar::new(2 + scene.seconds) } else { ProgressBar::hidden() };
+    let mut players = bare::players(port, load, counts.clone(), times.clone()).await?;
+    let bar = if talk { ProgressBar::new(2 + load.seconds) } else { ProgressBar::hidden() };
     pass(&bar, 2).await;
     let total = || cpu_us(pid).map(|threads| threads.values().sum::<f64>());
     let before = total()?;
     counts.measuring.store(true, Ordering::Relaxed);
-    pass(&bar, scene.seconds).await;
+    pass(&bar, load.seconds).await;
     counts.measuring.store(false, Ordering::Relaxed);
     let cpu = total()? - before;
     bar.finish_and_clear();

@@ -6,7 +6,7 @@
 //! tick. Servers and players are pinned to different processors.
 
 pub(super) mod bare;
-mod baseline;
+pub(super) mod baseline;
 mod judge;
 mod measure;
 mod observer;
@@ -67,7 +67,14 @@ pub(super) async fn run(args: &CrowdArgs, dir: &Path, talk: bool) -> anyhow::Res
     let scene = args.scene()?;
     let measured = measure(&scene, &dir.join("cluster"), talk).await?;
     let frame_bytes = (measured.bytes_per_player_s * TICK_MS as f64 / 1000.0).round() as usize;
-    let bare = baseline::bare(&scene, dir, frame_bytes, talk).await?;
+    let Scene { players, seconds, servers_on, .. } = scene;
+    let bare = baseline::bare(
+        baseline::BareLoad { players, seconds, servers_on, send_commands: true },
+        dir,
+        frame_bytes,
+        talk,
+    )
+    .await?;
     Ok(Outcome {
         name: "crowd",
         params: scene.params(),

@@ -7,7 +7,7 @@ use marchland_types::{GroupId, MapEpoch, WorldId};
 use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::PLACEMENT_VERSION;
+use crate::operation::{PLACEMENT_VERSION, SERVICES_VERSION};
 use crate::token::TokenVerifier;
 use crate::txn::Txn;
 
@@ -39,7 +39,9 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
     }
     let plans = std::mem::take(&mut genesis.plans);
     let (placement, roster) = (genesis.placement.take(), genesis.roster.take());
-    txn.want(placement.as_ref().map(|_| Key::Operations))?;
+    let services = genesis.services.take();
+    let has_operations = placement.is_some() || services.is_some();
+    txn.want(has_operations.then_some(Key::Operations))?;
     txn.want(plans.iter().map(|plan| Key::Plan(GroupId(plan.group))))?;
     if let Some(existing) = txn.world()? {
         // The map may be another one by now.
@@ -53,8 +55,9 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
         }
     } else {
         txn.put(&Key::World, &genesis);
-        if placement.is_some() {
-            let all = DirectoryOperations { placement, roster, version: PLACEMENT_VERSION, ..Default::default() };
+        if has_operations {
+            let version = if services.is_some() { SERVICES_VERSION } else { PLACEMENT_VERSION };
+            let all = DirectoryOperations { placement, roster, services, version, ..Default::default() };
             txn.put(&Key::Operations, &all);
         }
     }

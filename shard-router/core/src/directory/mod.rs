@@ -36,7 +36,9 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
     let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() };
     let wanted: &[Key] = match entry.body {
-        Some(Body::Map(_) | Body::Operation(_) | Body::Step(_) | Body::Placed(_)) => &[Key::World, Key::Operations],
+        Some(Body::Map(_) | Body::Operation(_) | Body::Step(_) | Body::Placed(_) | Body::Services(_)) => {
+            &[Key::World, Key::Operations]
+        }
         _ => &[Key::World],
     };
     let handle = |txn: &mut Txn<'_>| {
@@ -80,6 +82,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Operation(order)) => operation::order(txn, order),
         Some(Body::Step(step)) => operation::step(txn, step),
         Some(Body::Placed(update)) => operation::placement::update(txn, update),
+        Some(Body::Services(order)) => operation::services::order(txn, order),
         Some(Body::Revival(revival)) => revival::handle(txn, revival),
         None => refuse(Code::Malformed, "no body"),
     }

@@ -8,6 +8,7 @@
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
 pub(super) mod placement;
+pub(super) mod services;
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;

@@ -108,7 +108,7 @@ fn entry(group: GroupId, hosts: Vec<u32>, epoch: u64) -> GroupHosts {
 }
 
 /// Records a new group.
-pub(crate) fn insert(table: &mut Placement, group: GroupId, hosts: Vec<u32>) {
+pub fn insert(table: &mut Placement, group: GroupId, hosts: Vec<u32>) {
     table.epoch += 1;
     let at = table.groups.partition_point(|entry| entry.group < group.0);
     table.groups.insert(at, entry(group, hosts, table.epoch));

@@ -90,7 +90,8 @@ pub fn wanted_hosts(replicas: u32, group: GroupId, nodes: usize) -> usize {
 #[must_use]
 pub fn first_table(replicas: u32, nodes: &[NodeId], groups: impl IntoIterator<Item = GroupId>) -> Placement {
     let groups: Vec<_> = groups.into_iter().collect();
-    let regions = groups.iter().filter(|group| group.kind() == Some(GroupKind::Region)).count();
+    let [regions, vaults] =
+        [GroupKind::Region, GroupKind::Vault].map(|kind| groups.iter().filter(|it| it.kind() == Some(kind)).count());
     let mut firsts: Vec<_> = (0..regions).map(|at| at * replicas as usize % nodes.len()).collect();
     firsts.sort_unstable();
     let mut table = table_of(replicas, groups, |group| {
@@ -99,6 +100,7 @@ pub fn first_table(replicas: u32, nodes: &[NodeId], groups: impl IntoIterator<It
             Some(GroupKind::Directory) => 0,
             // From the other end, so that vaults go to the nodes with fewer regions.
             Some(GroupKind::Vault) => nodes.len() - group.serial() as usize * count % nodes.len(),
+            Some(GroupKind::Service) => nodes.len() - (vaults + group.serial() as usize) * count % nodes.len(),
             _ => firsts.get(group.serial().saturating_sub(1) as usize).copied().unwrap_or(0),
         };
         (first..first + count).map(|at| nodes[at % nodes.len()].0).collect()

@@ -17,6 +17,7 @@ use crate::fact::{ClientId, Fact, FinalState, tell};
 use crate::oracle::Violation;
 use crate::plan::Plan;
 use crate::seed::Seed;
+use crate::studio::Studio;
 use crate::world::World;
 
 /// Until then everyone must be in the world.
@@ -140,6 +141,14 @@ pub(super) fn drive(
     for (node, regions) in stage.finals.borrow().iter() {
         tell(&Fact::Final(final_state(*node, regions, notes.len() as u64)));
     }
+    Ok(())
+}
+
+/// Waits for the game's own verdict.
+pub(super) fn conclude<S: Studio>(world: &mut World, stage: &Stage) -> Result<(), Violation> {
+    let violated = || Violation::new("players-agree", S::conclude().err().unwrap_or_default());
+    until(world, CONCLUDE_WITHIN_MS, || S::conclude().is_ok(), violated)?;
+    stage.happened.borrow_mut().extend(S::conclude().unwrap_or_default());
     Ok(())
 }
 

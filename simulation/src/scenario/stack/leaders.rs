@@ -20,7 +20,7 @@ thread_local! {
 
 /// Tells of a leader once: one that was replaced may not know it for a while, and is asked again and again.
 pub(super) fn seen(group: GroupId, term: Term, replica: ReplicaId) {
-    if matches!(group.kind(), Some(GroupKind::Directory | GroupKind::Vault)) {
+    if matches!(group.kind(), Some(GroupKind::Directory | GroupKind::Vault | GroupKind::Service)) {
         LED_AT.with_borrow_mut(|led_at| led_at.insert(group, interpose::driver_time()));
     }
     if TOLD.with_borrow_mut(|told| told.insert((group, replica), term)) != Some(term) {

@@ -42,6 +42,7 @@ use crate::studio::Studio;
 use crate::trace;
 use crate::world::{NetworkOptions, World};
 
+pub(super) use self::player::name_of;
 pub(super) use self::rollout::installed_edition;
 pub(super) use self::weather::Weather;
 
@@ -277,7 +278,8 @@ pub(super) fn run_game<S: Studio>(
         if variation.has_twin {
             twin::start::<S>(&mut world, seed, plot, &stage);
         }
-        drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired)
+        drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired)?;
+        drive::conclude::<S>(&mut world, &stage)
     });
     outcome.simulated_ms = world.elapsed().as_millis() as u64;
     outcome.fired = fired;

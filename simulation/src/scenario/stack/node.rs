@@ -338,7 +338,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         let runs_all =
             status.groups.iter().filter(|group| GroupId(group.group).kind() == Some(GroupKind::Region)).all(is_run);
         stage.builds.borrow_mut().insert(number, Build { edition, runs_all });
-        let holders = status.groups.iter().filter(|g| holds_characters(GroupId(g.group)));
+        let holders = status.groups.iter().filter(|g| is_compared(GroupId(g.group)));
         stage.holders.set(holders.clone().count().max(stage.holders.get()));
         for region in holders {
             let group = GroupId(region.group);
@@ -379,8 +379,9 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
     Ok(())
 }
 
-fn holds_characters(group: GroupId) -> bool {
-    matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault))
+/// Whether the last cut compares the group's replicas.
+fn is_compared(group: GroupId) -> bool {
+    matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault | GroupKind::Service))
 }
 
 /// What a watcher remembers of a region.

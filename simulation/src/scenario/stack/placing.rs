@@ -196,7 +196,8 @@ pub(super) async fn check_fit(node: &Node<SimSeams>, table: &Placement) -> anyho
     if node.admin().status().await.outside {
         return Ok(());
     }
-    let is_placed = |group: &GroupId| matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault));
+    let is_placed =
+        |group: &GroupId| matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault | GroupKind::Service));
     let wanted: BTreeSet<_> = table.on(own).filter(is_placed).collect();
     let open: BTreeSet<_> = node.groups().iter().map(|group| group.id()).filter(is_placed).collect();
     let checkpoints = Checkpoints::looked_at(node.seams().disk(), &checkpoints_dir(Path::new(DATA))).list()?;

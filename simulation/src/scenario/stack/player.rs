@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient};
-use marchland_proto::client::{Reply, input::What};
+use marchland_proto::client::{Action, Reply, input::What};
 use marchland_proto::codes::Code;
 use marchland_router_core::SignInToken;
 use marchland_types::limits::LINGER_MS;
@@ -118,7 +118,7 @@ pub(super) struct Notes {
     edge: Cell<u32>,
 }
 
-pub(super) fn name_of(person: u64) -> String {
+pub(in crate::scenario) fn name_of(person: u64) -> String {
     format!("player {person}")
 }
 
@@ -290,6 +290,7 @@ impl<P: Mind> Player<P> {
         let (epoch, attach) = (client.welcome().session_epoch, client.welcome().attach_number);
         let who = ClientId::of(self.person, epoch);
         trace_line!("{who} is at e{edge}, next command {}", client.next_seq());
+        self.mind.borrow_mut().joined(epoch);
         let before = self.notes.client.replace(Some(who));
         tell(&Fact::Joined { client: who, resumed: before == Some(who), attach });
         tell(&Fact::Connected { client: who, node: self.habits.doors.node(edge) });
@@ -481,16 +482,16 @@ impl<P: Mind> Player<P> {
             Ok(_) | Err(ClientError::Window) => {}
             Err(error) => return Err(error),
         }
-        for action in deeds.actions {
+        let mut send = |action: Action| {
             let code = action.code;
-            match client.input(What::Action(action), 0) {
-                Ok(seq) => {
-                    self.sent.borrow_mut().insert(seq, code);
-                }
-                Err(ClientError::Window) => {}
-                Err(error) => return Err(error),
-            }
+            let seq = client.input(What::Action(action), 0).ok()?;
+            self.sent.borrow_mut().insert(seq, code);
+            Some(seq)
+        };
+        for action in deeds.actions {
+            send(action);
         }
+        self.mind.borrow_mut().call(&mut send);
         client.flush().await
     }
 }

@@ -213,6 +213,24 @@ pub(in crate::scenario) const PLACEMENT_POINTS: &[CrashPoint] = &[
     rarely("region.handed_off", NODES),
 ];
 
+/// Every step of a call, from its region through service groups and back.
+pub(in crate::scenario) const SERVICE_POINTS: &[CrashPoint] = &[
+    often("service.before_commit", NODES).times(2),
+    often("service.committed", NODES).times(2),
+    often("service.pushed", NODES).times(2),
+    often("directory.before_store", NODES),
+    often("directory.stored", NODES),
+    often("pump.before_deliver", NODES),
+    often("pump.before_trim", NODES),
+    often("region.messages_heard", OWNER),
+    often("region.before_publish", OWNER),
+    often("log.written", NODES),
+    rarely("region.handed_off", NODES),
+    rarely("region.took_over", NODES),
+    rarely("raft.vote_saved", NODES),
+    after_absence("raft.install", FOLLOWER),
+];
+
 /// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];
@@ -254,7 +272,7 @@ mod tests {
         collect(Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace"), &mut found);
         let standard: BTreeSet<&str> = POINTS.iter().map(|point| point.name).chain(BEFORE).collect();
         assert_eq!(POINTS.len() + BEFORE.len(), standard.len(), "a name is listed twice");
-        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS, PLACEMENT_POINTS]
+        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS, PLACEMENT_POINTS, SERVICE_POINTS]
             .into_iter()
             .flatten()
             .map(|point| point.name);

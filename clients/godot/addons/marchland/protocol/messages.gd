@@ -27,6 +27,7 @@ const WaitingMessage := _WaitingMessage
 const WallsMessage := _WallsMessage
 const WelcomeMessage := _WelcomeMessage
 const FrameMessage := _FrameMessage
+const PushMessage := _PushMessage
 const SelfStateMessage := _SelfStateMessage
 const EnterMessage := _EnterMessage
 const LookMessage := _LookMessage
@@ -887,6 +888,10 @@ class _FrameMessage:
 	var area_events: Array[_AreaEventMessage] = []
 	## counts the frames of this connection: 1, 2, 3, … without gaps
 	var frame_seq := 0
+	## events from services; at most once
+	var pushes: Array[_PushMessage] = []
+	## pushes may be missing before this frame: fetch the state that they describe
+	var resync := false
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _FrameMessage:
@@ -940,6 +945,12 @@ class _FrameMessage:
 		if frame_seq != 0:
 			writer.write_uint64(112)
 			writer.write_uint32(frame_seq)
+		for element in pushes:
+			writer.write_uint64(122)
+			writer.write_bytes(element.encode())
+		if resync:
+			writer.write_uint64(128)
+			writer.write_bool(resync)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -994,8 +1005,51 @@ class _FrameMessage:
 				reader.leave(outer)
 			elif key == 112:
 				frame_seq = reader.read_uint32()
+			elif key == 122:
+				var outer := reader.enter()
+				var element := _PushMessage.new()
+				element.merge_from(reader)
+				pushes.append(element)
+				reader.leave(outer)
+			elif key == 128:
+				resync = reader.read_bool()
 			else:
-				reader.skip(key, key >> 3 <= 14)
+				reader.skip(key, key >> 3 <= 16)
+
+
+class _PushMessage:
+	extends RefCounted
+	var code := 0
+	var body := PackedByteArray()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _PushMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _PushMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if code != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(code)
+		if not body.is_empty():
+			writer.write_uint64(18)
+			writer.write_bytes(body)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				code = reader.read_uint32()
+			elif key == 18:
+				body = reader.read_bytes()
+			else:
+				reader.skip(key, key >> 3 <= 2)
 
 
 ## The client's own movement, all of it: enough to predict and to reconcile.

@@ -38,8 +38,10 @@ impl Desk<'_, '_> {
             let world = WorldId(self.world.world);
             let vaults = (1..=self.world.vaults).map(|number| GroupId::vault(world, number));
             let regions = (1..=self.all.regions).map(|number| GroupId::region(world, RegionId(number)));
+            let services = 1..=self.all.services.map_or(0, |setup| setup.groups);
+            let groups = vaults.chain(regions).chain(services.map(|number| GroupId::service(world, number)));
             let hosts: Vec<_> = roster::active(&nodes.nodes).into_iter().map(|node| node.0).collect();
-            placement::table_of(0, vaults.chain(regions).chain([GroupId::directory(world)]), |_| hosts.clone())
+            placement::table_of(0, groups.chain([GroupId::directory(world)]), |_| hosts.clone())
         });
         table.replicas = wanted.replicas;
         table.repair_after_s = wanted.repair_after_s.unwrap_or(table.repair_after_s);

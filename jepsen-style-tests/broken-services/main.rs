@@ -1,0 +1,51 @@
+//! A game whose service fails on demand, and whose background task counts the event log.
+
+use marchland::prelude::*;
+use marchland::{Task, json};
+
+#[derive(Message, Clone, Default)]
+struct Count {
+    count: u32,
+}
+
+#[derive(Message)]
+struct Loop;
+
+#[derive(Message)]
+struct Panic;
+
+fn add(cx: &mut ServiceCtx<'_>, total: &mut Count, Count { count }: Count) -> Result<Count> {
+    total.count += count;
+    if cx.key() != "events" && count > 0 {
+        cx.emit(total.clone())?;
+    }
+    Ok(total.clone())
+}
+
+fn hangs(_: &mut ServiceCtx<'_>, total: &mut Count, _: Loop) -> Result {
+    total.count += 1000;
+    loop {
+        std::thread::park();
+    }
+}
+
+fn panics(_: &mut ServiceCtx<'_>, total: &mut Count, _: Panic) -> Result {
+    total.count += 1000;
+    panic!("planted in a service");
+}
+
+fn count_events(task: &Task<'_>) -> Result<(), Box<dyn std::error::Error>> {
+    task.ready();
+    loop {
+        for event in task.events()? {
+            task.call_service("add", "events", &json!({ "count": 1 }), &event.id.to_string())?;
+            task.acknowledge(event.id)?;
+        }
+    }
+}
+
+fn main() -> ExitCode {
+    let mut app = App::new("broken-services");
+    app.open_ground(64.0).service_groups(1).export::<Count>().task("count_events", count_events);
+    app.service_command("add", add).service_command("hang", hangs).service_command("panic", panics).run()
+}

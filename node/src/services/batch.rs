@@ -1,0 +1,180 @@
+//! Runs jobs one after the other, and collects their effects for one log entry.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, Notice, ServiceReply};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::channel_message::Body;
+use marchland_proto::storage::{ChannelAck, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite};
+use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Writes};
+use marchland_router::KeyedService;
+use marchland_router_core::fold;
+use marchland_types::GroupId;
+use prost::Message;
+
+use super::leader::{Interrupted, Leader};
+use crate::seams::Seams;
+
+/// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
+const BATCH_JOBS_MAX: usize = 512;
+const BATCH_MAX_BYTES: usize = 1024 * 1024;
+/// The cache is emptied when it has grown by this much.
+const CACHE_MAX_BYTES: usize = 256 * 1024;
+/// What a cached record costs besides its bytes.
+const RECORD_OVERHEAD_BYTES: usize = 128;
+
+/// Records that were used recently. Only the leader changes them, so they stay valid for as long as it leads.
+#[derive(Default)]
+pub(super) struct Cache {
+    records: BTreeMap<Bytes, Option<Bytes>>,
+    size_bytes: usize,
+}
+
+impl Cache {
+    fn insert(&mut self, key: Bytes, value: Option<Bytes>) {
+        if self.size_bytes > CACHE_MAX_BYTES {
+            *self = Self::default();
+        }
+        self.size_bytes += key.len() + value.as_ref().map_or(0, Bytes::len) + RECORD_OVERHEAD_BYTES;
+        self.records.insert(key, value);
+    }
+}
+
+pub(super) struct Batch<'a, S: Seams> {
+    leader: &'a Leader<S>,
+    cache: &'a mut Cache,
+    conditions: Arc<Conditions>,
+    pub(super) writes: Writes,
+    pub(super) notices: Vec<Notice>,
+    posts: Vec<ServicePost>,
+    /// By sender, the last message that is handled in this batch.
+    taken: BTreeMap<GroupId, u64>,
+    cut: u64,
+    jobs: usize,
+    size_bytes: usize,
+    /// Whether this node's directory has all characters that existed when the current work arrived.
+    knows_characters: bool,
+}
+
+impl<'a, S: Seams> Batch<'a, S> {
+    pub(super) fn new(leader: &'a Leader<S>, cache: &'a mut Cache, conditions: Conditions) -> Self {
+        let (writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters) = Default::default();
+        let conditions = Arc::new(conditions);
+        Self { leader, cache, conditions, writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.jobs >= BATCH_JOBS_MAX || self.size_bytes >= BATCH_MAX_BYTES
+    }
+
+    /// Handles the messages that come next in their channel. The answer holds once the batch is committed.
+    pub(super) async fn deliver(&mut self, request: DeliverRequest) -> Result<DeliverAnswer, Interrupted> {
+        let from = GroupId(request.messages.first().map_or(0, |first| first.from_group));
+        let mut taken_seq = match self.taken.get(&from) {
+            Some(taken) => *taken,
+            None => self.leader.group.records().channel(from).await?.map_or(0, |channel| channel.taken_seq),
+        };
+        let (mut code, before) = (Code::Ok, taken_seq);
+        self.knows_characters = false;
+        for message in request.messages.into_iter().filter(|message| message.seq > before) {
+            if message.seq != taken_seq + 1 || self.is_full() {
+                code = if self.is_full() { Code::Unavailable } else { Code::Gap };
+                break;
+            }
+            match message.body {
+                Some(Body::Game(game)) if game.code == MESSAGE_CODE => drop(self.run(Job::Message(game.body)).await?),
+                _ => tracing::warn!(%from, message.seq, "a message to a service group is of an unknown kind"),
+            }
+            (taken_seq, self.cut) = (message.seq, self.cut.max(message.cut));
+            self.taken.insert(from, taken_seq);
+        }
+        Ok(DeliverAnswer { code: code as u32, taken_seq, ..DeliverAnswer::default() })
+    }
+
+    pub(super) async fn run(&mut self, job: Job) -> Result<Option<ServiceReply>, Interrupted> {
+        self.knows_characters &= matches!(job, Job::Message(_));
+        let Output { writes, posts, notices, reply } = self.output(job).await?;
+        let written = writes.0.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len));
+        let sent = posts.iter().map(|(_, body)| body.len()).chain(notices.iter().map(Message::encoded_len));
+        self.size_bytes += written.chain(sent).map(|size| size + 32).sum::<usize>();
+        self.jobs += 1;
+        self.writes.0.extend(writes.0);
+        self.notices.extend(notices);
+        self.posts.extend(posts.into_iter().map(|(to, body)| ServicePost {
+            to_group: to.0,
+            message: Some(GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() }),
+        }));
+        Ok(reply)
+    }
+
+    async fn output(&mut self, job: Job) -> Result<Output, Interrupted> {
+        let Leader { game, hub, executor, group, .. } = self.leader;
+        let game = game.as_ref().ok_or(Interrupted::OtherRules)?;
+        let services = game.services().ok_or(Interrupted::OtherRules)?;
+        let (plan, mut reads, mut conditions) = (services.plan(&job), Reads::new(), self.conditions.clone());
+        let (mut wanted, mut handler) = (plan.reads, plan.handler);
+        loop {
+            for query in std::mem::take(&mut wanted) {
+                let answer = self.read(&query).await?;
+                reads.insert(query, answer);
+            }
+            let result = match handler {
+                None => Some(services.run(&job, &conditions, &reads)),
+                Some(name) => {
+                    let (game, job, conditions, reads) = (game.clone(), job.clone(), conditions.clone(), reads.clone());
+                    let work = move || Some(game.services()?.run(&job, &conditions, &reads));
+                    hub.guard(executor.clone(), (group.group().id(), name), work).await?.flatten()
+                }
+            };
+            match result {
+                Some(Ok(output)) => return Ok(output),
+                Some(Err(missing)) => wanted = missing,
+                None => (Arc::make_mut(&mut conditions).is_abandoned, handler) = (true, None),
+            }
+        }
+    }
+
+    async fn read(&mut self, query: &Query) -> Result<Pairs, Interrupted> {
+        let Leader { group, directory, catch_up, .. } = self.leader;
+        let found = match query {
+            Query::Get(key) => {
+                let known = self.writes.0.get(key).or(self.cache.records.get(key)).cloned();
+                let value = match known {
+                    Some(value) => value,
+                    None => {
+                        let value = group.get(key).await?;
+                        self.cache.insert(key.clone(), value.clone());
+                        value
+                    }
+                };
+                return Ok(Vec::from_iter(value.map(|value| (key.clone(), value))));
+            }
+            Query::Range(from, to, limit) => {
+                let stored = group.range(from, to, self.writes.widen(from..to, *limit)).await?;
+                return Ok(self.writes.merge(from..to, *limit, stored));
+            }
+            Query::Named(name) => directory.character_named(&fold(name)).await?,
+            Query::Character(id) => directory.character(*id).await?,
+        };
+        if found.is_none() && !std::mem::replace(&mut self.knows_characters, true) {
+            catch_up().await;
+            return Box::pin(self.read(query)).await;
+        }
+        Ok(Vec::from_iter(found.map(|it| (it.character.to_be_bytes().to_vec().into(), it.name.into()))))
+    }
+
+    /// The log entry, unless nothing has changed. The cache is ahead of the store from here until it is committed.
+    pub(super) fn finish(self, progress: ServiceProgress) -> Option<ServiceBatch> {
+        let Self { cache, writes, posts, taken, cut, .. } = self;
+        writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
+        (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
+            progress: Some(progress),
+            cut,
+            taken: taken.into_iter().map(|(from, seq)| ChannelAck { from_group: from.0, seq, cut: 0 }).collect(),
+            writes: writes.0.into_iter().map(|(key, value)| ServiceWrite { key, value }).collect(),
+            posts,
+        })
+    }
+}

@@ -1,0 +1,227 @@
+//! The loop of a service group's leader: run a batch, commit it, and only then answer and push.
+//!
+//! After any failure the loop forgets all that it has in memory, and starts again from the committed state. Senders
+//! repeat what was not answered.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use marchland_admin::health::MAJORITY_WITHIN;
+use marchland_proto::cluster::{DeliverAnswer, ListenRequest, RulesId};
+use marchland_proto::storage::{ServiceProgress, ServiceSetup, Subscriptions};
+use marchland_raft::{ProposeError, Role};
+use marchland_region::ExecutorError;
+use marchland_region_core::service::{Conditions, Job, due_ms, subscriptions_key, timers_until};
+use marchland_router::{DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
+use marchland_types::seam::Clock;
+use marchland_types::{CharacterId, GroupId, point};
+use prost::Message;
+use tokio::sync::mpsc::Receiver;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+
+use super::batch::{Batch, Cache};
+use super::listeners::Listeners;
+use super::{ServiceHub, Work};
+use crate::clocks::NodeClock;
+use crate::game::served::WithServices;
+use crate::seams::Seams;
+
+const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
+const RESTART_AFTER: Duration = Duration::from_millis(100);
+/// Timers in one batch. It leaves most of the batch to messages.
+const TIMERS_AT_ONCE: usize = 128;
+/// Messages that wait for one service group before handlers may send it no more.
+const CONGESTED_AT: u64 = 8192;
+const CONGESTION_VALID_FOR: Duration = Duration::from_millis(100);
+
+/// Why the loop starts again.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Interrupted {
+    #[error("this build does not have the services' rules")]
+    OtherRules,
+    #[error("no majority answers")]
+    NoMajority,
+    #[error(transparent)]
+    Barrier(#[from] ProposeError),
+    #[error(transparent)]
+    Commit(#[from] OrderError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Executor(#[from] ExecutorError),
+}
+
+/// Runs the handlers of one group whenever its replica here leads.
+pub(crate) struct Leader<S: Seams> {
+    pub(crate) group: Arc<ServiceGroup<S::Keyed, NodeClock<S::Clock>>>,
+    pub(crate) game: Option<Arc<dyn WithServices>>,
+    /// The rules of this build.
+    pub(crate) rules: RulesId,
+    pub(crate) hub: ServiceHub,
+    pub(crate) executor: S::Executor,
+    pub(crate) clock: NodeClock<S::Clock>,
+    pub(crate) directory: DirectoryView<S::Keyed>,
+    /// Waits until `directory` is up to date, for as long as that is quick.
+    pub(crate) catch_up: Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
+}
+
+/// What a leader keeps from one batch to the next.
+#[derive(Default)]
+struct Term {
+    progress: ServiceProgress,
+    conditions: Conditions,
+    cache: Cache,
+    listeners: Listeners,
+    /// When the earliest timer is due, or an earlier time.
+    due_ms: u64,
+}
+
+/// Keeps the background tasks running until it is dropped.
+struct RunsTasks<'a>(&'a watch::Sender<bool>);
+
+impl<'a> RunsTasks<'a> {
+    fn start(runs: &'a watch::Sender<bool>) -> Self {
+        runs.send_replace(true);
+        Self(runs)
+    }
+}
+
+impl Drop for RunsTasks<'_> {
+    fn drop(&mut self) {
+        self.0.send_replace(false);
+    }
+}
+
+impl<S: Seams> Leader<S> {
+    /// Runs until the group stops.
+    pub(crate) async fn run(self, mut inbox: Receiver<Work>) {
+        let (mut roles, mut setups) = (self.group.machine().roles(), self.hub.setup.subscribe());
+        loop {
+            let (role, setup) = (*roles.borrow_and_update(), *setups.borrow_and_update());
+            let serve = async {
+                while matches!(role, Role::Leader(_)) {
+                    let Err(why) = self.lead(setup, &mut inbox).await;
+                    tracing::debug!(group = %self.group.group().id(), %why, "services are interrupted");
+                    drop(timeout(RESTART_AFTER, async { while inbox.recv().await.is_some() {} }).await);
+                }
+                while inbox.recv().await.is_some() {}
+            };
+            tokio::select! {
+                biased;
+                () = std::future::ready(()), if role == Role::Stopped => return,
+                Ok(()) = roles.changed() => {}
+                Ok(()) = setups.changed() => {}
+                () = serve => return,
+            }
+        }
+    }
+
+    async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Work>) -> Result<Infallible, Interrupted> {
+        let (raft, records) = (self.group.group(), self.group.records());
+        if (setup.rules_version, setup.content_hash) != (self.rules.rules_version, self.rules.content_hash) {
+            return Err(Interrupted::OtherRules);
+        }
+        raft.read_barrier().await?;
+        let last = self.group.progress().await?;
+        if last.rules_epoch > setup.rules_epoch || self.game.as_ref().and_then(|game| game.services()).is_none() {
+            return Err(Interrupted::OtherRules);
+        }
+        let conditions =
+            Conditions { world: raft.id().world(), now_ms: records.counters().await?.now_ms, ..Conditions::default() };
+        let progress = ServiceProgress { rules_epoch: setup.rules_epoch, ..last };
+        let mut term = Term { progress, conditions, ..Term::default() };
+        let _tasks = (raft.id().serial() == 1).then(|| RunsTasks::start(&self.hub.runs_tasks));
+        let (mut heartbeat_at, mut congestion_until) = (Instant::now() + HEARTBEAT_EVERY, Instant::now());
+        loop {
+            let until_due = Duration::from_millis(term.due_ms.saturating_sub(self.clock.wall_ms()));
+            let wait = until_due.min(heartbeat_at.saturating_duration_since(Instant::now()));
+            let first = timeout(wait, inbox.recv()).await.ok().flatten();
+            if Instant::now() >= heartbeat_at {
+                raft.majority_ago().filter(|ago| *ago <= MAJORITY_WITHIN).ok_or(Interrupted::NoMajority)?;
+                term.listeners.heartbeat();
+                heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
+            }
+            term.conditions.now_ms = term.conditions.now_ms.max(self.clock.wall_ms());
+            if first.is_none() && term.conditions.now_ms < term.due_ms {
+                continue;
+            }
+            if Instant::now() >= congestion_until {
+                term.conditions.congested = self.congested(setup.groups).await?;
+                congestion_until = Instant::now() + CONGESTION_VALID_FOR;
+            }
+            self.run_batch(&mut term, first.into_iter().chain(std::iter::from_fn(|| inbox.try_recv().ok()))).await?;
+        }
+    }
+
+    async fn run_batch(&self, term: &mut Term, work: impl Iterator<Item = Work>) -> Result<(), Interrupted> {
+        let (now_ms, timers) = (term.conditions.now_ms, timers_until(u64::MAX));
+        let mut batch = Batch::new(self, &mut term.cache, term.conditions.clone());
+        if term.due_ms <= now_ms {
+            term.due_ms = u64::MAX;
+            for (at, (key, mail)) in (0..).zip(self.group.range(&timers.start, &timers.end, TIMERS_AT_ONCE + 1).await?)
+            {
+                if due_ms(&key) > now_ms || at == TIMERS_AT_ONCE || batch.is_full() {
+                    term.due_ms = due_ms(&key);
+                    break;
+                }
+                batch.run(Job::Timer(key, mail)).await?;
+            }
+        }
+        let (mut delivered, mut replies, mut listens) = (Vec::new(), Vec::new(), Vec::new());
+        // The first piece of work has left the inbox already, so it is taken even by a full batch.
+        for next in work {
+            match next {
+                Work::Deliver(request, done) => delivered.push((batch.deliver(request).await?, done)),
+                Work::Request(request, done) => replies.push((batch.run(Job::Request(request)).await?, done)),
+                Work::Listen(stream, out, request) => listens.push((stream, out, request)),
+            }
+            if batch.is_full() || delivered.len() + listens.len() >= super::INBOX_MAX {
+                break;
+            }
+        }
+        let started = batch.writes.0.range(timers).find(|(_, mail)| mail.is_some());
+        term.due_ms = term.due_ms.min(started.map_or(u64::MAX, |(key, _)| due_ms(key)));
+        let notices = std::mem::take(&mut batch.notices);
+        let next = ServiceProgress { batch: term.progress.batch + 1, ..term.progress };
+        let cut = match batch.finish(next) {
+            Some(entry) => {
+                point!("service.before_commit");
+                let cut = self.group.commit(now_ms, entry).await?;
+                point!("service.committed");
+                term.progress = next;
+                cut.0
+            }
+            None if delivered.is_empty() => 0,
+            None => self.group.records().counters().await?.cut,
+        };
+        term.listeners.notify(&notices);
+        point!("service.pushed");
+        // A caller may have given up.
+        delivered.into_iter().for_each(|(answer, done)| done.send(DeliverAnswer { cut, ..answer }).unwrap_or_default());
+        replies.into_iter().for_each(|(reply, done)| drop(done.send(reply.unwrap_or_default())));
+        for (stream, out, ListenRequest { add, remove, .. }) in listens {
+            out.into_iter().for_each(|out| term.listeners.open(stream, out));
+            let added = futures::future::try_join_all(add.into_iter().map(|character| self.subscriptions(character)));
+            term.listeners.change(stream, remove, added.await?);
+        }
+        Ok(())
+    }
+
+    async fn subscriptions(&self, character: u64) -> Result<Subscriptions, ReadError> {
+        let stored = self.group.get(&subscriptions_key(CharacterId(character))).await?;
+        Ok(Subscriptions { character, ..Subscriptions::decode(stored.unwrap_or_default()).unwrap_or_default() })
+    }
+
+    async fn congested(&self, groups: u32) -> Result<BTreeSet<GroupId>, ReadError> {
+        let mut congested = BTreeSet::new();
+        for to in (1..=groups).map(|number| GroupId::service(self.group.group().id().world(), number)) {
+            let channel = self.group.records().channel(to).await?.unwrap_or_default();
+            congested.extend((channel.posted_seq - channel.acked_seq >= CONGESTED_AT).then_some(to));
+        }
+        Ok(congested)
+    }
+}

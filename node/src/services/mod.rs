@@ -1,0 +1,143 @@
+//! Runs a game's services on the leaders of their groups. `docs/design/services.md` explains the design.
+//!
+//! - `leader.rs`: the loop of one group;
+//! - `batch.rs`: runs jobs, and collects their effects for one log entry;
+//! - `watchdog.rs`: abandons a handler that hangs;
+//! - `listeners.rs`: the streams of edges.
+
+mod batch;
+mod leader;
+mod listeners;
+mod watchdog;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use marchland_proto::cluster::{
+    DeliverAnswer, DeliverRequest, ListenRequest, Notices, ServiceReply, ServiceRequest, Trouble, TroubleKind,
+};
+use marchland_proto::codes::Code;
+use marchland_proto::net::{PeerIdentity, Role};
+use marchland_proto::storage::ServiceSetup;
+use marchland_raft::Group;
+use marchland_types::{GroupId, GroupKind};
+use tokio::sync::{mpsc, oneshot, watch};
+
+pub(crate) use self::leader::Leader;
+pub(crate) use self::listeners::server;
+
+/// Work that waits for one group's next batch. Further callers wait, with their own deadlines.
+const INBOX_MAX: usize = 256;
+
+/// Something for the leader of a group to do. A replica that does not lead drops it.
+pub(crate) enum Work {
+    Deliver(DeliverRequest, oneshot::Sender<DeliverAnswer>),
+    Request(ServiceRequest, oneshot::Sender<ServiceReply>),
+    /// From the edge stream with this number. Its first request brings the sender of its notices.
+    Listen(u64, Option<mpsc::Sender<Notices>>, ListenRequest),
+}
+
+/// The way to one replica's [`Leader`].
+#[derive(Clone)]
+pub(crate) struct Inbox {
+    group: Group,
+    work: mpsc::Sender<Work>,
+}
+
+impl Inbox {
+    /// `None` if this replica does not lead, or has lost its leadership before the work was committed.
+    async fn ask<T>(&self, work: impl FnOnce(oneshot::Sender<T>) -> Work) -> Option<T> {
+        let (done, answer) = oneshot::channel();
+        self.work.send(work(done)).await.ok()?;
+        answer.await.ok()
+    }
+
+    /// The replica that leads the group, or 0.
+    fn hint(&self) -> u64 {
+        self.group.status().leader.map_or(0, |leader| leader.0)
+    }
+
+    pub(crate) async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> DeliverAnswer {
+        let refused = |code: Code| DeliverAnswer { code: code as u32, leader: self.hint(), ..DeliverAnswer::default() };
+        let (world, from) = (self.group.id().world(), request.messages.first().map(|first| GroupId(first.from_group)));
+        let may_send = |from: GroupId| {
+            from.world() == world && matches!(from.kind(), Some(GroupKind::Region | GroupKind::Service))
+        };
+        let is_one_channel = request.messages.iter().all(|message| Some(GroupId(message.from_group)) == from);
+        match (peer.may(Role::Shard, world), from.is_some_and(may_send) && is_one_channel) {
+            (false, _) => refused(Code::Forbidden),
+            (true, false) => refused(Code::Malformed),
+            (true, true) => {
+                self.ask(|done| Work::Deliver(request, done)).await.unwrap_or_else(|| refused(Code::NotLeader))
+            }
+        }
+    }
+}
+
+#[derive(Default)]
+struct Tables {
+    inboxes: BTreeMap<GroupId, Inbox>,
+    troubles: BTreeMap<(TroubleKind, String), String>,
+    /// For each handler, the abandoned threads that still run it.
+    hung: BTreeMap<&'static str, usize>,
+    streams: u64,
+}
+
+/// What the service groups of one node share. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct ServiceHub {
+    tables: Arc<Mutex<Tables>>,
+    /// As this node's copy of the directory has it.
+    pub(crate) setup: watch::Sender<ServiceSetup>,
+    /// Whether this node runs the first group, and therefore the world's background tasks.
+    pub(crate) runs_tasks: watch::Sender<bool>,
+}
+
+impl ServiceHub {
+    fn tables(&self) -> MutexGuard<'_, Tables> {
+        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn follow(&self, setup: Option<ServiceSetup>) {
+        let new = setup.unwrap_or_default();
+        self.setup.send_if_modified(|known| std::mem::replace(known, new) != new);
+    }
+
+    pub(crate) fn open(&self, group: &Group) -> (Inbox, mpsc::Receiver<Work>) {
+        let (work, waiting) = mpsc::channel(INBOX_MAX);
+        let inbox = Inbox { group: group.clone(), work };
+        self.tables().inboxes.insert(group.id(), inbox.clone());
+        (inbox, waiting)
+    }
+
+    pub(crate) fn close(&self, group: GroupId) {
+        self.tables().inboxes.remove(&group);
+    }
+
+    fn inbox(&self, group: GroupId) -> Option<Inbox> {
+        self.tables().inboxes.get(&group).cloned()
+    }
+
+    /// `None` unless this node leads the group. The request may have taken effect all the same.
+    pub(crate) async fn request(&self, group: GroupId, request: ServiceRequest) -> Option<ServiceReply> {
+        self.inbox(group)?.ask(|done| Work::Request(request, done)).await
+    }
+
+    /// Reports something to `health`, or with `None` takes it back.
+    pub(crate) fn set_trouble(&self, kind: TroubleKind, name: &str, detail: Option<String>) {
+        let (troubles, key) = (&mut self.tables().troubles, (kind, name.to_owned()));
+        drop(match detail {
+            Some(detail) => troubles.insert(key, detail),
+            None => troubles.remove(&key),
+        });
+    }
+
+    pub(crate) fn troubles(&self) -> Vec<Trouble> {
+        let trouble = |((kind, name), detail): (&(TroubleKind, String), &String)| Trouble {
+            kind: (*kind).into(),
+            name: name.clone(),
+            detail: detail.clone(),
+        };
+        self.tables().troubles.iter().map(trouble).collect()
+    }
+}

@@ -1,0 +1,237 @@
+//! The interface between a node and a game's services.
+//!
+//! A service group stores opaque records. Its leader gives each [`Job`] to the game's [`Services`], and commits the
+//! [`Output`]. A job is a pure function of the [`Reads`] that it is given. If it needs more, it returns the queries,
+//! and the leader runs it again with their answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_proto::cluster::service_request::What;
+use marchland_proto::cluster::{Notice, OutsideCall, ServiceReply, ServiceRequest};
+use marchland_types::{CharacterId, GroupId, WorldId};
+
+use crate::hash::hash;
+
+/// The code of every `GameMessage` to or from a service group.
+pub const MESSAGE_CODE: u32 = 1_000_001;
+/// The built-in service that remembers calls from outside.
+pub const OUTSIDE: u32 = 218_768_916;
+/// The built-in service that keeps the event log.
+pub const EVENTS: u32 = 142_004_212;
+
+/// The first byte of a record's key. The values are on disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Space {
+    /// The state of a key.
+    State = 0,
+    /// A row of a key.
+    Row = 1,
+    /// A timer, ordered by its due time. See [`timers_until`].
+    Timer = 2,
+    /// The due time of a key's timer, by which it is found to be replaced or cancelled.
+    Due = 3,
+    /// A character's `Subscriptions`.
+    Subscriptions = 4,
+}
+
+impl Space {
+    /// A record's key in this space.
+    #[must_use]
+    pub fn key(self, parts: &[&[u8]]) -> Bytes {
+        [self as u8].into_iter().chain(parts.iter().copied().flatten().copied()).collect()
+    }
+}
+
+/// The record with a character's subscriptions in one group.
+#[must_use]
+pub fn subscriptions_key(character: CharacterId) -> Bytes {
+    Space::Subscriptions.key(&[&character.0.to_be_bytes()])
+}
+
+/// The records of the timers that are due before `end_ms`, earliest first.
+#[must_use]
+pub fn timers_until(end_ms: u64) -> Range<Bytes> {
+    Space::Timer.key(&[])..Space::Timer.key(&[&end_ms.to_be_bytes()])
+}
+
+/// When the timer with this record key is due.
+#[must_use]
+pub fn due_ms(timer: &[u8]) -> u64 {
+    timer.get(1..).and_then(<[u8]>::first_chunk).map_or(0, |due| u64::from_be_bytes(*due))
+}
+
+/// The group that stores a key of a service, in a world with `groups` of them. Stored data depends on it.
+#[must_use]
+pub fn group_of(world: WorldId, groups: u32, service: u32, key: &str) -> GroupId {
+    let at = if service == EVENTS { 0 } else { hash(service.into(), key.as_bytes()) % u64::from(groups.max(1)) };
+    GroupId::service(world, 1 + at as u32)
+}
+
+/// The key of [`OUTSIDE`] that remembers a call. The length keeps one actor from reaching another's keys.
+#[must_use]
+pub fn call_key(call: &OutsideCall) -> String {
+    format!("{} {}{}", call.actor.len(), call.actor, call.idempotency_key)
+}
+
+/// The group that answers a request.
+#[must_use]
+pub fn group_of_request(world: WorldId, groups: u32, request: &ServiceRequest) -> GroupId {
+    match &request.what {
+        Some(What::Call(call)) => group_of(world, groups, OUTSIDE, &call_key(call)),
+        Some(What::Events(_) | What::Save(_) | What::List(_)) | None => group_of(world, groups, EVENTS, ""),
+    }
+}
+
+/// Something for a handler to do.
+#[derive(Clone, Debug)]
+pub enum Job {
+    /// The body of a message from a region or a service group.
+    Message(Bytes),
+    /// The record of a timer that is due: its key and its value.
+    Timer(Bytes, Bytes),
+    /// A request from outside the game.
+    Request(ServiceRequest),
+}
+
+/// Something that a job reads.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Query {
+    /// One record.
+    Get(Bytes),
+    /// The first records from the first key up to the second, at most this many.
+    Range(Bytes, Bytes, usize),
+    /// The character with this name, in any spelling. The answer is its id, big-endian, and its name.
+    Named(String),
+    /// The same by id.
+    Character(CharacterId),
+}
+
+/// Keys and values, in key order.
+pub type Pairs = Vec<(Bytes, Bytes)>;
+/// The queries that have been answered for a job.
+pub type Reads = BTreeMap<Query, Pairs>;
+
+/// New values by key; `None` removes a record.
+#[derive(Clone, Debug, Default)]
+pub struct Writes(pub BTreeMap<Bytes, Option<Bytes>>);
+
+impl Writes {
+    /// How many stored records must be read, so that `limit` are left after [`Writes::merge`].
+    #[must_use]
+    pub fn widen(&self, range: Range<&Bytes>, limit: usize) -> usize {
+        limit + self.0.range::<Bytes, _>(range).filter(|(_, value)| value.is_none()).count()
+    }
+
+    /// The first `limit` records of a range, once these writes are applied to the stored ones.
+    #[must_use]
+    pub fn merge(&self, range: Range<&Bytes>, limit: usize, stored: Pairs) -> Pairs {
+        let mut records: BTreeMap<_, _> = stored.into_iter().map(|(key, value)| (key, Some(value))).collect();
+        records.extend(self.0.range::<Bytes, _>(range).map(|(key, value)| (key.clone(), value.clone())));
+        records.into_iter().filter_map(|(key, value)| Some((key, value?))).take(limit).collect()
+    }
+}
+
+/// The circumstances of a job.
+#[derive(Clone, Debug, Default)]
+pub struct Conditions {
+    /// The world of the group.
+    pub world: WorldId,
+    /// Milliseconds since 1970. It never goes back within a group.
+    pub now_ms: u64,
+    /// Service groups that have so many messages to take that handlers may not send them more.
+    pub congested: BTreeSet<GroupId>,
+    /// The game's handler must not run, because it has hung. The job fails as if it had panicked.
+    pub is_abandoned: bool,
+}
+
+/// What is known about a job before it runs.
+#[derive(Debug, Default)]
+pub struct Plan {
+    /// The name of the game's handler. `None` if only the framework's own code runs, which needs no watchdog.
+    pub handler: Option<&'static str>,
+    /// What it will certainly read.
+    pub reads: Vec<Query>,
+}
+
+/// The effects of a job. None is visible before the writes are committed.
+#[derive(Debug, Default)]
+pub struct Output {
+    /// Changes to the group's records.
+    pub writes: Writes,
+    /// The bodies of messages to other groups, in order.
+    pub posts: Vec<(GroupId, Bytes)>,
+    /// For edges, in order.
+    pub notices: Vec<Notice>,
+    /// The reply to a [`Job::Request`].
+    pub reply: Option<ServiceReply>,
+}
+
+/// A game's services. [`Game::services`](crate::Game::services) returns them.
+pub trait Services: Send + Sync + 'static {
+    /// How many raft groups store the keys. It cannot change during a world's life.
+    fn groups(&self) -> u32;
+
+    /// Looks at a job without running the game's code.
+    fn plan(&self, job: &Job) -> Plan;
+
+    /// Runs a job, or returns the queries that it needs first. It does not panic.
+    fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>>;
+
+    /// The game's background tasks, by name.
+    fn tasks(&self) -> Vec<(String, TaskBody)>;
+}
+
+/// The code of a background task. The error is shown to operators.
+pub type TaskBody = Arc<dyn Fn(&dyn TaskHost) -> Result<(), String> + Send + Sync>;
+
+/// What a node does for a background task. Every method may block.
+pub trait TaskHost {
+    /// The task works, so an earlier failure is no longer reported.
+    fn ready(&self);
+
+    /// Sleeps, and returns false early if the task must stop.
+    fn wait(&self, duration: Duration) -> bool;
+
+    /// Repeats a request until a service group has accepted it. `None` if the task must stop.
+    fn request(&self, request: ServiceRequest) -> Option<ServiceReply>;
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn the_groups_of_keys_never_change() {
+        let group = |service, key| group_of(WorldId(1), 4, service, key).serial();
+        assert_eq!(["", "a", "b", "1", "2", "knights"].map(|key| group(7, key)), [2, 3, 4, 3, 3, 2]);
+        assert_eq!(group(EVENTS, ""), 1);
+    }
+
+    proptest! {
+        #[test]
+        fn a_merged_range_equals_the_range_after_the_writes(
+            stored in prop::collection::btree_set(0u8..20, 0..20),
+            changes in prop::collection::btree_map(0u8..20, any::<bool>(), 0..10),
+            from in 0u8..20,
+            limit in 0usize..8,
+        ) {
+            let bytes = |byte: u8| Bytes::from(vec![byte]);
+            let writes = Writes(changes.iter().map(|(key, puts)| (bytes(*key), puts.then(|| bytes(1)))).collect());
+            let range = &bytes(from)..&bytes(20);
+            let read = stored.range(from..).take(writes.widen(range.clone(), limit));
+            let merged = writes.merge(range, limit, read.map(|key| (bytes(*key), bytes(0))).collect());
+            let after = (from..20).filter_map(|key| match changes.get(&key) {
+                Some(puts) => puts.then(|| (bytes(key), bytes(1))),
+                None => stored.contains(&key).then(|| (bytes(key), bytes(0))),
+            });
+            prop_assert_eq!(merged, after.take(limit).collect::<Vec<_>>());
+        }
+    }
+}

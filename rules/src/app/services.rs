@@ -1,0 +1,151 @@
+//! Registers a game's services, and its interface to the studio's website.
+
+use std::error::Error as StdError;
+use std::sync::Arc;
+
+use marchland_region_core::service::TaskHost;
+use marchland_region_core::{hash, mix};
+use marchland_types::limits::SERVICE_GROUPS_MAX;
+
+use super::{App, SetupError, TypeInfo};
+use crate::schema::Role;
+use crate::service::{CharacterQuery, Endpoint, Registered, Selector, encode, to_json};
+use crate::wire::{self, Source};
+use crate::{Answer, Ctx, Entity, Error, Handler, Message, Presence, Result, Task};
+
+impl App {
+    /// Turns on messages to any character, topics and the event log. Every other method that needs services calls it.
+    pub fn services(&mut self) -> &mut Self {
+        self.services.enable();
+        self
+    }
+
+    /// Sets how many raft groups store the keys of all services: 1 to 64, and 4 by default. Each runs one handler at a
+    /// time. A world keeps the number that it first had.
+    pub fn service_groups(&mut self, groups: u32) -> &mut Self {
+        self.errors.extend((!(1..=SERVICE_GROUPS_MAX).contains(&groups)).then_some(SetupError::ServiceGroups(groups)));
+        self.services().services.groups = groups.max(1);
+        self
+    }
+
+    /// Adds a handler to a service. The service is the type of the state: each key has its own value, which starts as
+    /// the default. A handler runs exactly once for each message, and has no effect if it fails.
+    pub fn serve<S: Message + Default, M: Message, A: Answer>(&mut self, handler: impl Handler<S, M, A>) -> &mut Self {
+        self.add_handler(Selector::of::<S, M>(), handler)
+    }
+
+    /// Adds a handler that gets a message back which a key of this service has sent, if the receiver has refused it.
+    pub fn serve_returned<S: Message + Default, M: Message>(&mut self, handler: impl Handler<S, M, ()>) -> &mut Self {
+        self.add_handler(Selector { is_returned: true, ..Selector::of::<S, M>() }, handler)
+    }
+
+    /// Runs a handler whenever a character enters the world, changes its region or leaves. The key is the character's
+    /// id. The calls are in order, and outdated ones are left out.
+    pub fn on_presence<S: Message + Default>(&mut self, handler: impl Handler<S, Presence, ()>) -> &mut Self {
+        self.serve(handler)
+    }
+
+    fn add_handler<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        selector: Selector,
+        handler: impl Handler<S, M, A>,
+    ) -> &mut Self {
+        self.services().store::<S>(Role::Message);
+        self.store::<M>(Role::Message);
+        let second = self.plugins.current();
+        let new = Registered::new(handler, Some(second));
+        let name = new.name;
+        if let Some(old) = self.services.handlers.insert(selector, new).filter(|old| old.name != name) {
+            let first = old.plugin.unwrap_or("the framework");
+            self.errors.push(SetupError::Duplicate { what: "the service handler of", name: M::NAME, first, second });
+        }
+        self
+    }
+
+    /// Registers a type of [rows](crate::ServiceCtx::rows).
+    pub fn rows<R: Message>(&mut self) -> &mut Self {
+        self.services().store::<R>(Role::Message);
+        self.services.rows.insert(R::CODE);
+        self
+    }
+
+    /// Adds a handler, and lets operators and the studio's website call it by name, with JSON and a key.
+    pub fn service_command<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        name: &'static str,
+        handler: impl Handler<S, M, A>,
+    ) -> &mut Self {
+        self.check_outside_name(name);
+        let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
+            Ok(request) => Ok(encode(&request)),
+            Err(error) => Err(Error::Malformed(error.to_string())),
+        };
+        let (request, reply) = (TypeInfo::of::<M>(), TypeInfo::of::<A::Reply>());
+        self.services.endpoints.insert(name, Endpoint { to: Selector::of::<S, M>(), request, reply, store });
+        self.serve(handler)
+    }
+
+    /// Lets operators and the studio's website read from a character by name. For an offline character they get the
+    /// result from when it left the world.
+    pub fn character_query<R: Message>(
+        &mut self,
+        name: &'static str,
+        query: impl Fn(&Ctx<'_>, Entity) -> Result<R> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.check_outside_name(name);
+        self.services().store::<R>(Role::Message);
+        let run = Box::new(move |ctx: &Ctx<'_>, who| query(ctx, who).map(|result| encode(&result)));
+        self.services.queries.insert(name, CharacterQuery { run, to_json: to_json::<R> });
+        self
+    }
+
+    /// Registers a type of event for the [event log](Ctx::emit).
+    pub fn export<E: Message>(&mut self) -> &mut Self {
+        self.services().store::<E>(Role::Message);
+        self.services.exports.insert(E::CODE, (E::NAME, to_json::<E>));
+        self
+    }
+
+    /// Sets how many events the event log keeps, which is a million by default.
+    pub fn keep_events(&mut self, count: u64) -> &mut Self {
+        self.services().services.events_kept = Some(count.max(1));
+        self
+    }
+
+    /// Adds a background task, for work that needs I/O. It runs on its own thread, on one node of the world at a time,
+    /// and moves when that node fails. It should call [`Task::ready`] once it works, and return when a method of
+    /// [`Task`] says that it must stop. If it fails or panics, it is restarted after a pause.
+    pub fn task(
+        &mut self,
+        name: &'static str,
+        task: impl Fn(&Task<'_>) -> Result<(), Box<dyn StdError>> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.check_name(name);
+        if self.services.tasks.iter().any(|(known, _)| known == name) {
+            let (first, second) = ("one plugin", self.plugins.current());
+            self.errors.push(SetupError::Duplicate { what: "task", name, first, second });
+        }
+        let body = move |host: &dyn TaskHost| task(&Task::new(host, name)).map_err(|error| error.to_string());
+        self.services().services.tasks.push((name.to_owned(), Arc::new(body)));
+        self
+    }
+
+    /// Commands and queries share their names, because an API key lists what it may call.
+    pub(super) fn check_outside_name(&mut self, name: &'static str) {
+        self.check_name(name);
+        let is_taken = self.services.endpoints.contains_key(name) || self.services.queries.contains_key(name);
+        if is_taken || self.commands.contains_key(name) {
+            let first = self.commands.get(name).map_or("one plugin", |command| command.plugin);
+            self.errors.push(SetupError::Duplicate { what: "command", name, first, second: self.plugins.current() });
+        }
+    }
+
+    /// What services add to the content hash. Their types are among the stored ones.
+    pub(super) fn services_hash(&self) -> Option<u64> {
+        let catalogue = &self.services;
+        let handlers = catalogue.handlers.iter().filter(|(_, handler)| handler.plugin.is_some());
+        let handlers = handlers.map(|(it, _)| mix(mix(it.service.into(), it.message.into()), it.is_returned.into()));
+        let names = catalogue.endpoints.keys().chain(catalogue.queries.keys()).map(|name| hash(0, name.as_bytes()));
+        (catalogue.groups > 0).then(|| handlers.chain(names).fold(catalogue.groups.into(), mix))
+    }
+}

@@ -1,0 +1,145 @@
+//! What a region's handlers can send to services, and through them to the whole world.
+
+use std::fmt::Display;
+
+use bytes::Bytes;
+use marchland_proto::storage::GameMessage;
+use marchland_region_core::service::MESSAGE_CODE;
+use marchland_types::limits::CHANNEL_MESSAGES_MAX;
+
+use super::Ctx;
+use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::limits::PINNED_MAX;
+use crate::service::home::Home;
+use crate::service::mail::{Address, Draft, Mail};
+use crate::service::topics::{Listeners, Subscribe, Topic};
+use crate::{Answer, Character, CharacterId, Entity, Error, Handler, Message, Result, To};
+
+/// How full a channel to a service group may be for each kind of message. What ends a piece of work has more room than
+/// what begins one.
+#[derive(Clone, Copy)]
+pub(super) enum Room {
+    Game = (CHANNEL_MESSAGES_MAX / 2) as isize,
+    Report = (CHANNEL_MESSAGES_MAX * 3 / 4) as isize,
+    Reply = (CHANNEL_MESSAGES_MAX * 7 / 8) as isize,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandPinned")]
+pub(crate) struct Pinned {
+    pub(crate) entities: Vec<Entity>,
+}
+
+impl Ctx<'_> {
+    /// Sends a message to a key of a service, without waiting for a reply. The handler runs exactly once, after this
+    /// one has succeeded. Messages from one region to one key arrive in order.
+    ///
+    /// If this handler runs for a character, that is the service's [caller](crate::ServiceCtx::caller), and a refused
+    /// message returns to its [`on_returned`](crate::App::on_returned) handler. It fails with [`Error::Congested`] if
+    /// the service group has not been taking messages for some time.
+    pub fn submit<S: Message, M: Message, A: Answer>(
+        &mut self,
+        _handler: impl Handler<S, M, A>,
+        key: impl Display,
+        message: M,
+    ) -> Result {
+        self.send_draft(Draft::to_key::<S, M>(key, &message))
+    }
+
+    /// Like [`Ctx::send`], to a character anywhere in the world, by id or by name. The message waits while the
+    /// character is offline, unless you pass [`To::if_online`]. It is returned if there is no such character, if its
+    /// mailbox is full, or if its handler fails.
+    pub fn send_to<M: Message>(&mut self, to: impl Into<To>, message: M) -> Result {
+        self.send_draft(Draft::message(to.into(), &message))
+    }
+
+    /// Like [`Ctx::tell`], to a character anywhere in the world. See [`Ctx::send_to`]. If a session ends before its
+    /// client has acknowledged the event, the next session gets it again.
+    pub fn tell_to<E: Message>(&mut self, to: impl Into<To>, event: E) -> Result {
+        self.send_draft(Draft::event(to.into(), &event))
+    }
+
+    /// Appends an event to the world's event log, which the studio's website reads.
+    pub fn emit<E: Message>(&mut self, event: E) -> Result {
+        self.send_draft(self.rules.export(&event, self.now())?)
+    }
+
+    /// Subscribes a character to a topic until it is unsubscribed, also across borders and sign-ins.
+    pub fn subscribe(&mut self, character: Entity, topic: &str) -> Result {
+        self.set_subscribed(character, topic, true)
+    }
+
+    /// Ends a subscription.
+    pub fn unsubscribe(&mut self, character: Entity, topic: &str) -> Result {
+        self.set_subscribed(character, topic, false)
+    }
+
+    fn set_subscribed(&mut self, who: Entity, topic: &str, is_wanted: bool) -> Result {
+        let subscribe = Subscribe { character: self.character(who)?.id, is_wanted };
+        // As a call, so that it stays in order with the character's other changes across a border.
+        self.call_service(who, Draft::to_key::<Topic, _>(topic, &subscribe), 0)
+    }
+
+    /// Pushes an event to the online subscribers of a topic. See [`ServiceCtx::publish`](crate::ServiceCtx::publish).
+    pub fn publish<E: Message>(&mut self, topic: &str, event: E) -> Result {
+        self.send_push(topic, Listeners::Subscribers, &event)
+    }
+
+    /// Pushes an event to those of these characters that are online, wherever they are.
+    pub fn push<E: Message>(&mut self, to: impl IntoIterator<Item = CharacterId>, event: E) -> Result {
+        self.send_push(self.raw.region(), Listeners::Characters { ids: to.into_iter().collect() }, &event)
+    }
+
+    /// Pushes an event to every player of the world.
+    pub fn broadcast<E: Message>(&mut self, event: E) -> Result {
+        self.send_push(self.raw.region(), Listeners::Everyone, &event)
+    }
+
+    fn send_push<E: Message>(&mut self, key: impl Display, to: Listeners, event: &E) -> Result {
+        self.send_draft(Draft::to_key::<Topic, _>(key, &self.rules.publication(to, event)?))
+    }
+
+    /// Keeps these entities in a player's view whenever they are in range, however crowded it is. It replaces the
+    /// earlier list.
+    pub fn pin(&mut self, character: Entity, entities: Vec<Entity>) -> Result {
+        self.rules.require_services("pinning")?;
+        Error::check_limit(entities.len(), PINNED_MAX, || "the entities that are pinned for a character".into())?;
+        let id = self.character(character)?.id;
+        self.raw.set(character, Stored(Pinned { entities }));
+        // The list travels with any event. A client that is far behind gets it with a later one.
+        let _ = self.raw.tell(id, FRAMEWORK_CODE, Bytes::new());
+        Ok(())
+    }
+
+    /// The id and name of a character in this region.
+    pub fn character(&self, entity: Entity) -> Result<Character> {
+        self.local(entity)?;
+        let id = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;
+        Ok(Character { id, name: self.name(entity)?.to_owned() })
+    }
+
+    fn send_draft(&mut self, draft: Draft) -> Result {
+        let mail = self.seal(self.subject, draft)?;
+        self.post_mail(&mail, Room::Game)
+    }
+
+    /// Checks a message, and names `sender` as its caller if that is a character.
+    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft) -> Result<Mail> {
+        let sender = sender.filter(|entity| self.raw.slot_of(*entity).is_some());
+        let caller = sender.and_then(|entity| self.character(entity).ok());
+        let mail = self.rules.seal(draft, caller.as_ref().map(|caller| Address::of::<Home>(caller.id)))?;
+        Ok(Mail { caller_entity: sender.filter(|_| caller.is_some()), caller, ..mail })
+    }
+
+    pub(super) fn has_room(&self, to: &Address, room: Room) -> bool {
+        self.raw.unacknowledged(self.rules.group_of(self.raw.world(), to)) < room as usize
+    }
+
+    pub(super) fn post_mail(&mut self, mail: &Mail, room: Room) -> Result {
+        if !self.has_room(&mail.to, room) {
+            return Err(Error::Congested);
+        }
+        let message = GameMessage { code: MESSAGE_CODE, body: mail.encode().into(), ..GameMessage::default() };
+        self.raw.post(self.rules.group_of(self.raw.world(), &mail.to), message).map_err(|_| Error::Congested)
+    }
+}

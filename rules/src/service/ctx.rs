@@ -1,0 +1,193 @@
+//! [`ServiceCtx`]: what the handler of a service can read and send.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::fmt::Display;
+
+use bytes::Bytes;
+use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads, Space};
+
+use super::mail::{Draft, Mail};
+use super::{Answer, Character, Handler, To, decode, encode};
+use crate::limits::{
+    HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
+};
+use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result, Rules, Table, Time};
+
+/// One key of a service, as its handler sees it.
+///
+/// Handlers of one key run one at a time, and never wait. A handler may be run more than once, but only one run takes
+/// effect, so it must not do I/O. Pass on the errors of reads with `?`: one of them makes the handler run again once
+/// the data is loaded.
+pub struct ServiceCtx<'a> {
+    pub(super) rules: &'a Rules,
+    pub(super) conditions: &'a Conditions,
+    pub(super) mail: &'a Mail,
+    pub(super) out: Output,
+    /// See [`ServiceCtx::speak_for`].
+    pub(super) speaker: Option<CharacterId>,
+    reads: &'a Reads,
+    missing: RefCell<Vec<Query>>,
+}
+
+impl<'a> ServiceCtx<'a> {
+    pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
+        Self { rules, conditions, mail, out: Output::default(), speaker: None, reads, missing: RefCell::default() }
+    }
+
+    /// The key whose state the handler has.
+    #[must_use]
+    pub fn key(&self) -> &'a str {
+        &self.mail.to.key
+    }
+
+    /// The key as a character's id, for a service that has one key for each character.
+    pub fn key_character(&self) -> Result<CharacterId> {
+        self.key().parse().map(CharacterId).or_refuse("the key is not a character's id")
+    }
+
+    /// The time on the server's clock. It never goes back for a key.
+    #[must_use]
+    pub fn now(&self) -> Time {
+        Time::from_unix_ms(self.conditions.now_ms)
+    }
+
+    /// The character for which the message was sent. Its region writes this, so a client cannot forge it. It is kept
+    /// when a call is forwarded. For any other message, this is a refusal.
+    pub fn caller(&self) -> Result<&'a Character> {
+        self.mail.caller.as_ref().or_refuse("only a character can do this")
+    }
+
+    /// The entity of [`ServiceCtx::caller`], by which regions and clients know it.
+    pub fn caller_entity(&self) -> Result<Entity> {
+        self.mail.caller_entity.or_refuse("only a character can do this")
+    }
+
+    /// See [`Ctx::table`](crate::Ctx::table).
+    pub fn table<R: Message>(&self) -> Result<&'a Table<R>> {
+        self.rules.table()
+    }
+
+    /// See [`Ctx::setting`](crate::Ctx::setting).
+    pub fn setting<T: Any>(&self) -> Result<&'a T> {
+        self.rules.setting()
+    }
+
+    /// The character with this name, in any case or spelling that sign-in treats as the same.
+    pub fn find(&self, name: &str) -> Result<Option<Character>> {
+        self.look_up(Query::Named(name.to_owned()))
+    }
+
+    /// The character with this id.
+    pub fn character(&self, id: CharacterId) -> Result<Option<Character>> {
+        self.look_up(Query::Character(id))
+    }
+
+    fn look_up(&self, query: Query) -> Result<Option<Character>> {
+        Ok(self.read(query)?.first().and_then(|(id, name)| {
+            let id = CharacterId(u64::from_be_bytes(*id.first_chunk()?));
+            Some(Character { id, name: String::from_utf8_lossy(name).into_owned() })
+        }))
+    }
+
+    /// Sends a message to a key of any service. See [`Ctx::submit`](crate::Ctx::submit).
+    pub fn submit<S: Message, M: Message, A: Answer>(
+        &mut self,
+        _handler: impl Handler<S, M, A>,
+        key: impl Display,
+        message: M,
+    ) -> Result {
+        self.send(Draft::to_key::<S, M>(key, &message))
+    }
+
+    /// Sends a message to a character. See [`Ctx::send_to`](crate::Ctx::send_to). It arrives before the reply.
+    pub fn send_to<M: Message>(&mut self, to: impl Into<To>, message: M) -> Result {
+        self.send(Draft::message(to.into(), &message))
+    }
+
+    /// Sends an event to a character's player. See [`Ctx::tell_to`](crate::Ctx::tell_to).
+    pub fn tell_to<E: Message>(&mut self, to: impl Into<To>, event: E) -> Result {
+        self.send(Draft::event(to.into(), &event))
+    }
+
+    /// Appends to the event log. See [`Ctx::emit`](crate::Ctx::emit).
+    pub fn emit<E: Message>(&mut self, event: E) -> Result {
+        self.send(self.rules.export(&event, self.now())?)
+    }
+
+    fn send(&mut self, draft: Draft) -> Result {
+        self.post(self.rules.seal(draft, Some(self.mail.to.clone()))?)
+    }
+
+    pub(super) fn post(&mut self, mail: Mail) -> Result {
+        let hops = self.mail.hops + 1;
+        Error::check_limit(hops as usize, HOPS_MAX, || "the handlers in one chain of messages".into())?;
+        Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || "the messages of one handler".into())?;
+        if self.conditions.congested.contains(&self.rules.group_of(self.conditions.world, &mail.to)) {
+            return Err(Error::Congested);
+        }
+        self.post_always(&Mail { hops, ..mail });
+        Ok(())
+    }
+
+    /// For replies and returned messages. They are bounded by the work that was accepted.
+    pub(super) fn post_always(&mut self, mail: &Mail) {
+        self.out.posts.push((self.rules.group_of(self.conditions.world, &mail.to), mail.encode().into()));
+    }
+
+    pub(super) fn read(&self, query: Query) -> Result<&'a Pairs> {
+        if let Some(answer) = self.reads.get(&query) {
+            return Ok(answer);
+        }
+        let mut missing = self.missing.borrow_mut();
+        let found = self.reads.len() + missing.len() + 1;
+        Error::check_limit(found, SERVICE_READS_MAX, || "the reads of one handler".into())?;
+        missing.push(query);
+        Err(Error::NotLoaded)
+    }
+
+    pub(super) fn is_missing_reads(&self) -> bool {
+        !self.missing.borrow().is_empty()
+    }
+
+    pub(super) fn record(&self, key: &Bytes) -> Result<Option<Bytes>> {
+        match self.out.writes.0.get(key) {
+            Some(written) => Ok(written.clone()),
+            None => Ok(self.read(Query::Get(key.clone()))?.first().map(|(_, value)| value.clone())),
+        }
+    }
+
+    pub(super) fn write(&mut self, key: Bytes, value: Option<Bytes>) {
+        self.out.writes.0.insert(key, value);
+    }
+
+    /// Runs `work` on the key's state. A state that equals the default has no record.
+    pub(super) fn with_state<S: Message + Default, T>(
+        &mut self,
+        work: impl FnOnce(&mut Self, &mut S) -> Result<T>,
+    ) -> Result<T> {
+        let key = Space::State.key(&[&self.mail.to.bytes()]);
+        let stored = self.record(&key)?;
+        let mut state = stored.as_deref().map_or_else(|| Ok(S::default()), decode)?;
+        let value = work(self, &mut state)?;
+        let new = Some(encode(&state)).filter(|new| *new != encode(&S::default())).map(Bytes::from);
+        if new != stored {
+            let size = new.as_ref().map_or(0, Bytes::len);
+            Error::check_limit(size, STATE_MAX_BYTES, || format!("the bytes of state {}", S::NAME))?;
+            self.write(key, new);
+        }
+        Ok(value)
+    }
+
+    pub(super) fn check_totals(&self) -> Result {
+        let writes = &self.out.writes.0;
+        let bytes = writes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len)).sum();
+        Error::check_limit(writes.len(), SERVICE_WRITES_MAX, || "the records that one handler writes".into())?;
+        Error::check_limit(bytes, SERVICE_WRITES_MAX_BYTES, || "the bytes that one handler writes".into())
+    }
+
+    pub(super) fn finish(self) -> Result<Output, Vec<Query>> {
+        let missing = self.missing.into_inner();
+        if missing.is_empty() { Ok(self.out) } else { Err(missing) }
+    }
+}

@@ -1,0 +1,349 @@
+//! The messages between regions and the keys of services. All of them are stored, so fields are only ever added.
+
+use std::fmt::Display;
+use std::marker::PhantomData;
+
+use bytes::Bytes;
+use marchland_region_core::service::group_of;
+use marchland_region_core::{Code, GroupId, Refusal};
+use marchland_types::WorldId;
+use marchland_types::limits::TYPED_NAME_MAX_BYTES;
+
+use super::home::{Home, Names};
+use super::{Handler, Selector, encode, outside};
+use crate::limits::{KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::{CharacterId, Entity, Error, Message, Result, Rules};
+
+/// A character, as services know it.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "MarchlandCharacter")]
+pub struct Character {
+    /// Never changes.
+    pub id: CharacterId,
+    /// As its player first wrote it.
+    pub name: String,
+}
+
+/// The character that receives a message, wherever it is. A [`CharacterId`] or a name converts to it.
+#[derive(Clone, Debug)]
+pub struct To {
+    home: Address,
+    is_transient: bool,
+}
+
+impl To {
+    /// The message is dropped or returned if the character is offline. By default it waits.
+    #[must_use]
+    pub fn if_online(character: impl Into<Self>) -> Self {
+        Self { is_transient: true, ..character.into() }
+    }
+}
+
+impl From<CharacterId> for To {
+    fn from(id: CharacterId) -> Self {
+        Self { home: Address::of::<Home>(id), is_transient: false }
+    }
+}
+
+impl From<String> for To {
+    fn from(name: String) -> Self {
+        name.as_str().into()
+    }
+}
+
+impl From<&str> for To {
+    fn from(name: &str) -> Self {
+        // Whatever is longer than a name matches none, also after the cut.
+        let name = &name[..name.floor_char_boundary(2 * TYPED_NAME_MAX_BYTES)];
+        Self { home: Address::of::<Names>(name), is_transient: false }
+    }
+}
+
+/// One key of one service.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Address {
+    pub(crate) service: u32,
+    pub(crate) key: String,
+}
+
+impl Address {
+    pub(crate) fn of<S: Message>(key: impl Display) -> Self {
+        Self { service: S::CODE, key: key.to_string() }
+    }
+
+    /// The start of its records' keys, and the name of its topic. None is a prefix of another.
+    pub(crate) fn bytes(&self) -> Vec<u8> {
+        [&self.service.to_be_bytes()[..], &(self.key.len() as u16).to_be_bytes(), self.key.as_bytes()].concat()
+    }
+}
+
+/// Who waits for the result of a handler.
+#[derive(Message, Clone)]
+pub(crate) enum ReplyTo {
+    Nobody,
+    /// `seq` is the number of the client's command, or 0 if only the region waits.
+    Session {
+        character: CharacterId,
+        epoch: u64,
+        seq: u64,
+    },
+    Outside {
+        key: String,
+    },
+}
+
+impl ReplyTo {
+    /// The message that brings the result to the caller.
+    pub(crate) fn mail(&self, result: Result<Bytes, Refusal>) -> Option<Mail> {
+        let (code, body) = result.map_or_else(|refusal| (refusal.code, refusal.body), |body| (Code::Ok, body));
+        match self {
+            Self::Nobody => None,
+            &Self::Session { character, epoch, seq } => {
+                Some(Letter::new(Content::Reply { epoch, seq }, code as u32, body).mail(character.into()))
+            }
+            Self::Outside { key } => Some(outside::finished(key, code, body)),
+        }
+    }
+}
+
+/// A message to a key.
+#[derive(Message, Clone)]
+pub(crate) struct Mail {
+    pub(crate) to: Address,
+    pub(crate) code: u32,
+    pub(crate) body: Bytes,
+    pub(crate) is_returned: bool,
+    /// The sender, which gets the message back if its handler fails.
+    pub(crate) returns_to: Option<Address>,
+    pub(crate) caller: Option<Character>,
+    pub(crate) caller_entity: Option<Entity>,
+    pub(crate) reply_to: ReplyTo,
+    /// How many handlers in a row have led to it.
+    pub(crate) hops: u32,
+}
+
+impl Mail {
+    pub(crate) fn encoded(to: Address, code: u32, body: Bytes) -> Self {
+        let (returns_to, caller, caller_entity) = Default::default();
+        Self {
+            to,
+            code,
+            body,
+            is_returned: false,
+            returns_to,
+            caller,
+            caller_entity,
+            reply_to: ReplyTo::Nobody,
+            hops: 0,
+        }
+    }
+
+    pub(crate) fn new<S: Message, M: Message>(key: impl Display, message: &M) -> Self {
+        Self::encoded(Address::of::<S>(key), M::CODE, encode(message).into())
+    }
+
+    pub(crate) fn selector(&self) -> Selector {
+        Selector { service: self.to.service, message: self.code, is_returned: self.is_returned }
+    }
+}
+
+/// What a letter asks of a character's region.
+#[derive(Message, Clone)]
+pub(crate) enum Content {
+    /// A transient letter that was on its way when its character left. It keeps its number, so that there are no gaps.
+    Expired,
+    Event,
+    Message,
+    Returned,
+    Reply {
+        epoch: u64,
+        seq: u64,
+    },
+    /// The body is JSON, so that it fits whichever rules are in force when the character returns.
+    Command {
+        name: String,
+        caller: String,
+    },
+    Query {
+        name: String,
+        caller: String,
+    },
+}
+
+/// A message to a character. Its home stores it until the character has confirmed it.
+#[derive(Message, Clone)]
+#[message(name = "MarchlandLetter")]
+pub(crate) struct Letter {
+    pub(crate) content: Content,
+    pub(crate) code: u32,
+    pub(crate) body: Bytes,
+    pub(crate) is_transient: bool,
+    pub(crate) returns_to: Option<Address>,
+}
+
+impl Letter {
+    pub(crate) fn new(content: Content, code: u32, body: Bytes) -> Self {
+        Self { content, code, body, is_transient: false, returns_to: None }
+    }
+
+    pub(crate) fn mail(self, to: To) -> Mail {
+        Mail::encoded(to.home, Self::CODE, Self { is_transient: to.is_transient, ..self }.encode().into())
+    }
+}
+
+/// A message that a handler wants to send. [`Rules::seal`] checks it.
+pub(crate) enum Draft {
+    ToKey(Mail, &'static str),
+    ToCharacter(To, Letter, &'static str),
+    /// The framework made it, or has checked it before.
+    Sealed(Mail),
+}
+
+impl Draft {
+    pub(crate) fn to_key<S: Message, M: Message>(key: impl Display, message: &M) -> Self {
+        Self::ToKey(Mail::new::<S, M>(key, message), M::NAME)
+    }
+
+    pub(crate) fn message<M: Message>(to: To, message: &M) -> Self {
+        Self::ToCharacter(to, Letter::new(Content::Message, M::CODE, encode(message).into()), M::NAME)
+    }
+
+    pub(crate) fn event<E: Message>(to: To, event: &E) -> Self {
+        Self::ToCharacter(to, Letter::new(Content::Event, E::CODE, event.encode().into()), E::NAME)
+    }
+}
+
+pub(crate) enum Outcome {
+    Reply(Vec<u8>),
+    Forward(Box<Draft>),
+}
+
+/// What a route or a service's handler returns to pass its call on. The caller receives the reply `R` of the last
+/// handler. See [`forward`].
+#[must_use = "the call is only passed on if the handler returns this"]
+pub struct Forward<R> {
+    pub(crate) outcome: Outcome,
+    reply: PhantomData<R>,
+}
+
+impl<R: Message> Forward<R> {
+    /// Replies at once, for a handler that passes on only some calls.
+    pub fn reply(reply: R) -> Self {
+        Self { outcome: Outcome::Reply(reply.encode()), reply: PhantomData }
+    }
+
+    pub(crate) fn to(draft: Draft) -> Self {
+        Self { outcome: Outcome::Forward(Box::new(draft)), reply: PhantomData }
+    }
+}
+
+/// Passes the current call on to a key of a service: `Ok(forward(deposit, "main", request))`.
+///
+/// What the current handler has done stays, even if the next one refuses. The message then returns to its sender.
+pub fn forward<S: Message, M: Message, A: Answer>(
+    _handler: impl Handler<S, M, A>,
+    key: impl Display,
+    message: M,
+) -> Forward<A::Reply> {
+    Forward::to(Draft::to_key::<S, M>(key, &message))
+}
+
+/// Ends the current call by sending an event to a character's player. The call succeeds once the event is stored, and
+/// is refused if there is no such character or its mailbox is full.
+pub fn forward_event<E: Message>(to: impl Into<To>, event: E) -> Forward<()> {
+    Forward::to(Draft::event(to.into(), &event))
+}
+
+/// A [`Message`] to reply with, or a [`Forward`].
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a message",
+    label = "expected a struct with `#[derive(Message)]`, or `()`",
+    note = "wrap a number, a string, a list or an enum without data in a struct"
+)]
+pub trait Answer: 'static {
+    /// What the caller receives.
+    type Reply: Message;
+
+    #[doc(hidden)]
+    fn into_forward(self) -> Forward<Self::Reply>;
+}
+
+#[diagnostic::do_not_recommend]
+impl<M: Message> Answer for M {
+    type Reply = M;
+
+    fn into_forward(self) -> Forward<M> {
+        Forward::reply(self)
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<R: Message> Answer for Forward<R> {
+    type Reply = R;
+
+    fn into_forward(self) -> Self {
+        self
+    }
+}
+
+impl Rules {
+    pub(crate) fn group_of(&self, world: WorldId, address: &Address) -> GroupId {
+        group_of(world, self.app.services.groups, address.service, &address.key)
+    }
+
+    pub(crate) fn require_services(&self, name: &'static str) -> Result {
+        if self.app.services.groups > 0 { Ok(()) } else { Err(Error::NotRegistered { name, method: "services" }) }
+    }
+
+    /// Checks a message against the catalogue and the limits, and notes its sender.
+    pub(crate) fn seal(&self, draft: Draft, sender: Option<Address>) -> Result<Mail> {
+        let check = |body: &Bytes, name, is_registered: bool, method| {
+            self.require_services(name)?;
+            Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {name}"))?;
+            if is_registered { Ok(()) } else { Err(Error::NotRegistered { name, method }) }
+        };
+        let wants_back = |code| sender.clone().filter(|sender| self.handles_returned(sender, code));
+        match draft {
+            Draft::Sealed(mail) => Ok(mail),
+            Draft::ToKey(mail, name) => {
+                check(&mail.body, name, self.app.services.handlers.contains_key(&mail.selector()), "serve")?;
+                check_key(&mail.to.key)?;
+                Ok(Mail { returns_to: wants_back(mail.code), ..mail })
+            }
+            Draft::ToCharacter(to, letter @ Letter { content: Content::Event, .. }, name) => {
+                check(&letter.body, name, self.app.events.contains_key(&letter.code), "event")?;
+                Ok(letter.mail(to))
+            }
+            Draft::ToCharacter(to, letter, name) => {
+                check(&letter.body, name, self.app.messages.contains_key(&letter.code), "on")?;
+                Ok(Letter { returns_to: wants_back(letter.code), ..letter }.mail(to))
+            }
+        }
+    }
+
+    fn handles_returned(&self, sender: &Address, message: u32) -> bool {
+        let selector = Selector { service: sender.service, message, is_returned: true };
+        let is_for_character = || self.app.messages.get(&message).is_some_and(|handler| handler.returned.is_some());
+        if sender.service == Home::CODE {
+            is_for_character()
+        } else {
+            self.app.services.handlers.contains_key(&selector)
+        }
+    }
+}
+
+/// A key often comes from a player, so one that is too long is a refusal and not a mistake in the rules.
+pub(crate) fn check_key(key: &str) -> Result {
+    match key.len() {
+        ..=KEY_MAX_BYTES => Ok(()),
+        found => crate::refuse(format!("the key has {found} bytes, but the limit is {KEY_MAX_BYTES}")),
+    }
+}
+
+/// The message that gives a sender its own message back.
+pub(crate) fn returned(sender: Address, code: u32, body: Bytes) -> Mail {
+    if sender.service == Home::CODE {
+        return Letter::new(Content::Returned, code, body).mail(To { home: sender, is_transient: false });
+    }
+    Mail { is_returned: true, ..Mail::encoded(sender, code, body) }
+}

@@ -1,0 +1,148 @@
+//! Services: world-wide state, divided into keys. `docs/design/services.md` explains the design.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `mail.rs` | the messages between regions and keys |
+//! | `run.rs` | runs one job: the handler, then its reply or its failure |
+//! | `ctx.rs`, `rows.rs`, `timers.rs`, `topics.rs` | what a handler can do |
+//! | `home.rs` | the built-in service that reaches characters |
+//! | `outside.rs`, `events.rs` | the built-in services for the studio's website |
+//! | `task.rs` | background tasks |
+
+mod ctx;
+pub(crate) mod events;
+pub(crate) mod home;
+pub(crate) mod mail;
+pub(crate) mod outside;
+mod rows;
+pub(crate) mod run;
+mod task;
+mod timers;
+pub(crate) mod topics;
+
+use std::any::type_name;
+use std::collections::{BTreeMap, BTreeSet};
+
+use marchland_region_core::service::TaskBody;
+use serde_json::Value as Json;
+
+pub use self::ctx::ServiceCtx;
+pub use self::home::Presence;
+use self::mail::Outcome;
+pub use self::mail::{Answer, Character, Forward, To, forward, forward_event};
+pub use self::rows::RowKey;
+pub use self::task::{LoggedEvent, Task, TaskError};
+use crate::app::TypeInfo;
+use crate::schema::Types;
+use crate::{Ctx, Entity, Error, Message, Result, wire};
+
+/// A function that handles the message `M` for one key of the service whose state is `S`.
+///
+/// It also names its own destination: `ctx.submit(deposit, "main", Deposit { gold })`.
+#[diagnostic::on_unimplemented(
+    message = "this is not the handler of a service",
+    label = "expected `fn(&mut ServiceCtx, &mut State, Request) -> Result<Reply>`"
+)]
+pub trait Handler<S, M, A>: Fn(&mut ServiceCtx<'_>, &mut S, M) -> Result<A> + Send + Sync + 'static {}
+
+impl<S, M, A, F: Fn(&mut ServiceCtx<'_>, &mut S, M) -> Result<A> + Send + Sync + 'static> Handler<S, M, A> for F {}
+
+/// Selects a handler.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Selector {
+    pub(crate) service: u32,
+    pub(crate) message: u32,
+    pub(crate) is_returned: bool,
+}
+
+impl Selector {
+    pub(crate) fn of<S: Message, M: Message>() -> Self {
+        Self { service: S::CODE, message: M::CODE, is_returned: false }
+    }
+}
+
+type Erased = Box<dyn Fn(&mut ServiceCtx<'_>, &[u8]) -> Result<Outcome> + Send + Sync>;
+
+pub(crate) struct Registered {
+    pub(crate) name: &'static str,
+    /// `None` for the framework's own handlers.
+    pub(crate) plugin: Option<&'static str>,
+    run: Erased,
+}
+
+impl Registered {
+    pub(crate) fn new<S: Message + Default, M: Message, A: Answer, F: Handler<S, M, A>>(
+        handler: F,
+        plugin: Option<&'static str>,
+    ) -> Self {
+        let run = move |cx: &mut ServiceCtx<'_>, body: &[u8]| {
+            let message = decode(body)?;
+            cx.with_state(|cx, state| handler(cx, state, message)).map(|answer| answer.into_forward().outcome)
+        };
+        Self { name: type_name::<F>(), plugin, run: Box::new(run) }
+    }
+}
+
+/// A call of a service that operators and the studio's website can make.
+pub(crate) struct Endpoint {
+    pub(crate) to: Selector,
+    pub(crate) request: TypeInfo,
+    pub(crate) reply: TypeInfo,
+    /// Converts a request from plain protobuf to the stored form.
+    pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
+}
+
+/// Converts a stored value of one type to JSON.
+pub(crate) type ToJson = fn(&[u8]) -> Result<Json>;
+
+type Describe = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<Vec<u8>> + Send + Sync>;
+
+/// See [`App::character_query`](crate::App::character_query).
+pub(crate) struct CharacterQuery {
+    pub(crate) run: Describe,
+    pub(crate) to_json: ToJson,
+}
+
+/// Everything that a game has registered for its services.
+#[derive(Default)]
+pub(crate) struct Catalogue {
+    /// 0 if the game has no services.
+    pub(crate) groups: u32,
+    pub(crate) handlers: BTreeMap<Selector, Registered>,
+    pub(crate) rows: BTreeSet<u32>,
+    pub(crate) endpoints: BTreeMap<&'static str, Endpoint>,
+    pub(crate) queries: BTreeMap<&'static str, CharacterQuery>,
+    pub(crate) exports: BTreeMap<u32, (&'static str, ToJson)>,
+    pub(crate) events_kept: Option<u64>,
+    pub(crate) tasks: Vec<(String, TaskBody)>,
+}
+
+impl Catalogue {
+    /// Turns services on, and adds the built-in ones.
+    pub(crate) fn enable(&mut self) {
+        if self.groups == 0 {
+            self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
+            [home::register, topics::register, outside::register, events::register].iter().for_each(|add| add(self));
+        }
+    }
+
+    fn built_in<S: Message + Default, M: Message, A: Answer>(&mut self, handler: impl Handler<S, M, A>) -> &mut Self {
+        self.handlers.insert(Selector::of::<S, M>(), Registered::new(handler, None));
+        self
+    }
+}
+
+pub(crate) fn encode<M: Message>(message: &M) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    wire::write_stored(message, &mut bytes);
+    bytes
+}
+
+pub(crate) fn decode<M: Message>(bytes: &[u8]) -> Result<M> {
+    wire::decode_stored(bytes).map_err(|error| Error::Unreadable { name: M::NAME, error })
+}
+
+pub(crate) fn to_json<M: Message>(bytes: &[u8]) -> Result<Json> {
+    let json = Types::of::<M>().to_json(M::NAME, &decode::<M>(bytes)?.encode());
+    json.map_err(|error| Error::Unreadable { name: M::NAME, error })
+}

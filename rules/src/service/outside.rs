@@ -1,0 +1,187 @@
+//! Calls from the studio's website, from operators and from background tasks.
+//!
+//! Such a caller has no session, so it names each call with an idempotency key. A built-in service has one key for each
+//! name. It sends the call on once, and remembers the result. The caller repeats its request until it has that.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_proto::cluster::outside_call::Target;
+use marchland_proto::cluster::{OutsideCall, ServiceOutcome, ServiceReply};
+use marchland_region_core::service::OUTSIDE;
+use marchland_region_core::{Code, hash};
+use serde_json::{Value as Json, json};
+
+use super::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
+use super::{Catalogue, ServiceCtx, To};
+use crate::app::TypeInfo;
+use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::{CharacterId, Error, Message, Result, Rules};
+
+/// Long enough for the caller to fetch it.
+const QUERY_KEPT: Duration = Duration::from_secs(60);
+
+const _: () = assert!(Outside::CODE == OUTSIDE);
+
+#[derive(Message, Default)]
+#[message(name = "MarchlandOutside")]
+pub(crate) struct Outside {
+    /// Empty until a call has started.
+    name: String,
+    /// A hash of the whole call.
+    fingerprint: u64,
+    is_query: bool,
+    is_queued: bool,
+    result: Option<Finished>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandFinished")]
+struct Finished {
+    code: u32,
+    body: Bytes,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandQueued")]
+struct Queued;
+
+#[derive(Message)]
+#[message(name = "MarchlandForget")]
+struct Forget;
+
+pub(super) fn register(catalogue: &mut Catalogue) {
+    catalogue.built_in(finish).built_in(forget).built_in(|_: &mut ServiceCtx<'_>, call: &mut Outside, _: Queued| {
+        call.is_queued = !call.name.is_empty();
+        Ok(())
+    });
+}
+
+pub(super) fn finished(key: &str, code: Code, body: Bytes) -> Mail {
+    Mail::new::<Outside, _>(key, &Finished { code: code as u32, body })
+}
+
+pub(super) fn queued(key: &str) -> Mail {
+    Mail::new::<Outside, _>(key, &Queued)
+}
+
+pub(super) fn reply(outcome: ServiceOutcome, body: impl ToString) -> ServiceReply {
+    ServiceReply { outcome: outcome.into(), body: body.to_string() }
+}
+
+fn finish(cx: &mut ServiceCtx<'_>, call: &mut Outside, result: Finished) -> Result {
+    if call.name.is_empty() || call.result.is_some() {
+        return Ok(());
+    }
+    call.result = Some(result);
+    // Only from now on, because a call may wait for its character for any time.
+    if call.is_query { Ok(()) } else { cx.at(cx.now() + IDEMPOTENCY_KEPT, forget, Forget) }
+}
+
+fn forget(_: &mut ServiceCtx<'_>, call: &mut Outside, _: Forget) -> Result {
+    *call = Outside::default();
+    Ok(())
+}
+
+/// Starts a call unless it has started, and returns its progress.
+pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideCall) -> Result<ServiceReply> {
+    let key_bytes = call.idempotency_key.len();
+    Error::check_limit(key_bytes, IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the idempotency key".into())?;
+    Error::check_limit(call.actor.len(), IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the caller's name".into())?;
+    Error::check_limit(call.arguments.len(), MESSAGE_MAX_BYTES, || "the bytes of the arguments".into())?;
+    let arguments = match call.arguments.trim() {
+        "" => json!({}),
+        text => serde_json::from_str(text).map_err(|error| Error::Malformed(format!("invalid JSON: {error}")))?,
+    };
+    let target = call.target.as_ref().map(|(Target::Key(target) | Target::Character(target))| target);
+    let fingerprint = hash(0, json!([call.name, target, call.is_query, arguments]).to_string().as_bytes());
+    if !state.name.is_empty() {
+        return match state.fingerprint == fingerprint {
+            true => progress(cx.rules, state),
+            false => Ok(reply(ServiceOutcome::Invalid, "this idempotency key was used for a different call")),
+        };
+    }
+    let mail = match address(cx, call, &arguments)? {
+        Ok(mail) => mail,
+        Err(unknown) => return Ok(reply(ServiceOutcome::NotFound, unknown)),
+    };
+    cx.post(mail)?;
+    *state = Outside { name: call.name.clone(), fingerprint, is_query: call.is_query, ..Outside::default() };
+    if call.is_query {
+        cx.at(cx.now() + QUERY_KEPT, forget, Forget)?;
+    }
+    progress(cx.rules, state)
+}
+
+/// The message that starts a call, or what it names that does not exist.
+fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<Result<Mail, String>> {
+    let (app, name, caller) = (&cx.rules.app, call.name.clone(), cx.key().to_owned());
+    let request = |ty: &TypeInfo| {
+        ty.types()
+            .encode_json(ty.name, arguments)
+            .map_err(|error| Error::Malformed(format!("invalid arguments: {error}")))
+    };
+    let command = app.commands.get(name.as_str()).filter(|command| command.for_character);
+    let (letter, character) = match (&call.target, call.is_query) {
+        (Some(Target::Key(key)), false) => {
+            let Some(endpoint) = app.services.endpoints.get(name.as_str()) else {
+                return Ok(Err(format!("the game has no service command {name:?}")));
+            };
+            check_key(key)?;
+            let to = Address { service: endpoint.to.service, key: key.clone() };
+            let mail = Mail::encoded(to, endpoint.to.message, (endpoint.store)(&request(&endpoint.request)?)?.into());
+            return Ok(Ok(Mail { reply_to: ReplyTo::Outside { key: caller }, ..mail }));
+        }
+        (Some(Target::Character(character)), true) if app.services.queries.contains_key(name.as_str()) => {
+            (Letter::new(Content::Query { name, caller }, 0, Bytes::new()), character)
+        }
+        (Some(Target::Character(_)), true) => return Ok(Err(format!("the game has no character query {name:?}"))),
+        (Some(Target::Character(character)), false) => {
+            let Some(command) = command else { return Ok(Err(format!("the game has no character command {name:?}"))) };
+            request(&command.request)?;
+            (Letter::new(Content::Command { name, caller }, 0, arguments.to_string().into()), character)
+        }
+        (Some(Target::Key(_)) | None, _) => return Err(Error::Malformed("it names no character".into())),
+    };
+    let by_id = || character.parse().map_or(Ok(None), |id| cx.character(CharacterId(id)));
+    let Some(found) = cx.find(character)?.map_or_else(by_id, |found| Ok(Some(found)))? else {
+        return Ok(Err(format!("there is no character {character:?}")));
+    };
+    Ok(Ok(letter.mail(if call.is_query { To::if_online(found.id) } else { found.id.into() })))
+}
+
+fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {
+    let Some(Finished { code, body }) = &call.result else {
+        return Ok(reply(if call.is_queued { ServiceOutcome::Queued } else { ServiceOutcome::Running }, ""));
+    };
+    let outcome = match Code::from_u32(*code) {
+        Some(Code::Ok) => return Ok(reply(ServiceOutcome::Done, result_json(rules, call, body)?)),
+        Some(Code::Internal) => ServiceOutcome::Failed,
+        _ => ServiceOutcome::Refused,
+    };
+    Ok(reply(outcome, String::from_utf8_lossy(body)))
+}
+
+/// `null` if an upgrade has removed the call or changed its reply since it ran.
+fn result_json(rules: &Rules, call: &Outside, body: &[u8]) -> Result<Json> {
+    let (app, name) = (&rules.app, call.name.as_str());
+    if call.is_query {
+        return app.services.queries.get(name).map_or(Ok(Json::Null), |query| (query.to_json)(body));
+    }
+    let ty = app.services.endpoints.get(name).map(|it| it.reply).or(app.commands.get(name).map(|it| it.reply));
+    Ok(ty.and_then(|ty| ty.types().to_json(ty.name, body).ok()).unwrap_or_default())
+}
+
+pub(super) fn list(rules: &Rules) -> ServiceReply {
+    let (app, mut calls) = (&rules.app, BTreeMap::new());
+    let mut add = |name: &'static str, kind: &str, request: Option<&TypeInfo>| {
+        let arguments = request.map(TypeInfo::field_types).unwrap_or_default();
+        calls.insert(name, json!({ "name": name, "kind": kind, "arguments": arguments }));
+    };
+    app.services.endpoints.iter().for_each(|(name, it)| add(name, "service_command", Some(&it.request)));
+    app.services.queries.keys().for_each(|name| add(name, "character_query", None));
+    let for_characters = app.commands.iter().filter(|(_, it)| it.for_character);
+    for_characters.for_each(|(name, it)| add(name, "character_command", Some(&it.request)));
+    reply(ServiceOutcome::Done, Json::from_iter(calls.into_values()))
+}

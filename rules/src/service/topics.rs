@@ -1,0 +1,147 @@
+//! Topics and pushes. Every key is a topic.
+//!
+//! A group stores each character's subscriptions to its own keys. Edges receive changes of subscriptions and pushes in
+//! one ordered stream, so a character that was unsubscribed gets no later push.
+
+use bytes::Bytes;
+use marchland_proto::cluster::{Notice, Publication, notice};
+use marchland_proto::storage::Subscriptions;
+use marchland_region_core::service::subscriptions_key;
+
+use super::mail::Address;
+use super::{Catalogue, ServiceCtx};
+use crate::limits::{PUSH_MAX_BYTES, PUSH_RECIPIENTS_MAX, SERVICE_SENDS_MAX, SUBSCRIPTIONS_MAX};
+use crate::wire::DecodeError;
+use crate::{CharacterId, Error, Message, Result, Rules};
+
+/// The topics that regions use by name.
+#[derive(Message, Default)]
+#[message(name = "MarchlandTopic")]
+pub(crate) struct Topic;
+
+/// The subscribers of such a key do not receive pushes from the character that it names.
+#[derive(Message)]
+#[message(name = "MarchlandMuted")]
+struct Muted;
+
+#[derive(Message)]
+#[message(name = "MarchlandSubscribe")]
+pub(crate) struct Subscribe {
+    pub(crate) character: CharacterId,
+    pub(crate) is_wanted: bool,
+}
+
+#[derive(Message)]
+pub(crate) enum Listeners {
+    Subscribers,
+    Everyone,
+    Characters { ids: Vec<CharacterId> },
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandPublish")]
+pub(crate) struct Publish {
+    to: Listeners,
+    code: u32,
+    body: Bytes,
+}
+
+impl Rules {
+    pub(crate) fn publication<E: Message>(&self, to: Listeners, event: &E) -> Result<Publish> {
+        if let Listeners::Characters { ids } = &to {
+            Error::check_limit(ids.len(), PUSH_RECIPIENTS_MAX, || "the recipients of one push".into())?;
+        }
+        Ok(Publish { to, code: E::CODE, body: self.encode_event(event, PUSH_MAX_BYTES)?.into() })
+    }
+}
+
+pub(super) fn register(catalogue: &mut Catalogue) {
+    catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Topic, publish: Publish| cx.notify_edges(publish));
+    catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Topic, Subscribe { character, is_wanted }| {
+        cx.set_subscribed(character, &cx.mail.to, is_wanted).map(drop)
+    });
+}
+
+impl ServiceCtx<'_> {
+    /// Subscribes a character to this key's topic until it is unsubscribed, also across sign-ins. Returns whether it
+    /// was not subscribed before.
+    pub fn subscribe(&mut self, character: CharacterId) -> Result<bool> {
+        self.set_subscribed(character, &self.mail.to, true)
+    }
+
+    /// Ends a subscription. The character receives nothing that is published after this. Returns whether it was
+    /// subscribed.
+    pub fn unsubscribe(&mut self, character: CharacterId) -> Result<bool> {
+        self.set_subscribed(character, &self.mail.to, false)
+    }
+
+    /// Whether a character is subscribed to this key's topic.
+    pub fn is_subscribed(&self, character: CharacterId) -> Result<bool> {
+        Ok(self.subscriptions(character)?.topics.binary_search(&self.mail.to.bytes().into()).is_ok())
+    }
+
+    /// Hides the pushes that are sent [for](ServiceCtx::speak_for) a speaker from a listener, or shows them again. Only
+    /// the key that has muted a speaker can undo it.
+    pub fn mute(&mut self, listener: CharacterId, speaker: CharacterId, is_muted: bool) -> Result {
+        self.set_subscribed(listener, &Address::of::<Muted>(speaker), is_muted).map(drop)
+    }
+
+    /// Marks this handler's further pushes as a character's words, so that [`ServiceCtx::mute`] applies to them.
+    pub fn speak_for(&mut self, speaker: CharacterId) {
+        self.speaker = Some(speaker);
+    }
+
+    /// Pushes an event to the online subscribers of this key's topic. A player who is reconnecting or far behind
+    /// misses a push, and the client is told so.
+    pub fn publish<E: Message>(&mut self, event: E) -> Result {
+        self.notify_edges(self.rules.publication(Listeners::Subscribers, &event)?)
+    }
+
+    /// Like [`ServiceCtx::publish`], to those of these characters that are online.
+    pub fn push<E: Message>(&mut self, to: impl IntoIterator<Item = CharacterId>, event: E) -> Result {
+        self.notify_edges(self.rules.publication(Listeners::Characters { ids: to.into_iter().collect() }, &event)?)
+    }
+
+    /// Like [`ServiceCtx::publish`], to every player of the world.
+    pub fn broadcast<E: Message>(&mut self, event: E) -> Result {
+        self.notify_edges(self.rules.publication(Listeners::Everyone, &event)?)
+    }
+
+    fn notify_edges(&mut self, Publish { to, code, body }: Publish) -> Result {
+        let is_push = |notice: &&Notice| matches!(notice.what, Some(notice::What::Publication(_)));
+        let found = self.out.notices.iter().filter(is_push).count() + 1;
+        Error::check_limit(found, SERVICE_SENDS_MAX, || "the pushes of one handler".into())?;
+        let (topic, characters) = match to {
+            Listeners::Subscribers => (self.mail.to.bytes().into(), Vec::new()),
+            Listeners::Everyone => Default::default(),
+            Listeners::Characters { ids } if ids.is_empty() => return Ok(()),
+            Listeners::Characters { ids } => (Bytes::new(), ids.iter().map(|id| id.0).collect()),
+        };
+        let unless = self.speaker.map(|speaker| Address::of::<Muted>(speaker).bytes()).unwrap_or_default().into();
+        let publication = Publication { topic, characters, unless, code, body };
+        self.out.notices.push(Notice { what: Some(notice::What::Publication(publication)) });
+        Ok(())
+    }
+
+    fn subscriptions(&self, character: CharacterId) -> Result<Subscriptions> {
+        let stored = self.record(&subscriptions_key(character))?.unwrap_or_default();
+        let unreadable = |_| Error::Unreadable { name: "Subscriptions", error: DecodeError::Invalid };
+        Ok(Subscriptions { character: character.0, ..prost::Message::decode(stored).map_err(unreadable)? })
+    }
+
+    /// Returns whether anything has changed.
+    fn set_subscribed(&mut self, character: CharacterId, topic: &Address, is_wanted: bool) -> Result<bool> {
+        let (mut all, topic) = (self.subscriptions(character)?, Bytes::from(topic.bytes()));
+        match (all.topics.binary_search(&topic), is_wanted) {
+            (Err(at), true) => all.topics.insert(at, topic),
+            (Ok(at), false) => drop(all.topics.remove(at)),
+            _ => return Ok(false),
+        }
+        Error::check_limit(all.topics.len(), SUBSCRIPTIONS_MAX, || "the subscriptions of one character".into())?;
+        let record = (!all.topics.is_empty()).then(|| prost::Message::encode_to_vec(&all).into());
+        self.write(subscriptions_key(character), record);
+        self.out.notices.push(Notice { what: Some(notice::What::Subscriptions(all)) });
+        Error::check_limit(self.out.notices.len(), 4 * SERVICE_SENDS_MAX, || "the notices of one handler".into())?;
+        Ok(true)
+    }
+}

@@ -1,0 +1,225 @@
+//! The service groups of a [`TestWorld`]: the real handlers, on records in memory.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt::Display;
+
+use bytes::Bytes;
+use marchland_proto::cluster::outside_call::Target;
+use marchland_proto::cluster::service_request::What;
+use marchland_proto::cluster::{EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice};
+use marchland_proto::storage::{ChannelAck, ChannelMessage, GameMessage, Subscriptions, channel_message};
+use marchland_region_core::service::{
+    Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, Space, due_ms, group_of_request,
+    subscriptions_key, timers_until,
+};
+use marchland_types::{GroupId, GroupKind, WorldId};
+use serde_json::Value as Json;
+
+use super::{PATIENCE_TICKS, Refused, TestWorld};
+use crate::service::mail::Address;
+use crate::{CharacterId, LoggedEvent, Message};
+
+type Records = BTreeMap<Bytes, Bytes>;
+
+#[derive(Default)]
+pub(super) struct ServiceGroups {
+    records: BTreeMap<GroupId, Records>,
+    /// Between service groups.
+    queue: VecDeque<(GroupId, Bytes)>,
+    /// By service group and region: the last message that was taken, and the last one that was sent back.
+    channels: BTreeMap<(GroupId, u32), (u64, u64)>,
+    /// Regions whose messages do not arrive.
+    held: BTreeSet<u32>,
+    calls: u64,
+}
+
+impl ServiceGroups {
+    pub(super) fn is_held(&self, region: u32) -> bool {
+        self.held.contains(&region)
+    }
+
+    pub(super) fn next_due_ms(&self) -> Option<u64> {
+        let first = |records: &Records| records.range(timers_until(u64::MAX)).next().map(|(key, _)| due_ms(key));
+        self.records.values().filter_map(first).min()
+    }
+}
+
+impl TestWorld {
+    fn world_id(&self) -> WorldId {
+        self.country.region(1).world().world()
+    }
+
+    /// Handles the regions' messages and the due timers, and all that follows from them.
+    pub(super) fn run_services(&mut self) {
+        for region in (1..=self.regions).filter(|region| !self.services.held.contains(region)).collect::<Vec<_>>() {
+            let outbox = self.country.region(region).outbox().filter(|(to, _)| to.kind() == Some(GroupKind::Service));
+            let posted: Vec<_> = outbox.flat_map(|(to, all)| all.map(move |message| (to, message.clone()))).collect();
+            for (to, message) in posted {
+                let (taken, _) = self.services.channels.entry((to, region)).or_default();
+                if let (true, Some(channel_message::Body::Game(game))) = (message.seq > *taken, &message.body) {
+                    *taken = message.seq;
+                    self.services.queue.push_back((to, game.body.clone()));
+                    self.country.pending(region).acks.push(ChannelAck { from_group: to.0, seq: message.seq, cut: 0 });
+                }
+            }
+        }
+        let due = timers_until(self.country.now_ms() + 1);
+        let timers = self.services.records.iter().flat_map(|(group, records)| {
+            records.range(due.clone()).map(|(key, mail)| (*group, Job::Timer(key.clone(), mail.clone())))
+        });
+        timers.collect::<Vec<_>>().iter().for_each(|(group, job)| drop(self.run_job(*group, job)));
+        while let Some((group, body)) = self.services.queue.pop_front() {
+            self.run_job(group, &Job::Message(body));
+        }
+    }
+
+    fn run_job(&mut self, group: GroupId, job: &Job) -> Output {
+        let conditions = Conditions { world: self.world_id(), now_ms: self.country.now_ms(), ..Conditions::default() };
+        let (mut reads, mut wanted) = (Reads::new(), self.rules.plan(job).reads);
+        let mut output = loop {
+            reads.extend(wanted.into_iter().map(|query| (query.clone(), self.answer(group, query))));
+            match self.rules.run(job, &conditions, &reads) {
+                Ok(output) => break output,
+                Err(missing) => wanted = missing,
+            }
+        };
+        let records = self.services.records.entry(group).or_default();
+        for (key, value) in std::mem::take(&mut output.writes.0) {
+            drop(match value {
+                Some(value) => records.insert(key, value),
+                None => records.remove(&key),
+            });
+        }
+        output.posts.drain(..).for_each(|(to, body)| self.post(group, to, body));
+        for notice in output.notices.drain(..) {
+            if let Some(notice::What::Publication(publication)) = notice.what {
+                self.publish(&publication);
+            }
+        }
+        output
+    }
+
+    fn answer(&self, group: GroupId, query: Query) -> Pairs {
+        let records = self.services.records.get(&group).into_iter();
+        let pair = |(key, value): (&Bytes, &Bytes)| (key.clone(), value.clone());
+        let characters = self.clients.values();
+        let character = match query {
+            Query::Get(key) => return records.filter_map(|records| records.get_key_value(&key)).map(pair).collect(),
+            Query::Range(from, to, limit) => {
+                return records.flat_map(|all| all.range(from.clone()..to.clone())).take(limit).map(pair).collect();
+            }
+            Query::Named(name) => characters.into_iter().find(|it| it.name.to_lowercase() == name.to_lowercase()),
+            Query::Character(id) => characters.into_iter().find(|it| it.character == id.0),
+        };
+        Vec::from_iter(character.map(|it| (it.character.to_be_bytes().to_vec().into(), it.name.clone().into())))
+    }
+
+    fn post(&mut self, from: GroupId, to: GroupId, body: Bytes) {
+        if to.kind() == Some(GroupKind::Service) {
+            return self.services.queue.push_back((to, body));
+        }
+        let (_, sent) = self.services.channels.entry((from, to.serial())).or_default();
+        *sent += 1;
+        let body = Some(channel_message::Body::Game(GameMessage { code: MESSAGE_CODE, body, ..Default::default() }));
+        let message = ChannelMessage { from_group: from.0, seq: *sent, body, ..ChannelMessage::default() };
+        self.country.pending(to.serial()).messages.push(message);
+    }
+
+    fn publish(&mut self, push: &Publication) {
+        let records = &self.services.records;
+        for client in self.clients.values_mut().filter(|client| client.kept_in.is_none()) {
+            let lists = records.values().filter_map(|all| all.get(&subscriptions_key(CharacterId(client.character))));
+            let lists = lists.map(|list| prost::Message::decode(list.clone()).expect("a valid record"));
+            let topics: Vec<_> = lists.flat_map(|list: Subscriptions| list.topics).collect();
+            let is_named = push.characters.is_empty() || push.characters.contains(&client.character);
+            if is_named && (push.topic.is_empty() || topics.contains(&push.topic)) && !topics.contains(&push.unless) {
+                client.events.push_back((push.code, push.body.clone()));
+            }
+        }
+    }
+
+    /// Holds back a region's messages to services, as a network partition would, or lets them pass again.
+    pub fn hold_messages(&mut self, region: u32, are_held: bool) {
+        if are_held {
+            self.services.held.insert(region)
+        } else {
+            self.services.held.remove(&region)
+        };
+    }
+
+    /// The state of one key of a service.
+    #[must_use]
+    pub fn state<S: Message + Default>(&self, key: impl Display) -> S {
+        let key = Space::State.key(&[&Address::of::<S>(key).bytes()]);
+        let stored = self.services.records.values().find_map(|records| records.get(&key));
+        stored.map_or_else(S::default, |bytes| crate::service::decode(bytes).expect("a valid state"))
+    }
+
+    /// How many records the service groups store: states, rows, timers and subscriptions.
+    #[must_use]
+    pub fn service_records(&self) -> usize {
+        self.services.records.values().map(Records::len).sum()
+    }
+
+    /// Runs a service command, and returns its reply.
+    pub fn service_command(&mut self, name: &str, key: &str, arguments: Json) -> Result<Json, Refused> {
+        self.call_from_outside(name, Target::Key(key.to_owned()), Some(arguments), None).map(Option::unwrap_or_default)
+    }
+
+    /// Runs a character command as the studio's website does. The reply is `None` while the character is offline.
+    pub fn website_command(
+        &mut self,
+        name: &str,
+        character: &str,
+        arguments: Json,
+        idempotency_key: &str,
+    ) -> Result<Option<Json>, Refused> {
+        self.call_from_outside(name, Target::Character(character.to_owned()), Some(arguments), Some(idempotency_key))
+    }
+
+    /// Runs a character query.
+    pub fn query(&mut self, name: &str, character: &str) -> Result<Json, Refused> {
+        self.call_from_outside(name, Target::Character(character.to_owned()), None, None).map(Option::unwrap_or_default)
+    }
+
+    /// The first page of the event log after the event with this id.
+    pub fn emitted(&mut self, after: u64) -> Vec<LoggedEvent> {
+        self.settle();
+        let page = self.request(What::Events(EventQuery { after, limit: u32::MAX, reader: String::new() }));
+        serde_json::from_value(page.ok().flatten().unwrap_or_default()["events"].take()).expect("a page of events")
+    }
+
+    fn call_from_outside(
+        &mut self,
+        name: &str,
+        target: Target,
+        arguments: Option<Json>,
+        key: Option<&str>,
+    ) -> Result<Option<Json>, Refused> {
+        self.services.calls += 1;
+        self.request(What::Call(OutsideCall {
+            actor: "test".into(),
+            idempotency_key: key.map_or_else(|| format!("call {}", self.services.calls), str::to_owned),
+            name: name.to_owned(),
+            target: Some(target),
+            is_query: arguments.is_none(),
+            arguments: arguments.map(|json| json.to_string()).unwrap_or_default(),
+        }))
+    }
+
+    fn request(&mut self, what: What) -> Result<Option<Json>, Refused> {
+        assert!(self.rules.groups() > 0, "the game has no services");
+        let request = ServiceRequest { what: Some(what) };
+        let (group, job) = (group_of_request(self.world_id(), self.rules.groups(), &request), Job::Request(request));
+        for _ in 0..PATIENCE_TICKS {
+            let reply = self.run_job(group, &job).reply.expect("a request has a reply");
+            match reply.outcome() {
+                ServiceOutcome::Running => self.tick(),
+                ServiceOutcome::Queued => return Ok(None),
+                ServiceOutcome::Done => return Ok(serde_json::from_str(&reply.body).ok()),
+                _ => return Err(Refused(reply.body)),
+            }
+        }
+        panic!("the call got no reply");
+    }
+}

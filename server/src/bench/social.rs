@@ -1,0 +1,60 @@
+//! What `bench calls` and `bench chat` share: the demo with its services, and players who stand still.
+
+use std::path::Path;
+
+use futures::{StreamExt, TryStreamExt};
+use marchland_edge::client::{Login, PlayerClient};
+use marchland_proto::client::Action;
+use marchland_proto::client::input::What;
+use tokio::net::TcpStream;
+
+use super::login_client::connect;
+use super::ports::free_base_port;
+use crate::bots::fetch_token;
+use crate::config::{DemoEdition, GroundConfig};
+use crate::up::LocalCluster;
+use crate::up::layout::Asked;
+use crate::up::ready::ReadyNode;
+
+pub(super) type Client = PlayerClient<TcpStream>;
+
+const SIGN_INS_AT_ONCE: usize = 32;
+
+/// Three nodes with one region, so large that players hardly see each other.
+pub(super) fn world(dir: &Path) -> anyhow::Result<Asked> {
+    Ok(Asked {
+        data: dir.join("cluster"),
+        ground: Some(GroundConfig::Open { side_m: 5_000.0 }),
+        edition: Some(DemoEdition::Classic),
+        social: Some(true),
+        base_port: Some(free_base_port()?),
+        ..Asked::default()
+    })
+}
+
+/// Signs players in across all edges, and runs `play` for each as soon as it is in.
+pub(super) async fn join<T: Send + 'static, F: Future<Output = anyhow::Result<T>> + Send + 'static>(
+    servers: &LocalCluster,
+    count: usize,
+    play: impl Fn(usize, Client) -> F,
+) -> anyhow::Result<tokio::task::JoinSet<anyhow::Result<T>>> {
+    let targets = servers.ready().nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<Vec<_>>>()?;
+    let sign_in = async |number: usize| {
+        let (target, character_name) = (&targets[number % targets.len()], format!("player-{number}"));
+        let token = fetch_token(&target.http, &character_name).await?;
+        anyhow::Ok((number, connect(target, &Login::SignIn { token, character_name }).await?))
+    };
+    let mut joining = std::pin::pin!(futures::stream::iter(0..count).map(sign_in).buffer_unordered(SIGN_INS_AT_ONCE));
+    let mut players = tokio::task::JoinSet::new();
+    while let Some((number, client)) = joining.try_next().await? {
+        players.spawn(play(number, client));
+    }
+    Ok(players)
+}
+
+/// Sends an action, and returns the number of its command.
+pub(super) async fn send(client: &mut Client, code: u32, body: Vec<u8>) -> anyhow::Result<u64> {
+    let seq = client.input(What::Action(Action { code, body: body.into() }), 0)?;
+    client.flush().await?;
+    Ok(seq)
+}

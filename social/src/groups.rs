@@ -1,0 +1,270 @@
+//! Parties and guilds, as clients and regions see them. Both are a roster with ranks, which `rosters.rs` keeps.
+//!
+//! A route takes the character's seat before it asks the roster, so that two calls cannot join two groups. The seat is
+//! given back if the roster refuses. Each attempt has its own ticket, so a late message about an earlier seat in the
+//! same group changes nothing.
+
+use marchland::prelude::*;
+
+use crate::contacts::friends;
+use crate::rosters::{self, Act, Action, Join, Seated};
+use crate::{ByName, check_text, key_of_name};
+
+/// The members of a party.
+pub const PARTY_MAX: usize = 8;
+/// The members of a guild.
+pub const GUILD_MAX: usize = 100;
+/// A guild's message of the day.
+pub const MOTD_MAX_BYTES: usize = 512;
+
+/// A character is in at most one group of each kind.
+#[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupKind {
+    /// Its members stay visible to each other, and leave it when they sign out.
+    Party,
+    /// It has a name and a message of the day, and lasts until its last member leaves.
+    Guild,
+}
+
+/// What a member may do.
+#[derive(Message, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum GroupRank {
+    /// It may speak and leave.
+    Member,
+    /// It may also invite, kick members, and set the message of the day.
+    Officer,
+    /// It may also kick officers and set ranks. A group has exactly one.
+    Leader,
+}
+
+/// One member.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct GroupMember {
+    /// Its character.
+    pub id: CharacterId,
+    /// The character's name.
+    pub name: String,
+    /// Its rank.
+    pub rank: GroupRank,
+}
+
+/// The reply of `party.info` and `guild.info`. It is empty for a character that is in no such group.
+#[derive(Message, Debug, Default)]
+pub struct GroupInfo {
+    /// A guild's name.
+    pub name: String,
+    /// A guild's message of the day.
+    pub motd: String,
+    /// In the order in which they joined.
+    pub members: Vec<GroupMember>,
+}
+
+/// The event that invites a character. It waits while the character is offline.
+#[derive(Message, Clone, Debug)]
+pub struct GroupInvitation {
+    /// To a party or to a guild.
+    pub kind: GroupKind,
+    /// For the request that accepts it.
+    pub key: String,
+    /// A guild's name.
+    pub name: String,
+    /// The name of the member who invites.
+    pub by: String,
+}
+
+/// The request of `party.accept` and `guild.accept`.
+#[derive(Message, Clone, Debug)]
+pub struct GroupAccept {
+    /// From the invitation.
+    pub key: String,
+}
+
+/// The request of `party.promote` and `guild.promote`.
+#[derive(Message, Clone, Debug)]
+pub struct GroupPromote {
+    /// The member.
+    pub name: String,
+    /// Its new rank, which may be lower. `Leader` makes the present leader an officer.
+    pub rank: GroupRank,
+}
+
+/// The request of `guild.set_motd`.
+#[derive(Message, Clone, Debug)]
+pub struct GuildMotd {
+    /// One line of plain text.
+    pub text: String,
+}
+
+/// What has happened in a group.
+#[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupChange {
+    /// The character has joined.
+    Joined,
+    /// It has left.
+    Left,
+    /// It was removed.
+    Kicked,
+    /// It has another rank.
+    Ranked,
+    /// It has set the message of the day.
+    Motd,
+}
+
+/// The event that is pushed to a group's members, and to one that has just left. A client then calls `info`.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct GroupChanged {
+    /// In which of the player's groups.
+    pub kind: GroupKind,
+    /// What has happened.
+    pub change: GroupChange,
+    /// The name of the character that it is about.
+    pub name: String,
+}
+
+#[derive(Message, Clone, PartialEq, Eq)]
+#[message(name = "SocialSeat")]
+pub(crate) struct Seat {
+    pub(crate) kind: GroupKind,
+    pub(crate) key: String,
+    pub(crate) ticket: u64,
+}
+
+/// The groups of a character. It can be a few ticks ahead of their rosters, or behind them.
+#[derive(Component, Default)]
+#[component(name = "SocialMemberships")]
+pub struct Memberships {
+    seats: Vec<Seat>,
+    tickets: u64,
+}
+
+impl Memberships {
+    /// The key of the character's party or guild. Two characters with the same key are in the same group.
+    #[must_use]
+    pub fn key(&self, kind: GroupKind) -> Option<&str> {
+        self.seats.iter().find(|seat| seat.kind == kind).map(|seat| seat.key.as_str())
+    }
+
+    pub(crate) fn need(ctx: &Ctx<'_>, who: Entity, kind: GroupKind) -> Result<Seat> {
+        let seat = ctx.get::<Self>(who).ok().and_then(|all| all.seats.iter().find(|seat| seat.kind == kind));
+        seat.cloned().or_refuse(format!("you are not in a {}", kind.word()))
+    }
+
+    fn take(ctx: &mut Ctx<'_>, who: Entity, kind: GroupKind, key: String) -> Result<Seat> {
+        let all = ctx.get_mut::<Self>(who)?;
+        all.key(kind).is_none().or_refuse(format!("you are already in a {}", kind.word()))?;
+        all.tickets += 1;
+        let seat = Seat { kind, key, ticket: all.tickets };
+        all.seats.push(seat.clone());
+        Ok(seat)
+    }
+
+    fn give_up(ctx: &mut Ctx<'_>, who: Entity, seat: &Seat) -> Result {
+        let seats = &mut ctx.get_mut::<Self>(who)?.seats;
+        let is_current = seats.extract_if(.., |other| other == seat).count() > 0;
+        if is_current && seat.kind == GroupKind::Party { ctx.pin(who, Vec::new()) } else { Ok(()) }
+    }
+}
+
+impl GroupKind {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Party => "party",
+            Self::Guild => "guild",
+        }
+    }
+}
+
+/// Adds the routes `party.invite`, `party.accept`, `party.leave`, `party.kick`, `party.promote` and `party.info`. The
+/// first invitation creates the party. It requires [`friends`], which has the block lists.
+pub fn parties(app: &mut App) {
+    let routes = ["party.accept", "party.leave", "party.kick", "party.promote", "party.info"];
+    add_common(app, GroupKind::Party, routes).plugin(rate_limit("party.invite", 20, Duration::from_secs(60)));
+    app.route("party.invite", |ctx, who, ByName { name }| {
+        if Memberships::need(ctx, who, GroupKind::Party).is_err() {
+            let key = format!("party {} {}", ctx.character(who)?.id, ctx.get::<Memberships>(who)?.tickets);
+            let seat = Memberships::take(ctx, who, GroupKind::Party, key)?;
+            ctx.submit(rosters::join, seat.key.clone(), Join { seat, founds: Some(String::new()) })?;
+        }
+        act(ctx, who, GroupKind::Party, Action::Invite { name })
+    });
+    app.on_left(|ctx, who| {
+        let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
+        Memberships::give_up(ctx, who, &seat)?;
+        ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave })
+    });
+}
+
+/// Adds the routes `guild.create`, `guild.invite`, `guild.accept`, `guild.leave`, `guild.kick`, `guild.promote`,
+/// `guild.set_motd` and `guild.info`, and the service commands `guild.show` and `guild.expel`, whose key is the guild's
+/// name. It requires [`friends`], which has the block lists.
+pub fn guilds(app: &mut App) {
+    let routes = ["guild.accept", "guild.leave", "guild.kick", "guild.promote", "guild.info"];
+    add_common(app, GroupKind::Guild, routes).plugin(rate_limit("guild.invite", 20, Duration::from_secs(60)));
+    app.route("guild.create", |ctx, who, ByName { name }| {
+        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", name.trim())?)?;
+        Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: Some(name.trim().to_owned()) }))
+    });
+    app.route("guild.invite", |ctx, who, ByName { name }| act(ctx, who, GroupKind::Guild, Action::Invite { name }));
+    app.route("guild.set_motd", |ctx, who, GuildMotd { text }| {
+        check_text(&text, MOTD_MAX_BYTES)?;
+        act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
+    });
+    app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| {
+        Ok(forward(rosters::info, key_of_name("guild ", cx.key())?, ()))
+    });
+    app.serve(rosters::expel).service_command(
+        "guild.expel",
+        |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, member: ByName| {
+            Ok(forward(rosters::expel, key_of_name("guild ", cx.key())?, member))
+        },
+    );
+}
+
+/// Has one stateless key for each name as an operator typed it.
+#[derive(Message, Default)]
+#[message(name = "SocialGuildNames")]
+struct GuildNames;
+
+/// Marks that the handlers of both kinds are registered.
+struct Registered;
+
+fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) -> &'a mut App {
+    let [accept, leave, kick, promote, info] = routes;
+    app.route(accept, move |ctx, who, GroupAccept { key }| {
+        key.starts_with(kind.word()).or_refuse("you are not invited")?;
+        let seat = Memberships::take(ctx, who, kind, key)?;
+        Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: None }))
+    });
+    app.route(leave, move |ctx, who, (): ()| {
+        let (seat, leaves) = (Memberships::need(ctx, who, kind)?, act(ctx, who, kind, Action::Leave)?);
+        Memberships::give_up(ctx, who, &seat).map(|()| leaves)
+    });
+    app.route(kick, move |ctx, who, ByName { name }| act(ctx, who, kind, Action::Kick { name }));
+    app.route(promote, move |ctx, who, GroupPromote { name, rank }| {
+        act(ctx, who, kind, Action::Promote { name, rank })
+    });
+    app.route(info, move |ctx, who, (): ()| match Memberships::need(ctx, who, kind) {
+        Ok(seat) => Ok(forward(rosters::info, seat.key, ())),
+        Err(_) => Ok(Forward::reply(GroupInfo::default())),
+    });
+    if !app.has_setting::<Registered>() {
+        app.setting(Registered).every_character::<Memberships>().plugin(rosters::register).on(seated);
+        app.on_returned(|ctx, who, join: Join| Memberships::give_up(ctx, who, &join.seat));
+    }
+    app.requires(friends)
+}
+
+fn act(ctx: &Ctx<'_>, who: Entity, kind: GroupKind, action: Action) -> Result<Forward<()>> {
+    let seat = Memberships::need(ctx, who, kind)?;
+    Ok(forward(rosters::act, seat.key.clone(), Act { seat, action }))
+}
+
+fn seated(ctx: &mut Ctx<'_>, who: Entity, Seated { seat, is_member, companions }: Seated) -> Result {
+    match (is_member, ctx.get::<Memberships>(who)?.seats.contains(&seat)) {
+        (false, _) => Memberships::give_up(ctx, who, &seat),
+        (true, true) if seat.kind == GroupKind::Party => ctx.pin(who, companions),
+        (true, true) => Ok(()),
+        // The character signed out while it was joining, and that message came first.
+        (true, false) => ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave }),
+    }
+}

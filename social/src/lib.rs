@@ -1,0 +1,58 @@
+//! Plugins for chat, friends, parties, guilds and leaderboards. They use only the public API, so a game can copy one
+//! and change it. `docs/social.md` lists their routes and limits.
+//!
+//! ```
+//! # extern crate marchland_rules as marchland;
+//! # use marchland_social as social;
+//! # let app = &mut marchland::App::new("game");
+//! use social::{Chat, Keep, Leaderboards, Reset};
+//!
+//! app.plugin(social::friends).plugin(social::parties).plugin(social::guilds).plugin(Chat::default());
+//! app.plugin(Leaderboards::default().board("kills", Keep::Sum, Reset::Weekly));
+//! # app.build().unwrap();
+//! ```
+
+// The derives refer to `::marchland`.
+extern crate marchland_rules as marchland;
+
+pub mod chat;
+pub mod contacts;
+pub mod groups;
+pub mod leaderboards;
+mod ranking;
+mod rosters;
+
+use marchland::prelude::*;
+
+pub use crate::chat::Chat;
+pub use crate::contacts::friends;
+pub use crate::groups::{guilds, parties};
+pub use crate::leaderboards::{Keep, Leaderboards, Reset};
+
+/// The request of a route that takes only a name.
+#[derive(Message, Clone, Debug)]
+pub struct ByName {
+    /// Of a character, a guild or a channel.
+    pub name: String,
+}
+
+/// Refuses text that is too long, or that could break the line on which a client shows it.
+fn check_text(text: &str, max_bytes: usize) -> Result {
+    (text.len() <= max_bytes).or_refuse(format!("the text has {} bytes, but the limit is {max_bytes}", text.len()))?;
+    // The last two ranges override the direction of the text that follows.
+    let breaks_line = |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    (!text.contains(breaks_line)).or_refuse("the text must not contain control characters")
+}
+
+/// The key for the name of a guild or a channel. Names that differ only in case are the same.
+fn key_of_name(prefix: &str, name: &str) -> Result<String> {
+    const NAME_MAX_BYTES: usize = 32;
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_'".contains(c));
+    (name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word))
+        .or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes of letters, digits and single spaces"))?;
+    Ok(format!("{prefix}{}", name.to_lowercase()))
+}
+
+fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
+    cx.find(name.trim())?.or_refuse("there is no character with this name")
+}

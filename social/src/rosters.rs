@@ -1,0 +1,207 @@
+//! The service behind parties and guilds. Each group is one key, and its members are that key's subscribers.
+
+use marchland::prelude::*;
+
+use crate::contacts::unless_blocked;
+use crate::groups::{
+    GUILD_MAX, GroupChange, GroupChanged, GroupInfo, GroupInvitation, GroupKind, GroupMember, GroupRank, PARTY_MAX,
+    Seat,
+};
+use crate::{ByName, chat, find};
+
+/// The open invitations of one group. A further one replaces the oldest.
+const INVITATIONS_MAX: usize = 50;
+
+#[derive(Message, Clone)]
+#[message(name = "SocialMember")]
+struct Member {
+    character: Character,
+    entity: Entity,
+    rank: GroupRank,
+    ticket: u64,
+}
+
+#[derive(Message, Default)]
+#[message(name = "SocialRoster")]
+pub(crate) struct Roster {
+    is_guild: bool,
+    name: String,
+    motd: String,
+    /// In the order in which they joined.
+    members: Vec<Member>,
+    /// Oldest first.
+    invited: Vec<CharacterId>,
+}
+
+#[derive(Message)]
+#[message(name = "SocialJoin")]
+pub(crate) struct Join {
+    pub(crate) seat: Seat,
+    /// The name of the group, if the caller creates it.
+    pub(crate) founds: Option<String>,
+}
+
+#[derive(Message)]
+#[message(name = "SocialAct")]
+pub(crate) struct Act {
+    pub(crate) seat: Seat,
+    pub(crate) action: Action,
+}
+
+#[derive(Message)]
+#[message(name = "SocialAction")]
+pub(crate) enum Action {
+    Leave,
+    Invite { name: String },
+    Kick { name: String },
+    Promote { name: String, rank: GroupRank },
+    SetMotd { text: String },
+}
+
+/// To a character's region: what the roster says about one of its seats.
+#[derive(Message)]
+#[message(name = "SocialSeated")]
+pub(crate) struct Seated {
+    pub(crate) seat: Seat,
+    pub(crate) is_member: bool,
+    /// The other members of a party.
+    pub(crate) companions: Vec<Entity>,
+}
+
+pub(crate) fn register(app: &mut App) {
+    app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>);
+    app.event::<GroupInvitation>().event::<GroupChanged>().plugin(chat::keep_history);
+}
+
+impl Roster {
+    fn kind(&self) -> GroupKind {
+        if self.is_guild { GroupKind::Guild } else { GroupKind::Party }
+    }
+
+    fn position(&self, id: CharacterId) -> Option<usize> {
+        self.members.iter().position(|member| member.character.id == id)
+    }
+
+    fn named(&self, cx: &ServiceCtx<'_>, name: &str) -> Result<usize> {
+        self.position(find(cx, name)?.id).or_refuse(format!("this character is not in the {}", self.kind().word()))
+    }
+
+    fn check_room(&self) -> Result {
+        let most = if self.is_guild { GUILD_MAX } else { PARTY_MAX };
+        (self.members.len() < most).or_refuse(format!("a {} cannot have more than {most} members", self.kind().word()))
+    }
+
+    fn announce(&self, cx: &mut ServiceCtx<'_>, change: GroupChange, about: &Member) -> Result {
+        cx.publish(GroupChanged { kind: self.kind(), change, name: about.character.name.clone() })
+    }
+
+    fn seat(&self, cx: &mut ServiceCtx<'_>, member: &Member, is_member: bool) -> Result {
+        let seat = Seat { kind: self.kind(), key: cx.key().to_owned(), ticket: member.ticket };
+        let others = self.members.iter().map(|other| other.entity).filter(|it| !self.is_guild && *it != member.entity);
+        cx.send_to(member.character.id, Seated { seat, is_member, companions: others.collect() })
+    }
+
+    /// Tells each member of a party whom to keep in view.
+    fn seat_party(&self, cx: &mut ServiceCtx<'_>) -> Result {
+        self.members.iter().filter(|_| !self.is_guild).try_for_each(|member| self.seat(cx, member, true))
+    }
+
+    fn remove(&mut self, cx: &mut ServiceCtx<'_>, at: usize, change: GroupChange) -> Result {
+        let member = self.members.remove(at);
+        self.announce(cx, change, &member)?;
+        cx.unsubscribe(member.character.id)?;
+        if change == GroupChange::Kicked {
+            self.seat(cx, &member, false)?;
+        }
+        // `max_by_key` returns the last of equals, which is the earliest member here.
+        let Some(heir) = self.members.iter_mut().rev().max_by_key(|other| other.rank) else {
+            *self = Self::default();
+            return chat::forget(cx);
+        };
+        if std::mem::replace(&mut heir.rank, GroupRank::Leader) != GroupRank::Leader {
+            let heir = heir.clone();
+            self.announce(cx, GroupChange::Ranked, &heir)?;
+        }
+        self.seat_party(cx)
+    }
+}
+
+pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, founds }: Join) -> Result {
+    let (character, entity) = (cx.caller()?.clone(), cx.caller_entity()?);
+    let mut member = Member { character, entity, rank: GroupRank::Member, ticket: seat.ticket };
+    let id = member.character.id;
+    match founds {
+        Some(name) => {
+            roster.members.is_empty().or_refuse("a guild with this name exists")?;
+            (roster.is_guild, roster.name, member.rank) = (seat.kind == GroupKind::Guild, name, GroupRank::Leader);
+        }
+        None => {
+            (roster.invited.extract_if(.., |other| *other == id).count() > 0).or_refuse("you are not invited")?;
+            roster.check_room()?;
+        }
+    }
+    roster.members.push(member.clone());
+    cx.subscribe(id)?;
+    roster.announce(cx, GroupChange::Joined, &member)?;
+    if roster.is_guild { roster.seat(cx, &member, true) } else { roster.seat_party(cx) }
+}
+
+pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, action }: Act) -> Result<Forward<()>> {
+    let Some(me) = roster.position(cx.caller()?.id).filter(|me| roster.members[*me].ticket == seat.ticket) else {
+        matches!(action, Action::Leave).or_refuse(format!("you are not in the {}", seat.kind.word()))?;
+        return Ok(Forward::reply(()));
+    };
+    let actor = roster.members[me].clone();
+    let need = |rank| (actor.rank >= rank).or_refuse("your rank does not allow this");
+    match action {
+        Action::Leave => roster.remove(cx, me, GroupChange::Left)?,
+        Action::Invite { name } => {
+            need(GroupRank::Officer).and_then(|()| roster.check_room())?;
+            let id = find(cx, &name)?.id;
+            roster.position(id).is_none().or_refuse("this character is a member already")?;
+            roster.invited.retain(|other| *other != id);
+            roster.invited.drain(..(roster.invited.len() + 1).saturating_sub(INVITATIONS_MAX));
+            roster.invited.push(id);
+            let (kind, key, name, by) = (seat.kind, seat.key, roster.name.clone(), actor.character.name);
+            return Ok(forward(unless_blocked::<GroupInvitation>, id, GroupInvitation { kind, key, name, by }));
+        }
+        Action::Kick { name } => {
+            let other = roster.named(cx, &name)?;
+            (actor.rank > roster.members[other].rank).or_refuse("you can only kick members of a lower rank")?;
+            roster.remove(cx, other, GroupChange::Kicked)?;
+        }
+        Action::Promote { name, rank } => {
+            need(GroupRank::Leader)?;
+            let other = roster.named(cx, &name)?;
+            (other != me).or_refuse("make another member the leader instead")?;
+            if rank == GroupRank::Leader {
+                roster.members[me].rank = GroupRank::Officer;
+            }
+            roster.members[other].rank = rank;
+            roster.announce(cx, GroupChange::Ranked, &roster.members[other])?;
+        }
+        Action::SetMotd { text } => {
+            need(GroupRank::Officer)?;
+            roster.motd = text;
+            roster.announce(cx, GroupChange::Motd, &actor)?;
+        }
+    }
+    Ok(Forward::reply(()))
+}
+
+/// An operator has no caller, and sees any group.
+pub(crate) fn info(cx: &mut ServiceCtx<'_>, roster: &mut Roster, (): ()) -> Result<GroupInfo> {
+    match cx.caller() {
+        Ok(caller) if roster.position(caller.id).is_none() => return Ok(GroupInfo::default()),
+        Ok(_) => {}
+        Err(_) => (!roster.members.is_empty()).or_refuse("there is no guild with this name")?,
+    }
+    let member = |Member { character, rank, .. }: Member| GroupMember { id: character.id, name: character.name, rank };
+    let members = roster.members.iter().cloned().map(member).collect();
+    Ok(GroupInfo { name: roster.name.clone(), motd: roster.motd.clone(), members })
+}
+
+pub(crate) fn expel(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ByName { name }: ByName) -> Result {
+    (!roster.members.is_empty()).or_refuse("there is no guild with this name")?;
+    roster.remove(cx, roster.named(cx, &name)?, GroupChange::Kicked)
+}
