@@ -54,5 +54,9 @@ eventually() {
 # play_in_browser BINARY BOTS: Chromium plays the demo among bots.
 play_in_browser() {
   need_browser
-  with_cluster "$1" 6000 "$2" env MARCHLAND_PLAY_URL=http://127.0.0.1:6201/play node clients/web/test/play.test.mjs
+  MARCHLAND_PLAY_URL=http://127.0.0.1:6201/play with_cluster "$1" 6000 "$2" browser_tests
+}
+
+browser_tests() {
+  node clients/web/test/social.test.mjs && node clients/web/test/play.test.mjs
 }

@@ -345,8 +345,10 @@ export class Client {
     if (frame.self) this.#walker.prediction.reconcile(frame.self);
     if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
     for (const { kind, body, x, z } of frame.area_events) this.#onEvent(kind, body, { x: metres(x), y: metres(z) });
+    for (const { code, body } of frame.pushes) this.#onEvent(code, body, undefined);
     this.#calls?.flush();
     this.#checkEntered();
+    if (frame.resync) this.#emit('resync');
     this.#emit('frame');
   }
 

@@ -6,7 +6,8 @@ const WALK = {
   KeyW: [0, -1], ArrowUp: [0, -1], KeyS: [0, 1], ArrowDown: [0, 1], KeyA: [-1, 0], ArrowLeft: [-1, 0], KeyD: [1, 0], ArrowRight: [1, 0],
 };
 const ACTIONS = {
-  Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', Enter: 'talk', Equal: 'nearer', Minus: 'farther',
+  Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', KeyP: 'people', Enter: 'talk',
+  Equal: 'nearer', Minus: 'farther',
 };
 
 export class Controls {

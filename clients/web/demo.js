@@ -23,6 +23,7 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
  * @property {(text: string) => void} notice - a line that passes
  * @property {(name: string, text: string) => void} said - somebody near speaks
  * @property {() => string} name - of the player's character
+ * @property {() => bigint} characterId
  * @property {import('./hud.js').Hud} hud
  */
 

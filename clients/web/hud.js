@@ -205,7 +205,7 @@ export class Hud {
  * @param {string} tag
  * @param {(Node|string)[]} children - strings become text nodes
  */
-function create(tag, ...children) {
+export function create(tag, ...children) {
   const created = document.createElement(tag);
   created.append(...children);
   return created;

@@ -86,6 +86,8 @@ export interface Listeners<Components = Untyped['components']> {
   /** The player's own components changed. */
   own(own: Readonly<Components>): void;
   event(event: GameEvent): void;
+  /** Pushed events have begun to arrive, or some may have been missed. Fetch the state that they describe. */
+  resync(): void;
   /** A notify route failed, or a message did not match the schema. */
   error(error: Error): void;
 }

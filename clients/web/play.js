@@ -5,6 +5,7 @@
 
 import { AnyGame } from './any.js';
 import { Controls } from './controls.js';
+import { schema as demoSchema } from './demo-schema.js';
 import { DemoWorld } from './demo.js';
 import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
@@ -12,6 +13,7 @@ import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
 import { Servers } from './servers.js';
 import { fetchPage } from './sign-in.js';
+import { Social } from './social.js';
 import { village } from './terrain.js';
 
 const SAYING_MS = 6000;
@@ -20,6 +22,7 @@ const SURVEY_MS = 2000;
 const STRIDE_MS = 120; // a figure keeps walking for this long after it last moved
 const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fern'];
 const SAY_MAX_BYTES = 200;
+const BUTTONS = { gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people' };
 
 const WORDS = {
   [Code.WrongState]: 'The page and the server do not understand each other. Reload the page.',
@@ -60,6 +63,7 @@ const state = {
   name: '',
   description: undefined, // game.json
   game: undefined, // what the page knows of the game: DemoWorld, AnyGame or DescribedGame
+  social: undefined, // the demo's chat and people
   says: new Map(),
   enteredAt: new WeakMap(),
   moves: new WeakMap(), // where and when each entity last moved
@@ -109,7 +113,7 @@ async function enter(name) {
   client.on('end', ended);
   client.on('frame', frame);
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
-  client.on('own', () => state.game.showOwn());
+  client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
   client.on('error', (error) => hud.line('', error.message));
   // `ended` reports a failure.
@@ -118,7 +122,8 @@ async function enter(name) {
 
 function describe(description) {
   state.description = description;
-  state.client.schema = description?.schema ?? undefined;
+  state.client.schema = description ? (description.schema ?? undefined) : demoSchema;
+  state.social = description ? undefined : new Social(state.client, gamePage);
   if (description?.schema) state.game = new DescribedGame(description, gamePage, state.client);
   else state.game = description ? new AnyGame(description, gamePage) : new DemoWorld(gamePage);
 }
@@ -173,7 +178,7 @@ async function frame() {
 }
 
 function event(told) {
-  if (told.name) state.game.describedEvent(told);
+  if (told.name) state.game.describedEvent?.(told);
   else if (told.at) state.game.event({ kind: told.code, body: told.body });
   else state.game.reply(undefined, { code: told.code, command_seq: 0, body: told.body });
 }
@@ -200,6 +205,7 @@ const gamePage = {
     hud.line(name, text);
   },
   name: () => state.name,
+  characterId: () => state.characterId,
   send(action, body) {
     state.client.act(action, body).then(
       (answer) => reply(action, Code.Ok, answer),
@@ -217,6 +223,9 @@ function act(name) {
     case 'borders':
       state.showsBorders = !state.showsBorders;
       hud.showRegions(state.showsBorders);
+      break;
+    case 'people':
+      state.social?.toggle();
       break;
     case 'talk':
       document.getElementById('say-text').focus();
@@ -316,7 +325,7 @@ function figures() {
 function say(text) {
   let short = text.trim();
   while (new TextEncoder().encode(short).length > SAY_MAX_BYTES) short = short.slice(0, -1);
-  if (short !== '') state.game.say(short);
+  if (short !== '') (state.social?.isAvailable ? state.social : state.game).say(short);
 }
 
 const on = (id, event, run) => document.getElementById(id).addEventListener(event, run);
@@ -335,7 +344,7 @@ on('say', 'submit', (event) => {
 on('say-text', 'keydown', (event) => {
   if (event.key === 'Escape') canvas.focus();
 });
-for (const [id, action] of Object.entries({ gather: 'gather', 'pick-up': 'pickUp', borders: 'borders' })) {
+for (const [id, action] of Object.entries(BUTTONS)) {
   on(id, 'click', (event) => {
     act(action);
     // After a click, Space and Enter must not press this button again.

@@ -4,8 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use marchland_rules::engine::Game;
+use marchland_rules::schema::Schema;
 
-use crate::{godot, javascript, rust, schema, tables};
+use crate::{godot, javascript, rust, schema, tables, typescript};
 
 /// What writes the files of this workspace.
 pub(crate) const COMMAND: &str = "cargo run -p marchland-codegen";
@@ -33,7 +35,13 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
     let [protocol, game] = &schema[..] else { unreachable!("schema::FILES has two") };
     let addon = godot::Script { class: "MarchlandMessages", message_endings: true, command: COMMAND };
     let demo = godot::Script { class: "Frontier", message_endings: false, command: COMMAND };
+    let social = demo_schema()?;
+    let [web_types, web_schema] = typescript::types_and_schema(&social, COMMAND);
+    let godot_calls = godot::game::script(&social, "FrontierGame").replacen("marchland generate", COMMAND, 1);
     let texts = [
+        ("clients/web/demo-types.ts", web_types),
+        ("clients/web/demo-schema.js", web_schema),
+        ("clients/godot/demo/frontier_game.gd", godot_calls),
         (javascript::PATH, javascript::module(&schema, &codes)?),
         (godot::MESSAGES, godot::messages(protocol, addon)?),
         (godot::CODES, godot::codes(&codes, COMMAND)),
@@ -43,6 +51,12 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
     let mut outputs = rust::all(root)?;
     outputs.extend(texts.map(|(path, text)| Output { path: path.into(), content: text.into() }));
     Ok(outputs)
+}
+
+/// The routes and events that the demo has besides those in its `.proto` file.
+fn demo_schema() -> Result<Schema> {
+    let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0)).build()?;
+    Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
 }
 
 /// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.

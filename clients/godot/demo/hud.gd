@@ -14,9 +14,12 @@ const NOTICE_S := 2.5
 const ROOMY := Vector2(640, 480)
 ## The room that the panels in the upper corners need.
 const CORNER := Vector2(245, 250)
+const PEOPLE_SIZE := Vector2(380, 340)
 
 var _servers: DemoServers
 
+@onready var people: DemoPeople = %People
+@onready var _people_toggle: Button = %PeopleToggle
 @onready var _items: GridContainer = %Items
 @onready var _lines: Label = %Lines
 @onready var _say: LineEdit = %Say
@@ -36,6 +39,7 @@ func _ready() -> void:
 	pick_up.pressed.connect(pick_up_pressed.emit)
 	for layer: Control in [%Regions, %Legend]:
 		_borders.toggled.connect(layer.set_visible)
+	_people_toggle.toggled.connect(_on_people_toggled)
 	_say.text_submitted.connect(_on_said)
 	_notice_timer.timeout.connect(_notice.hide)
 	_banner_timer.timeout.connect(_banner.hide)
@@ -69,6 +73,16 @@ func show_regions_of(servers: DemoServers) -> void:
 
 func toggle_borders() -> void:
 	_borders.button_pressed = not _borders.button_pressed
+
+
+## Shows or hides the button that opens [member people].
+func offer_people(is_offered: bool) -> void:
+	_people_toggle.visible = is_offered
+	_people_toggle.button_pressed = _people_toggle.button_pressed and is_offered
+
+
+func toggle_people() -> void:
+	_people_toggle.button_pressed = _people_toggle.visible and not _people_toggle.button_pressed
 
 
 ## Shows one button for each kind of item. A press drops one item.
@@ -151,7 +165,10 @@ func _arrange() -> void:
 	var lines_max := LINES_ON_PHONES if is_phone else LINES_MAX
 	clip.custom_minimum_size.y = minf(_lines.size.y, lines_max * _lines.get_line_height())
 	fit(_banner_text, _banner_text.text, _banner_width())
-	for button: Button in [%Gather, %PickUp, %Borders]:
+	var top := 120.0 if is_narrow else 10.0
+	people.size = PEOPLE_SIZE.min(size - Vector2(20.0, top + 64.0))
+	people.position = Vector2(size.x - people.size.x - 10.0, top)
+	for button: Button in [%Gather, %PickUp, %Borders, _people_toggle]:
 		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
 		button.text = button.text.get_slice("  ", 0) + key
 
@@ -165,3 +182,9 @@ func _on_said(text: String) -> void:
 	_say.release_focus()
 	if not text.strip_edges().is_empty():
 		said.emit(text.strip_edges())
+
+
+func _on_people_toggled(is_open: bool) -> void:
+	var bag: Control = %Inventory
+	bag.visible = not is_open
+	people.visible = is_open

@@ -12,6 +12,7 @@ const FULL_SPEED_PIXELS := 32.0
 var _follows_pointer := false
 var _pointer := Vector2.ZERO
 var _is_stalled := false
+var _social: DemoSocial
 
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var spawner: MarchlandSpawner = $MarchlandSpawner
@@ -29,6 +30,8 @@ func _ready() -> void:
 	client.connection_restored.connect(hud.banner.bind("Back in the world", RESTORED_S))
 	client.session_ended.connect(_on_session_ended)
 	client.area_event.connect(_on_area_event)
+	_social = DemoSocial.new(client, hud)
+	_social.said_nearby.connect(_on_said_nearby)
 	sign_in.chosen.connect(enter)
 	hud.gather_pressed.connect(gather)
 	hud.pick_up_pressed.connect(pick_up)
@@ -67,6 +70,8 @@ func _unhandled_input(event: InputEvent) -> void:
 		hud.start_speaking()
 	elif event.is_action_pressed("borders"):
 		hud.toggle_borders()
+	elif event.is_action_pressed("people"):
+		hud.toggle_people()
 	elif event.is_action_pressed("overlay"):
 		overlay.visible = not overlay.visible
 
@@ -112,7 +117,10 @@ func drop(item: Frontier.Item) -> void:
 
 
 func say(text: String) -> void:
-	_tell("", await Frontier.say(client, text), null)
+	if _social.is_available:
+		_social.say(text)
+	else:
+		_tell("", await Frontier.say(client, text), null)
 
 
 func refresh_items() -> void:
@@ -174,10 +182,13 @@ func _on_session_ended(_code: int, reason: String) -> void:
 
 func _on_area_event(kind: int, _where: Vector2, body: PackedByteArray) -> void:
 	var said := Frontier.Said.decode(body) if kind == Frontier.Event.SAID else null
-	if said == null:
-		return
-	hud.add_line("%s: %s" % [said.name, said.text])
+	if said != null:
+		_on_said_nearby(said.name, said.text)
+
+
+func _on_said_nearby(speaker: String, text: String) -> void:
+	hud.add_line("%s: %s" % [speaker, text])
 	for child in $World.get_children():
 		var character := child as DemoCharacter
-		if character != null and character.title == said.name:
-			character.say(said.text)
+		if character != null and character.title == speaker:
+			character.say(text)

@@ -37,6 +37,9 @@ signal session_ended(code: int, reason: String)
 signal event(code: int, body: PackedByteArray)
 ## An event nearby, which can be lost. [param where] is in the same space as [member position].
 signal area_event(kind: int, where: Vector2, body: PackedByteArray)
+## Pushed events have begun to arrive, or some may have been missed. Fetch the state that they
+## describe. Only a game with services emits it.
+signal resync
 
 ## WebSocket addresses of the world's edges, like [code]wss://play.example.org:7301[/code]. One is
 ## enough, because the server advertises the others.
@@ -350,6 +353,10 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 	for near in frame.area_events:
 		var where := to_scene(Vector2(near.x, near.z) * MarchlandEntity.QUANTUM_M)
 		area_event.emit(near.kind, where, near.body)
+	for push in frame.pushes:
+		event.emit(push.code, push.body)
+	if frame.resync:
+		resync.emit()
 
 
 static func _now_ms() -> float:

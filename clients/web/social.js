@@ -1,0 +1,188 @@
+// @ts-check
+// The demo's chat, friends, party, guild and leaderboard: an example of a client for the social plugins.
+
+import { People } from './people.js';
+
+/** @import { ChatChannel, ChatLine, Contact, GameTypes, GroupInvitation, GroupMember } from './demo-types.js' */
+/** @import { Buttons, Row, Sheet } from './people.js' */
+
+const HELP = 'Chat: /world, /party or /guild TEXT · /w NAME TEXT · /join or /leave CHANNEL · /c CHANNEL TEXT';
+/** @type {Map<string, ChatChannel>} */
+const CHANNELS = new Map([
+  ['/world', 'World'], ['/party', 'Party'], ['/guild', 'Guild'], ['/w', 'Whisper'], ['/c', 'Named'],
+]);
+const CHANGES = {
+  Joined: 'joined', Left: 'left', Kicked: 'was removed from', Ranked: 'has a new rank in', Motd: 'set the message of',
+};
+const INVITATIONS_MAX = 5;
+
+export class Social {
+  /** Whether the world has these features. Older worlds do not. */
+  isAvailable = false;
+  #client;
+  #page;
+  /** @type {GroupInvitation[]} */
+  #invitations = [];
+  #people = new People({
+    Friends: () => this.#friends(),
+    Party: () => this.#group('party'),
+    Guild: () => this.#group('guild'),
+    Ranking: () => this.#ranking(),
+  });
+
+  /**
+   * @param {import('./index.js').Client<GameTypes>} client
+   * @param {import('./demo.js').Page} page
+   */
+  constructor(client, page) {
+    this.#client = client;
+    this.#page = page;
+    client.on('resync', () => {
+      this.isAvailable = true;
+      this.#people.offer();
+      this.#people.refresh();
+    });
+    client.onEvent('ChatLine', (line) => this.#heard(line));
+    client.onEvent('Contact', ({ name, relation }) =>
+      this.#news(relation === 'Incoming' ? `${name} asks to be your friend.` : ''));
+    client.onEvent('GroupChanged', ({ kind, change, name }) =>
+      this.#news(`${name} ${CHANGES[change]} the ${kind.toLowerCase()}.`));
+    client.onEvent('GroupInvitation', (invitation) => {
+      const others = this.#invitations.filter(({ key }) => key !== invitation.key);
+      this.#invitations = [...others, invitation].slice(-INVITATIONS_MAX);
+      this.#news(`${invitation.by} invites you to a ${invitation.kind.toLowerCase()}. Open People to accept.`);
+    });
+  }
+
+  toggle() {
+    if (this.isAvailable) this.#people.toggle();
+  }
+
+  /** @param {string} typed - a line for those nearby, or a command */
+  async say(typed) {
+    const [command, rest] = firstWord(typed);
+    const channel = typed.startsWith('/') ? CHANNELS.get(command) : 'Local';
+    if (command === '/join' || command === '/leave') {
+      const isDone = await this.#do(command === '/join' ? 'chat.join' : 'chat.leave', { name: rest });
+      if (isDone) this.#news(`You ${command === '/join' ? 'joined' : 'left'} #${rest}.`);
+    } else if (channel) {
+      const line = channel === 'Local' ? typed : rest;
+      const [to, text] = channel === 'Whisper' || channel === 'Named' ? firstWord(line) : ['', line];
+      const isSent = await this.#do('chat.say', { channel, to, text });
+      if (isSent && channel === 'Whisper') this.#page.hud.line(`[to ${to}]`, text);
+    } else {
+      this.#news(HELP);
+    }
+  }
+
+  /** @param {ChatLine} line */
+  #heard({ channel, to, name, text }) {
+    if (channel === 'Local') this.#page.said(name, text);
+    else this.#page.hud.line(`[${channel === 'Named' ? `#${to}` : channel}] ${name}`, text);
+  }
+
+  /** @param {string} text */
+  #news(text) {
+    if (text) this.#page.hud.line('', text);
+    this.#people.refresh();
+  }
+
+  /**
+   * Calls a route, and shows a refusal.
+   * @template {keyof GameTypes['routes']} R
+   * @param {R} route
+   * @param {GameTypes['routes'][R]['request']} [request]
+   */
+  async #do(route, request) {
+    try {
+      await this.#client.call(route, request);
+      return true;
+    } catch (error) {
+      const { message } = /** @type {Error} */ (error);
+      this.#page.hud.line('', `${message.charAt(0).toUpperCase()}${message.slice(1)}.`);
+      return false;
+    }
+  }
+
+  /** @returns {Promise<Sheet>} */
+  async #friends() {
+    const { contacts } = await this.#client.call('friends.list');
+    /** @type {(name: string) => unknown} */
+    const add = (name) => this.#do('friends.add', { name });
+    /** @type {(contact: Contact) => Row} */
+    const row = ({ name, relation, region }) => {
+      const remove = () => this.#do('friends.remove', { name });
+      switch (relation) {
+        case 'Incoming':
+          return { text: name, note: 'asks you', buttons: { Accept: () => add(name), Decline: remove } };
+        case 'Outgoing':
+          return { text: name, note: 'has not answered', buttons: { Cancel: remove } };
+        case 'Blocked':
+          return { text: name, note: 'blocked', buttons: { Unblock: () => this.#do('friends.unblock', { name }) } };
+        default:
+          return { text: name, note: region ? `online in region ${region}` : 'offline', buttons: { Remove: remove } };
+      }
+    };
+    return {
+      rows: [...contacts.map(row), { text: '', note: HELP }],
+      field: 'Name',
+      buttons: { Add: add, Block: (name) => this.#do('friends.block', { name }) },
+    };
+  }
+
+  /**
+   * @param {'party'|'guild'} kind
+   * @returns {Promise<Sheet>}
+   */
+  async #group(kind) {
+    const { name, motd, members } = await this.#client.call(`${kind}.info`);
+    /** @type {Buttons} */
+    const buttons = { Invite: (name) => this.#do(`${kind}.invite`, { name }) };
+    if (members.length === 0) {
+      const invitations = this.#invitations.filter((one) => one.kind.toLowerCase() === kind).map((one) => {
+        const accept = () => {
+          this.#invitations = this.#invitations.filter(({ key }) => key !== one.key);
+          return this.#do(`${kind}.accept`, { key: one.key });
+        };
+        const text = one.name || `${one.by}'s party`;
+        return { text, note: `${one.by} invites you`, key: one.key, buttons: { Accept: accept } };
+      });
+      const rows = [{ text: `You are not in a ${kind}.` }, ...invitations];
+      if (kind === 'party') return { rows, field: 'Name', buttons };
+      return { rows, field: 'Name of a new guild', buttons: { Create: (name) => this.#do('guild.create', { name }) } };
+    }
+    const isLeader = members.some((one) => one.rank === 'Leader' && this.#isSelf(one));
+    /** @type {(member: GroupMember) => Buttons} */
+    const actions = (member) => {
+      const { name, rank } = member;
+      if (this.#isSelf(member)) return { Leave: () => this.#do(`${kind}.leave`) };
+      const promote = () => this.#do(`${kind}.promote`, { name, rank: rank === 'Member' ? 'Officer' : 'Leader' });
+      return isLeader ? { Promote: promote, Kick: () => this.#do(`${kind}.kick`, { name }) } : {};
+    };
+    const rows = members.map((one) => ({ text: one.name, note: one.rank.toLowerCase(), buttons: actions(one) }));
+    if (kind === 'party') return { rows, field: 'Name', buttons };
+    buttons['Set message'] = (text) => this.#do('guild.set_motd', { text });
+    return { rows: [{ text: name, note: motd }, ...rows], field: 'Name or text', buttons };
+  }
+
+  /** @param {GroupMember} member */
+  #isSelf({ id }) {
+    return id === this.#page.characterId();
+  }
+
+  /** @returns {Promise<Sheet>} */
+  async #ranking() {
+    const query = { board: 'ore', count: 5, skip: 0, previous: false };
+    const top = this.#client.call('leaderboard.top', query);
+    const pages = await Promise.all([top, this.#client.call('leaderboard.around', query)]);
+    const entries = new Map(pages.flatMap((page) => page.entries).map((entry) => [entry.rank, entry]));
+    const rows = [...entries.values()].map(({ rank, name, score }) => ({ text: `${rank}. ${name}: ${score}` }));
+    return { rows: [{ text: 'The fullest bags this week' }, ...rows] };
+  }
+}
+
+/** @param {string} text */
+function firstWord(text) {
+  const [word] = text.split(' ', 1);
+  return [word, text.slice(word.length).trim()];
+}

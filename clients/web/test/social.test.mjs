@@ -1,0 +1,88 @@
+// Two players use the demo's chat and People panel in a real browser:
+// `MARCHLAND_PLAY_URL=http://127.0.0.1:7201/play node clients/web/test/social.test.mjs`.
+//
+// `MARCHLAND_PICTURES` names a folder for screenshots.
+
+import assert from 'node:assert/strict';
+import { launch } from './browser.mjs';
+
+const MARKUP = '<img src=x onerror=alert(1)> & <b>deep</b>';
+const browser = await launch();
+const problems = [];
+
+async function player(name, viewport) {
+  const page = await browser.newPage({ viewport });
+  page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
+  page.on('dialog', () => problems.push('a player has run a script'));
+  // Without a graphics card, two pages that draw at full rate would starve the cluster.
+  await page.addInitScript('window.requestAnimationFrame = (draw) => setTimeout(draw, 200)');
+  await page.goto(process.env.MARCHLAND_PLAY_URL);
+  await page.fill('#name', name);
+  await page.keyboard.press('Enter');
+  await page.click('#people-toggle');
+  const press = (label) => page.locator('#people').getByRole('button', { name: label, exact: true }).click();
+  return {
+    name,
+    page,
+    press,
+    sees: (where, text) => page.locator(where).filter({ hasText: text }).waitFor(),
+    async submit(label, text) {
+      await page.locator('#people-form').getByRole('button', { name: label }).waitFor();
+      await page.fill('#people-text', text);
+      await press(label);
+    },
+    async say(text) {
+      await page.fill('#say-text', text);
+      await page.press('#say-text', 'Enter');
+    },
+    async picture(file) {
+      const folder = process.env.MARCHLAND_PICTURES;
+      if (folder) await page.screenshot({ path: `${folder}/${file}.png` });
+    },
+  };
+}
+
+try {
+  const ada = await player(`Ada${process.pid}`, { width: 1280, height: 720 });
+  const bo = await player(`Bo${process.pid}`, { width: 390, height: 844 });
+
+  await ada.submit('Add', 'Nobody at all');
+  await ada.sees('#log', 'There is no character with this name.');
+  await ada.submit('Add', bo.name);
+  await bo.press('Accept');
+  await ada.sees('#people-rows', 'online in region');
+  await ada.say(`/w ${bo.name} ${MARKUP}`);
+  await bo.sees('#log', `[Whisper] ${ada.name}: ${MARKUP}`);
+  await bo.say('/world Anybody for the mines?');
+  await ada.sees('#log', `[World] ${bo.name}: Anybody for the mines?`);
+  await ada.picture('friends');
+
+  for (const kind of ['Party', 'Guild']) {
+    await Promise.all([ada.press(kind), bo.press(kind)]);
+    await bo.sees('#people-rows', `You are not in a ${kind.toLowerCase()}.`);
+    await ada.sees('#people-rows', `You are not in a ${kind.toLowerCase()}.`);
+    if (kind === 'Guild') await ada.submit('Create', `Miners ${process.pid}`);
+    await ada.submit('Invite', bo.name);
+    await bo.press('Accept');
+    await ada.sees('#people-rows', bo.name);
+    await bo.say(`/${kind.toLowerCase()} Glad to be here`);
+    await ada.sees('#log', `[${kind}] ${bo.name}: Glad to be here`);
+  }
+  await ada.submit('Set message', MARKUP);
+  await bo.sees('#people-rows', MARKUP);
+  await ada.picture('guild');
+  await bo.picture('guild-phone');
+  await ada.press('Kick');
+  await bo.sees('#people-rows', 'You are not in a guild.');
+
+  await ada.press('Ranking');
+  await ada.sees('#people-rows', 'The fullest bags');
+  await ada.press('Friends');
+  await bo.page.click('#leave');
+  await ada.sees('#people-rows', 'offline');
+  assert.equal(await ada.page.locator('#hud img, #hud b').count(), 0);
+  assert.deepEqual(problems, []);
+  console.log('social: ok');
+} finally {
+  await browser.close();
+}
