@@ -753,7 +753,7 @@ pub mod outside_call {
         /// of a service
         #[prost(string, tag = "4")]
         Key(::prost::alloc::string::String),
-        /// a name, or else an id
+        /// a name, or "id:" and an id
         #[prost(string, tag = "5")]
         Character(::prost::alloc::string::String),
     }

@@ -10,6 +10,7 @@ import json
 import sqlite3
 import sys
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 TABLE = "CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, time_ms INTEGER, type TEXT, data TEXT)"
@@ -36,4 +37,9 @@ def copy(url: str, secret: str, database: sqlite3.Connection) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 4:
         sys.exit(__doc__)
-    copy(sys.argv[1], Path(sys.argv[2]).read_text().split()[0], sqlite3.connect(sys.argv[3]))
+    try:
+        copy(sys.argv[1].rstrip("/"), Path(sys.argv[2]).read_text().split()[0], sqlite3.connect(sys.argv[3]))
+    except HTTPError as error:
+        sys.exit(f"{error}: {error.read().decode()}")
+    except OSError as error:
+        sys.exit(str(error))

@@ -187,6 +187,11 @@ fn mute(ctx: &mut Ctx<'_>, who: Entity, ChatMute { minutes }: ChatMute) -> Resul
     ctx.insert(who, Muted { until: ctx.now() + Duration::from_mins(minutes.into()) })
 }
 
+pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
+    let muted_for = ctx.get::<Muted>(who).map_or(Duration::ZERO, |muted| muted.until - ctx.now());
+    muted_for.is_zero().or_refuse(format!("you are muted for {} more minutes", muted_for.as_secs().div_ceil(60)))
+}
+
 /// The key of a channel with a history.
 enum Place {
     Channel(String),
@@ -205,8 +210,7 @@ fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str) -> Result
 
 fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -> Result<Forward<()>> {
     let (chat, now, Character { id, name }) = (ctx.setting::<Chat>()?, ctx.now(), ctx.character(who)?);
-    let muted_for = ctx.get::<Muted>(who).map_or(Duration::ZERO, |muted| muted.until - now);
-    muted_for.is_zero().or_refuse(format!("you are muted for {} more minutes", muted_for.as_secs().div_ceil(60)))?;
+    check_unmuted(ctx, who)?;
     check_text(&text, LINE_MAX_BYTES)?;
     let text = (chat.filter)(text.trim())?;
     (!text.is_empty()).or_refuse("the line is empty")?;

@@ -8,7 +8,7 @@ use marchland::prelude::*;
 
 use crate::contacts::friends;
 use crate::rosters::{self, Act, Action, Join, Seated};
-use crate::{ByName, check_text, key_of_name};
+use crate::{ByName, chat, check_text, key_of_name};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -187,6 +187,12 @@ pub fn parties(app: &mut App) {
         }
         act(ctx, who, GroupKind::Party, Action::Invite { name })
     });
+    app.on_returned(|ctx, _, Act { seat, action }| match (seat.kind, action) {
+        (GroupKind::Party, Action::Invite { .. }) => {
+            ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::LeaveIfUnused })
+        }
+        _ => Ok(()),
+    });
     app.on_left(|ctx, who| {
         let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
         Memberships::give_up(ctx, who, &seat)?;
@@ -201,12 +207,12 @@ pub fn guilds(app: &mut App) {
     let routes = ["guild.accept", "guild.leave", "guild.kick", "guild.promote", "guild.info"];
     add_common(app, GroupKind::Guild, routes).plugin(rate_limit("guild.invite", 20, Duration::from_secs(60)));
     app.route("guild.create", |ctx, who, ByName { name }| {
-        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", name.trim())?)?;
+        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", &name)?)?;
         Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: Some(name.trim().to_owned()) }))
     });
     app.route("guild.invite", |ctx, who, ByName { name }| act(ctx, who, GroupKind::Guild, Action::Invite { name }));
     app.route("guild.set_motd", |ctx, who, GuildMotd { text }| {
-        check_text(&text, MOTD_MAX_BYTES)?;
+        check_text(&text, MOTD_MAX_BYTES).and_then(|()| chat::check_unmuted(ctx, who))?;
         act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
     });
     app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| {

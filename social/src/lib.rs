@@ -47,6 +47,7 @@ fn check_text(text: &str, max_bytes: usize) -> Result {
 /// The key for the name of a guild or a channel. Names that differ only in case are the same.
 fn key_of_name(prefix: &str, name: &str) -> Result<String> {
     const NAME_MAX_BYTES: usize = 32;
+    let name = name.trim();
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_'".contains(c));
     (name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word))
         .or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes of letters, digits and single spaces"))?;

@@ -52,10 +52,21 @@ pub(crate) struct Act {
 #[message(name = "SocialAction")]
 pub(crate) enum Action {
     Leave,
-    Invite { name: String },
-    Kick { name: String },
-    Promote { name: String, rank: GroupRank },
-    SetMotd { text: String },
+    Invite {
+        name: String,
+    },
+    Kick {
+        name: String,
+    },
+    Promote {
+        name: String,
+        rank: GroupRank,
+    },
+    SetMotd {
+        text: String,
+    },
+    /// Undoes the creation of a party whose first invitation was refused.
+    LeaveIfUnused,
 }
 
 /// To a character's region: what the roster says about one of its seats.
@@ -148,13 +159,19 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
 
 pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, action }: Act) -> Result<Forward<()>> {
     let Some(me) = roster.position(cx.caller()?.id).filter(|me| roster.members[*me].ticket == seat.ticket) else {
-        matches!(action, Action::Leave).or_refuse(format!("you are not in the {}", seat.kind.word()))?;
+        matches!(action, Action::Leave | Action::LeaveIfUnused)
+            .or_refuse(format!("you are not in the {}", seat.kind.word()))?;
         return Ok(Forward::reply(()));
     };
     let actor = roster.members[me].clone();
     let need = |rank| (actor.rank >= rank).or_refuse("your rank does not allow this");
     match action {
         Action::Leave => roster.remove(cx, me, GroupChange::Left)?,
+        Action::LeaveIfUnused if roster.members.len() == 1 && roster.invited.is_empty() => {
+            roster.seat(cx, &actor, false)?;
+            roster.remove(cx, me, GroupChange::Left)?;
+        }
+        Action::LeaveIfUnused => {}
         Action::Invite { name } => {
             need(GroupRank::Officer).and_then(|()| roster.check_room())?;
             let id = find(cx, &name)?.id;

@@ -31,6 +31,7 @@ pub(super) enum ServiceCommand {
         marchland admin --ready-file r.json service call leaderboard.page --on ore\n  \
         marchland admin --ready-file r.json service call shop.grant '{\"ore\": 3}' --character Ada\n\n\
         Exit code 0: done or queued. 1: refused, failed, or still running.")]
+    #[command(group = clap::ArgGroup::new("target").args(["on", "character"]).required(true))]
     Call {
         /// Name of the command.
         name: String,
@@ -38,10 +39,10 @@ pub(super) enum ServiceCommand {
         #[arg(value_name = "JSON")]
         arguments: Option<String>,
         /// The key of the service.
-        #[arg(long, value_name = "KEY", required_unless_present = "character", conflicts_with = "character")]
+        #[arg(long, value_name = "KEY")]
         on: Option<String>,
-        /// The character.
-        #[arg(long, value_name = "NAME_OR_ID")]
+        /// The character's name, or its id in the form id:42.
+        #[arg(long, value_name = "NAME")]
         character: Option<String>,
         /// Repeating the call with this idempotency key shows its result, and runs nothing. [default: a random one]
         #[arg(long, value_name = "KEY")]
@@ -51,8 +52,8 @@ pub(super) enum ServiceCommand {
     Query {
         /// Name of the query.
         name: String,
-        /// The character.
-        #[arg(long, value_name = "NAME_OR_ID")]
+        /// The character's name, or its id in the form id:42.
+        #[arg(long, value_name = "NAME")]
         character: String,
     },
 }
@@ -192,7 +193,9 @@ fn describe(Report { status, idempotency_key, result, error }: &Report) -> Strin
     match (status, result) {
         (Status::Done, None | Some(Value::Null)) => "done\n".into(),
         (Status::Done, Some(result)) => format!("done: {}\n", for_terminal(result)),
-        (Status::Queued, _) => "queued: it runs when the character signs in\n".into(),
+        (Status::Queued, _) => {
+            format!("queued until the character signs in; for its result, repeat it with --once {idempotency_key}\n")
+        }
         (Status::Running, _) => format!("no result yet: {error}; repeat it with --once {idempotency_key}\n"),
         (Status::Refused, _) => format!("refused: {error}\n"),
         (Status::Failed, _) => format!("failed, and had no effect: {error}\n"),
@@ -203,8 +206,8 @@ fn usages(calls: &Value) -> String {
     let usage = |call: &Value| {
         let (name, arguments) = (call["name"].as_str().unwrap_or_default(), &call["arguments"]);
         match call["kind"].as_str() {
-            Some("character_query") => format!("query {name} --character NAME_OR_ID\n"),
-            Some("character_command") => format!("call {name} '{arguments}' --character NAME_OR_ID\n"),
+            Some("character_query") => format!("query {name} --character NAME\n"),
+            Some("character_command") => format!("call {name} '{arguments}' --character NAME\n"),
             _ => format!("call {name} '{arguments}' --on KEY\n"),
         }
     };

@@ -114,8 +114,9 @@ fn json(status: StatusCode, body: String) -> Response {
 fn command(name: String, target: Target, headers: &HeaderMap, body: Body) -> Result<OutsideCall, Problem> {
     let arguments = body.map_err(|bad| Problem(bad.status(), bad.body_text()))?;
     let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).filter(|key| !key.is_empty());
-    let key =
-        key.ok_or_else(|| malformed("send an Idempotency-Key header that names this call, such as an order id"))?;
+    let key = key.ok_or_else(|| {
+        malformed("send an Idempotency-Key header that names this call in ASCII, such as an order id")
+    })?;
     // Windows tools put a byte order mark in front of a file.
     let arguments = arguments.trim_start_matches('\u{feff}').to_owned();
     Ok(OutsideCall { idempotency_key: key.to_owned(), name, target: Some(target), arguments, ..OutsideCall::default() })

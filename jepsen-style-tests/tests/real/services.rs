@@ -102,7 +102,7 @@ pub async fn gained(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = Cluster::new(&scene.binary, &scene.folder, &["--upgrade"])?;
     cluster.start().await?;
     GROWN.has_all(&cluster).await?;
-    let grant = r#"service call shop.grant {"ore":1} --character 1"#;
+    let grant = r#"service call shop.grant {"ore":1} --character id:1"#;
     let status = Desk::of(scene, &cluster).admin(grant).await?.get("status").cloned().context("no status")?;
     ensure!(status == "queued", "a grant to a stored character is {status}");
     cluster.stop().await?;

@@ -83,7 +83,7 @@ async fn grant(cluster: &Cluster, secret: &str, turn: &str, down: u32) -> anyhow
         let key = format!("idempotency-key: {turn} {order}\r\n");
         for node in cluster.ready()?.nodes.iter().filter(|node| node.id != down) {
             let post =
-                || web::call_with(&node.http, "/api/v1/characters/1/shop.grant", secret, &key, Some(r#"{"ore":1}"#));
+                || web::call_with(&node.http, "/api/v1/characters/id:1/shop.grant", secret, &key, Some(r#"{"ore":1}"#));
             cluster.until("the grant is done", async || Ok(post().await?.0 == 200)).await?;
         }
     }
@@ -114,7 +114,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
     let (http, grants) = (&cluster.ready()?.nodes[0].http, 6 * GRANTS_PER_TURN);
     let read = async |path| anyhow::Ok(serde_json::from_str::<Value>(&web::call(http, path, secret, None).await?.1)?);
-    let profile = read("/api/v1/characters/1/profile").await?;
+    let profile = read("/api/v1/characters/id:1/profile").await?;
     ensure!(profile["result"]["items"].as_array().map(Vec::len) == Some(grants), "{profile}");
     let has_all = async || Ok(read("/api/v1/events").await?["last"] == receiver.events(secret)?.0.len());
     cluster.until("the receiver has every event", has_all).await?;

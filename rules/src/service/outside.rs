@@ -123,10 +123,21 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
             .map_err(|error| Error::Malformed(format!("invalid arguments: {error}")))
     };
     let command = app.commands.get(name.as_str()).filter(|command| command.for_character);
+    let unknown = |wanted: &str| {
+        let kinds = [
+            (app.services.endpoints.contains_key(call.name.as_str()), "service command"),
+            (app.services.queries.contains_key(call.name.as_str()), "character query"),
+            (command.is_some(), "character command"),
+        ];
+        Ok(Err(match kinds.iter().find(|(is_it, _)| *is_it) {
+            Some((_, kind)) => format!("{:?} is a {kind}, not a {wanted}", call.name),
+            None => format!("the game has no {wanted} {:?}", call.name),
+        }))
+    };
     let (letter, character) = match (&call.target, call.is_query) {
         (Some(Target::Key(key)), false) => {
             let Some(endpoint) = app.services.endpoints.get(name.as_str()) else {
-                return Ok(Err(format!("the game has no service command {name:?}")));
+                return unknown("service command");
             };
             check_key(key)?;
             let to = Address { service: endpoint.to.service, key: key.clone() };
@@ -136,17 +147,23 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
         (Some(Target::Character(character)), true) if app.services.queries.contains_key(name.as_str()) => {
             (Letter::new(Content::Query { name, caller }, 0, Bytes::new()), character)
         }
-        (Some(Target::Character(_)), true) => return Ok(Err(format!("the game has no character query {name:?}"))),
+        (Some(Target::Character(_)), true) => return unknown("character query"),
         (Some(Target::Character(character)), false) => {
-            let Some(command) = command else { return Ok(Err(format!("the game has no character command {name:?}"))) };
+            let Some(command) = command else { return unknown("character command") };
             request(&command.request)?;
             (Letter::new(Content::Command { name, caller }, 0, arguments.to_string().into()), character)
         }
         (Some(Target::Key(_)) | None, _) => return Err(Error::Malformed("it names no character".into())),
     };
-    let by_id = || character.parse().map_or(Ok(None), |id| cx.character(CharacterId(id)));
-    let Some(found) = cx.find(character)?.map_or_else(by_id, |found| Ok(Some(found)))? else {
-        return Ok(Err(format!("there is no character {character:?}")));
+    // A bare number is a name, or a player could choose another's id as a name and receive its purchases.
+    let found = match character.strip_prefix("id:") {
+        Some(id) => id.parse().map_or(Ok(None), |id| cx.character(CharacterId(id)))?,
+        None => cx.find(character)?,
+    };
+    let Some(found) = found else {
+        let hint =
+            if character.parse::<u64>().is_ok() { format!("; write an id as id:{character}") } else { String::new() };
+        return Ok(Err(format!("there is no character {character:?}{hint}")));
     };
     Ok(Ok(letter.mail(if call.is_query { To::if_online(found.id) } else { found.id.into() })))
 }

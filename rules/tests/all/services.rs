@@ -203,6 +203,18 @@ fn a_repeated_grant_applies_once_also_to_an_offline_character() {
 }
 
 #[test]
+fn a_numeric_name_is_not_taken_for_an_id() {
+    let (mut world, ada, _) = two_players();
+    let number = world.join("1");
+    for (character, gold) in [("id:1", 5), ("1", 70)] {
+        world.website_command("grant", character, json!({ "gold": gold }), character).unwrap();
+    }
+    assert_eq!([ada, number].map(|who| world.get::<Purse>(who).gold), [5, 70]);
+    assert_eq!(world.query("purse", "2").unwrap_err(), "there is no character \"2\"; write an id as id:2");
+    assert_eq!(world.query("grant", "Ada").unwrap_err(), "\"grant\" is a character command, not a character query");
+}
+
+#[test]
 fn a_subscription_lasts_across_borders_and_sign_ins() {
     let (mut world, ada, bo) = two_players();
     let publish = |world: &mut TestWorld, gold| {

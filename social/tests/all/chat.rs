@@ -2,7 +2,7 @@ use marchland::json;
 use marchland::prelude::*;
 use marchland_social::chat::ChatChannel::{Guild, Local, Named, Whisper, World};
 use marchland_social::chat::{ChatHistory, ChatRecall, HISTORY_MAX, LINE_MAX_BYTES};
-use marchland_social::groups::GroupKind;
+use marchland_social::groups::{GroupKind, GuildMotd};
 
 use super::{case, named};
 
@@ -136,6 +136,8 @@ fn a_mute_outlasts_a_new_sign_in_and_then_ends() {
         play.leave(ada);
         let ada = play.join("Ada");
         assert_eq!(play.say(ada, World, "", "hi").unwrap_err(), "you are muted for 10 more minutes");
+        play.act(ada, "guild.create", named("Miners")).unwrap();
+        assert!(play.act(ada, "guild.set_motd", GuildMotd { text: "hi".into() }).is_err());
         play.restart(Duration::from_mins(10));
         let ada = play.join("Ada");
         play.say(ada, World, "", "hi").unwrap();

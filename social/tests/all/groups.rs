@@ -135,3 +135,15 @@ fn a_party_whose_leader_and_members_leave_at_once_leaves_nothing_behind() {
         assert_eq!(play.service_records(), records);
     });
 }
+
+#[test]
+fn a_refused_first_invitation_leaves_no_party() {
+    case(|play| {
+        let [ada, bo] = play.players(["Ada", "Bo"]);
+        assert!(play.act(bo, "party.invite", named("Nobody")).is_err());
+        play.recruit(Party, ada, (bo, "Bo"));
+        assert!(play.act(ada, "party.invite", named("Nobody")).is_err());
+        play.wait();
+        assert_eq!(play.members(Party, bo), roster(&[("Ada", Leader), ("Bo", Member)]));
+    });
+}
