@@ -148,6 +148,7 @@ const TESTS: &[Test] = &[
     alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
+    shared("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))
     }),

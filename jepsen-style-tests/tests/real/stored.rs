@@ -33,6 +33,23 @@ pub async fn placed(scene: &Scene) -> anyhow::Result<Outcome> {
     open(scene, &PLACED, scene.cluster(&[])?).await
 }
 
+pub async fn services(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    SERVICES.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start().await?;
+    SERVICES.is_in(scene, &cluster).await?;
+    let desk = Desk::of(scene, &cluster);
+    let guild = desk.admin("service call guild.show --on bot-11").await?;
+    ensure!(guild["result"]["members"][1] == json!({ "id": 4, "name": "bot-0", "rank": "Member" }), "{guild}");
+    let profile = desk.admin("service query profile --character bot-1").await?;
+    ensure!(profile["result"]["items"].as_array().map(Vec::len) == Some(3), "{profile}");
+    let events = desk.admin("events tail").await?;
+    ensure!(events["events"][4]["data"] == json!({ "name": "bot-2", "ore": 2 }), "{events}");
+    desk.refuses(r#"service call shop.grant {"ore":1} --character bot-0 --once stored"#, "a different call").await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a guild, a profile, the event log and a queued grant".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -182,6 +199,17 @@ const PLACED: Stored = Stored {
     characters: 12,
     items: 25,
     operations: 8,
+};
+
+/// Made by commit `5336a5f`: a world with services, after a run of social bots.
+const SERVICES: Stored = Stored {
+    file: "cluster-services.tar.zst",
+    cluster: "dev-159a0b21",
+    nodes: 3,
+    regions: 2,
+    characters: 12,
+    items: 5,
+    operations: 0,
 };
 
 impl Stored {
