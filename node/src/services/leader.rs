@@ -103,12 +103,15 @@ impl<S: Seams> Leader<S> {
         loop {
             let (role, setup) = (*roles.borrow_and_update(), *setups.borrow_and_update());
             let serve = async {
-                while matches!(role, Role::Leader(_)) {
+                if !matches!(role, Role::Leader(_)) {
+                    while inbox.recv().await.is_some() {}
+                    return;
+                }
+                loop {
                     let Err(why) = self.lead(setup, &mut inbox).await;
                     tracing::debug!(group = %self.group.group().id(), %why, "services are interrupted");
                     drop(timeout(RESTART_AFTER, async { while inbox.recv().await.is_some() {} }).await);
                 }
-                while inbox.recv().await.is_some() {}
             };
             tokio::select! {
                 biased;

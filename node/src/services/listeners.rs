@@ -98,8 +98,7 @@ impl Topics for Server {
         if !peer.may(Role::Edge, group.world()) {
             return Err(Status::permission_denied(format!("{peer} is not an edge of world {}", group.world())));
         }
-        let gone =
-            |leader| Ok(Notices { notices: Vec::new(), gone: Some(RegionGone { leader, ..RegionGone::default() }) });
+        let gone = |leader| Ok(Notices { notices: Vec::new(), gone: Some(RegionGone { leader }) });
         let Some(inbox) = hub.inbox(group) else {
             return Ok(Response::new(stream::iter([gone(members.hint(group).map_or(0, |host| host.0))]).boxed()));
         };
