@@ -163,6 +163,10 @@ impl Cluster {
             .stdout(log.try_clone()?)
             .stderr(log)
             .process_group(0);
+        // Three clusters of a development build share two cores, so only tests that ask for service groups get them.
+        if !self.data().exists() && !self.options.iter().any(|option| option == "--social") {
+            command.arg("--social=false");
+        }
         let mut up = command.spawn().context("cannot start the binary")?;
         loop {
             if let Some(status) = up.try_wait()? {

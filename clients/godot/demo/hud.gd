@@ -13,7 +13,7 @@ const NOTICE_S := 2.5
 ## A window that is narrower or lower than this gets a phone's layout.
 const ROOMY := Vector2(640, 480)
 ## The room that the panels in the upper corners need.
-const CORNER := Vector2(245, 250)
+const CORNER := Vector2(245, 300)
 const PEOPLE_SIZE := Vector2(380, 340)
 
 var _servers: DemoServers

@@ -148,7 +148,7 @@ const TESTS: &[Test] = &[
     alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
-    shared("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
+    alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))
     }),
@@ -171,15 +171,13 @@ const TESTS: &[Test] = &[
     alone("services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
         Box::pin(services::kills(scene))
     }),
-    shared("services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
+    alone("services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
         Box::pin(services::faults(scene))
     }),
     alone("services_gained: a world of an earlier version gains services by an upgrade", |scene| {
         Box::pin(services::gained(scene))
     }),
-    shared("website: grants apply once, and a webhook gets every event in order", |scene| {
-        Box::pin(website::run(scene))
-    }),
+    alone("website: grants apply once, and a webhook gets every event in order", |scene| Box::pin(website::run(scene))),
     shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
     shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
     shared("health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
