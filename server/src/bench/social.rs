@@ -1,4 +1,4 @@
-//! What `bench calls` and `bench chat` share: the demo with its services, and players who stand still.
+//! Shared setup for `bench calls` and `bench chat`: the demo with its services, and idle players.
 
 use std::path::Path;
 
