@@ -11,7 +11,7 @@ use marchland_proto::storage::{ChannelAck, GameMessage, ServiceBatch, ServicePos
 use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Writes};
 use marchland_router::KeyedService;
 use marchland_router_core::fold;
-use marchland_types::GroupId;
+use marchland_types::{GroupId, planted};
 use prost::Message;
 
 use super::leader::{Interrupted, Leader};
@@ -76,6 +76,10 @@ impl<'a, S: Seams> Batch<'a, S> {
             Some(taken) => *taken,
             None => self.leader.group.records().channel(from).await?.map_or(0, |channel| channel.taken_seq),
         };
+        // Planted: messages that are sent again because their acknowledgement was lost are handled again.
+        if planted!("service-message-twice") {
+            taken_seq = request.messages.first().map_or(taken_seq, |first| taken_seq.min(first.seq - 1));
+        }
         let (mut code, before) = (Code::Ok, taken_seq);
         self.knows_characters = false;
         for message in request.messages.into_iter().filter(|message| message.seq > before) {

@@ -201,8 +201,7 @@ impl Ctx<'_> {
         if number <= received {
             return;
         }
-        // Planted: a letter is taken although one before it is missing.
-        let is_next = number == received + 1 || planted!("letter-gap-accepted");
+        let is_next = number == received + 1;
         let is_repeated = number <= applied && !matches!(letter.content, Content::Event);
         let is_taken = is_next && (is_repeated || self.open_letter(who, character, number, letter).is_ok());
         let mailbox = self.mailbox_mut(who);

@@ -127,12 +127,15 @@ fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Resu
     // After a recovery from several nodes, the character may be ahead of its home.
     home.last = home.last.max(report.received);
     home.sent = home.sent.max(home.confirmed);
-    // Planted: whichever report comes last counts.
-    if report.number > home.report || planted!("stale-report-obeyed") && report.number < home.report {
+    if report.number > home.report {
         if home.region != report.region {
             announce(cx, Presence { region: report.region });
         }
-        (home.report, home.region, home.sent) = (report.number, report.region, report.received.max(home.confirmed));
+        (home.report, home.region) = (report.number, report.region);
+        // Planted: a letter that was sent to the character's previous region counts as delivered.
+        if !planted!("letters-not-resent") {
+            home.sent = report.received.max(home.confirmed);
+        }
         if report.region.is_none() {
             home.expired = home.last;
             answer_missed_calls(cx, home)?;

@@ -12,7 +12,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body as Posted;
 use marchland_proto::storage::service_entry::Body;
 use marchland_proto::storage::{ServiceBatch, ServiceEntry, ServicePost, ServiceProgress, ServiceWrite, VaultAnswer};
-use marchland_types::{CutNumber, GroupId, LogIndex, MapEpoch, planted};
+use marchland_types::{CutNumber, GroupId, LogIndex, MapEpoch};
 use prost::Message;
 
 use crate::group::post::post;
@@ -55,9 +55,7 @@ fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
     let partners = batch.taken.iter().map(|taken| taken.from_group).chain(batch.posts.iter().map(|post| post.to_group));
     txn.want(partners.map(|group| Key::Channel(GroupId(group))).chain([Key::Progress, Key::Channels]))?;
     let (last, new) = (txn.message::<ServiceProgress>(&Key::Progress)?.unwrap_or_default(), batch.progress);
-    // Planted: a batch is applied whenever it is committed.
-    let is_next = |new: &ServiceProgress| new.batch == last.batch + 1 || planted!("service-batch-applied-twice");
-    let Some(new) = new.filter(|new| is_next(new) && new.rules_epoch >= last.rules_epoch) else {
+    let Some(new) = new.filter(|new| new.batch == last.batch + 1 && new.rules_epoch >= last.rules_epoch) else {
         return refuse(Code::Gap, format!("{new:?} does not follow {last:?}"));
     };
     cut::take(txn, CutNumber(batch.cut))?;

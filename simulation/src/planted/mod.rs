@@ -137,10 +137,9 @@ pub const ALL: &[Bug] = &[
     bug("leaves-before-seated", "placement", 50, "the old host loses its vote before the new one has caught up"),
     bug("orphan-after-crash", "placement", 100, "a node does not delete what it stopped hosting before a crash"),
     bug("zombie-stays-open", "placement", 20, "a replica stays open after it has left its group"),
-    bug("service-batch-applied-twice", "services", 100, "a service group applies a batch that was proposed again"),
-    bug("stale-report-obeyed", "services", 100, "a home believes a report that a newer one has overtaken"),
+    bug("service-message-twice", "services", 100, "a service group handles a message again when it is sent again"),
+    bug("letters-not-resent", "services", 100, "a home does not send a letter again that missed its character"),
     bug("calls-overtake", "services", 100, "a call is sent while an earlier one is on its way from another region"),
-    bug("letter-gap-accepted", "services", 100, "a character takes a letter although the one before it is missing"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug(
         "hash-map-order",
