@@ -54,9 +54,9 @@ eventually() {
 # play_in_browser BINARY BOTS: Chromium plays the demo among bots.
 play_in_browser() {
   need_browser
-  MARCHLAND_PLAY_URL=http://127.0.0.1:6201/play with_cluster "$1" 6000 "$2" browser_tests
+  MARCHLAND_BIN=$1 MARCHLAND_PLAY_URL=http://127.0.0.1:6201/play with_cluster "$1" 6000 "$2" browser_tests
 }
 
 browser_tests() {
-  node clients/web/test/social.test.mjs && node clients/web/test/play.test.mjs
+  node clients/web/test/social.test.mjs && node clients/web/test/lobby.test.mjs && node clients/web/test/play.test.mjs
 }

@@ -101,6 +101,16 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Orders or lists operations, or shows the regions. The caller has checked the operator.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
+    /// The addresses at which players connect.
+    fn edges(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The players' API, which game masters use too. `None` on a node without open replicas.
+    fn accounts(&self) -> Option<std::sync::Arc<marchland_accounts::Api>> {
+        None
+    }
+
     /// Who is signed in to the HTTP API.
     fn tickets(&self) -> &Tickets;
 

@@ -11,6 +11,7 @@ pub mod health;
 pub mod http;
 pub mod leader;
 pub mod map;
+mod moderation;
 pub mod operations;
 mod operator;
 pub mod relocate;

@@ -13,13 +13,15 @@ use crate::AdminBackend;
 use crate::audit::{self, NODE_KEY};
 use crate::operations::describe;
 
-/// The holder of a certificate with the role `admin` or `viewer`.
+/// The holder of a certificate with the role `admin`, `game-master` or `viewer`.
 #[derive(Clone)]
 pub(crate) struct Operator {
     name: String,
     pub(crate) certificate: PeerCertificate,
     /// Viewers only look.
     pub(crate) gives_orders: bool,
+    /// Game masters are viewers who may also act on players.
+    pub(crate) moderates: bool,
 }
 
 impl Operator {
@@ -29,13 +31,23 @@ impl Operator {
         let has = |role| identity.roles.contains(&role);
         // Certificates that were made for a number have no name of a person.
         let name = name.clone().unwrap_or_else(|| identity.to_string());
-        let operator = Self { name, certificate: certificate.clone(), gives_orders: has(Role::Admin) };
-        (operator.gives_orders || has(Role::Viewer)).then_some(operator)
+        let (gives_orders, moderates) = (has(Role::Admin), has(Role::Admin) || has(Role::GameMaster));
+        let operator = Self { name, certificate: certificate.clone(), gives_orders, moderates };
+        (moderates || has(Role::Viewer)).then_some(operator)
     }
 
     /// As it stands in the audit, and in what an order leaves behind.
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Why this operator may not do something, such as "changes require".
+    pub(crate) fn lacks_admin(&self, what_requires: &str) -> String {
+        format!(
+            "{} is a {}: {what_requires} the admin role",
+            self.name,
+            if self.moderates { "game master" } else { "viewer" }
+        )
     }
 
     /// Puts a request to a node in this operator's name, whatever name it claims. Orders are logged.
@@ -47,11 +59,15 @@ impl Operator {
             Some(What::Order(ref order)) => order,
             Some(What::Service(request)) => return self.ask_service(backend, request).await,
             Some(What::Services(_)) => return refuse(Code::Forbidden, "use `world upgrade` to change rules".into()),
+            Some(What::Characters(_) | What::Find(_) | What::Record(_) | What::Moderate(_)) => {
+                return refuse(Code::Forbidden, "use `player` to see and change characters".into());
+            }
+            Some(What::MakeWay(_)) => return refuse(Code::Forbidden, "only nodes may ask for this".into()),
             _ => return backend.operate(request).await,
         };
         let (what, why) = (describe(order.change), order.reason.clone());
         let reply = if !self.gives_orders {
-            refuse(Code::Forbidden, format!("{} is a viewer: changes require the admin role", self.name))
+            refuse(Code::Forbidden, self.lacks_admin("changes require"))
         } else if order.key.starts_with(NODE_KEY) {
             refuse(Code::Refused, format!("a key must not begin with {NODE_KEY:?}"))
         } else if let Some(record) = audit::recorded(backend, order).await {
@@ -77,7 +93,7 @@ impl Operator {
             Some(service_request::What::Events(_) | service_request::What::List(_)) | None => {}
         }
         if change.is_some() && !self.gives_orders {
-            return refuse(Code::Forbidden, format!("{} is a viewer: calls require the admin role", self.name));
+            return refuse(Code::Forbidden, self.lacks_admin("calls require"));
         }
         let reply = backend.operate(OperateRequest { what: Some(What::Service(request)) }).await;
         // The caller repeats its request while the call runs.

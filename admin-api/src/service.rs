@@ -29,7 +29,7 @@ use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
 use crate::verify::pages;
-use crate::{AdminBackend, AdminToken};
+use crate::{AdminBackend, AdminToken, moderation};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
 const REQUEST_MAX_BYTES: usize = 256 * 1024;
@@ -67,7 +67,11 @@ impl AdminService {
         let world = self.backend.world();
         // `certs node --roles admin` lists no world by default, and earlier releases accepted such a certificate.
         let is_unlimited = certificate.identity.worlds.as_ref().is_some_and(|worlds| worlds.is_empty());
-        if !is_unlimited && ![Role::Admin, Role::Viewer].into_iter().any(|role| certificate.identity.may(role, world)) {
+        if !is_unlimited
+            && ![Role::Admin, Role::GameMaster, Role::Viewer]
+                .into_iter()
+                .any(|role| certificate.identity.may(role, world))
+        {
             tracing::warn!(%operator, "audit: refused, the certificate is for other worlds");
             return Err(Status::permission_denied(format!("{} is not valid for world {world}", certificate.identity)));
         }
@@ -95,8 +99,7 @@ impl AdminService {
         let operator = self.viewer(request)?;
         if !operator.gives_orders {
             tracing::warn!(%operator, order = what, "audit: refused, viewers cannot make changes");
-            let name = operator.name();
-            return Err(Status::permission_denied(format!("{name} is a viewer: {what} requires the admin role")));
+            return Err(Status::permission_denied(operator.lacks_admin(&format!("{what} requires"))));
         }
         Ok(operator)
     }
@@ -286,6 +289,9 @@ impl Admin for AdminService {
         let operator = self.viewer(&request)?;
         Ok(Response::new(match request.into_inner().what {
             Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
+            Some(Ask::Moderate(json)) => {
+                moderation::reply(self.backend.clone(), self.audit.clone(), operator, &json).await
+            }
             what => operator.operate(&*self.backend, OperateRequest { what }).await,
         }))
     }

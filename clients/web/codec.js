@@ -84,6 +84,12 @@ export const Code = Object.freeze({
   TokenKey: 31,
   // The token was altered or not signed with the key it names.
   TokenSignature: 32,
+  // The account is banned; the reason says why and until when.
+  Banned: 33,
+  // A game master or a character change ended the session.
+  Kicked: 34,
+  // The account has no such character, or has deleted it.
+  NoCharacter: 35,
 });
 
 // Why a message could not be read or written. Nothing else is thrown by this module.

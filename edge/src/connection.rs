@@ -31,11 +31,11 @@ use tokio_tungstenite::tungstenite::error::{CapacityError, Error as WsError};
 use tokio_tungstenite::tungstenite::protocol::{Message, WebSocketConfig};
 
 use crate::admission::{Admitted, admit};
-use crate::farewell;
 use crate::inbound::Inbound;
 use crate::player_stream::PlayerStream;
 use crate::upgrade::upgrade;
 use crate::worker::Worker;
+use crate::{auth, farewell};
 
 /// Allocated for every connection. The default of the library, 128 KiB, is a quarter of an edge's work and most of its memory.
 const READ_BUFFER_BYTES: usize = 4 * 1024;
@@ -149,6 +149,13 @@ enum Heard {
     End(Ending),
 }
 
+/// What an accepted socket turns out to be.
+enum Greeted<S> {
+    Socket(Box<WebSocketStream<Inbound<S>>>),
+    /// With the bytes that were read to find that out.
+    Http(Vec<u8>, PlayerStream<S>),
+}
+
 fn ws_config() -> WebSocketConfig {
     WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER_BYTES)
@@ -182,12 +189,16 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         let mut stream = stream;
         stream.tune_for_player()?;
         let told_first = proxies.read_first(from.ip(), &mut stream).await?;
-        let stream = match &shared.options.tls {
+        let mut stream = match &shared.options.tls {
             None => PlayerStream::Plain(stream),
             Some(tls) => PlayerStream::Tls(Box::new(tls.accept(stream).await?.into())),
         };
-        let (ws, told) = upgrade(stream, ws_config(), |fields| proxies.read_fields(from.ip(), fields)).await?;
-        Ok::<_, io::Error>((ws, told_first.or(told)))
+        let start = auth::first_line(&mut stream).await?;
+        if auth::is_wanted(&start) {
+            return Ok((Greeted::Http(start, stream), told_first));
+        }
+        let (ws, told) = upgrade((start, stream), ws_config(), |fields| proxies.read_fields(from.ip(), fields)).await?;
+        Ok::<_, io::Error>((Greeted::Socket(Box::new(ws)), told_first.or(told)))
     };
     let work = tokio::time::timeout(shared.options.limits.handshake_timeout, Box::pin(work));
     let done = tokio::select! {
@@ -196,7 +207,15 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         done = work => done,
     };
     let (ws, client) = match done {
-        Ok(Ok(done)) => done,
+        Ok(Ok((Greeted::Socket(ws), client))) => (*ws, client),
+        Ok(Ok((Greeted::Http(start, stream), client))) => {
+            let served = Box::pin(worker.serve_auth(start, stream, client.unwrap_or(from.ip())));
+            return tokio::select! {
+                biased;
+                () = leave.notified() => shared.counters.refused(Code::Full),
+                () = served => {}
+            };
+        }
         Ok(Err(error)) => return tracing::debug!(%from, %error, "player: handshake failed"),
         Err(_) => return tracing::debug!(%from, "player: handshake took too long"),
     };

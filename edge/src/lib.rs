@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod admission;
+mod auth;
 mod beat;
 pub mod client;
 mod connection;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use marchland_edge_core::session::SessionKey;
 use marchland_edge_core::{Applied, Effect, InterestConfig, RegionMap};
-use marchland_proto::cluster::{NodeToEdge, RegionBatch};
+use marchland_proto::cluster::{NodeToEdge, RegionBatch, SessionEnd};
 use marchland_proto::net::Transport;
 use marchland_proto::records::OwnState;
 use marchland_types::seam::{Clock, Entropy};
@@ -181,6 +181,17 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 }
             }
         }
+        let end_session = |end: &SessionEnd| {
+            let key = key_of(end.character, end.epoch, end.attach, end.secret_tag);
+            region.session_named(key).map(|conn| {
+                let mut effects = Vec::new();
+                conn.borrow_mut().session.handle_ended(end, &mut effects);
+                (conn, effects)
+            })
+        };
+        // A removed character goes to its vault in the same tick. That alone would end the session without the reason.
+        let (removed, ended): (Vec<_>, Vec<_>) = batch.ended.iter().partition(|end| !end.reason.is_empty());
+        removed.into_iter().filter_map(end_session).for_each(|(conn, effects)| after(conn, effects));
         for moved in &batch.moved {
             // Those that still ask to be let in as well: they ask there.
             for conn in region.sessions_of(moved.character) {
@@ -190,14 +201,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 after(conn, effects);
             }
         }
-        for end in &batch.ended {
-            let key = key_of(end.character, end.epoch, end.attach, end.secret_tag);
-            if let Some(conn) = region.session_named(key) {
-                let mut effects = Vec::new();
-                conn.borrow_mut().session.handle_ended(end, &mut effects);
-                after(conn, effects);
-            }
-        }
+        ended.into_iter().filter_map(end_session).for_each(|(conn, effects)| after(conn, effects));
     }
 }
 

@@ -59,13 +59,13 @@ impl No {
 }
 
 /// Agrees to a client's handshake, and returns what `look` found in its fields. An error was told to the client, if there
-/// was one to tell.
+/// was one to tell. `start` was read from the stream already, and is shorter than [`READ_BYTES`].
 pub(crate) async fn upgrade<S: AsyncRead + AsyncWrite + Unpin, F>(
-    mut stream: PlayerStream<S>,
+    (start, mut stream): (Vec<u8>, PlayerStream<S>),
     config: WebSocketConfig,
     look: impl FnOnce(&HeaderMap) -> F,
 ) -> io::Result<(WebSocketStream<Inbound<S>>, F)> {
-    let agreed = match read_request(&mut stream).await? {
+    let agreed = match read_request(&mut start.as_slice().chain(&mut stream)).await? {
         Ok((request, rest)) => {
             let found = look(request.headers());
             answer(request).map(|response| (response, rest, found))

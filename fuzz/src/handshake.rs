@@ -46,7 +46,8 @@ pub(crate) fn run(data: &[u8]) {
             .max_message_size(Some(HELLO_MAX_BYTES))
             .max_frame_size(Some(HELLO_MAX_BYTES));
         let Ok((mut ws, _)) =
-            upgrade(stream, config, |fields| proxies(NamedBy::ForwardedFor).read_fields(from, fields)).await
+            upgrade((Vec::new(), stream), config, |fields| proxies(NamedBy::ForwardedFor).read_fields(from, fields))
+                .await
         else {
             return;
         };

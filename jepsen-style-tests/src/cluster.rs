@@ -321,7 +321,8 @@ impl Cluster {
     /// What a node says of itself.
     pub async fn status(&self, number: u32) -> anyhow::Result<StatusReply> {
         let at = self.ready()?.nodes.iter().position(|node| node.id == number).context("no such node")?;
-        Ok(self.admin()?.nodes[at].status().await?)
+        let all = AdminEndpoint::from_ready_file(&self.ready_file(), Worlds::All)?.connect(&TokioTransport)?;
+        Ok(all.nodes[at].status().await?)
     }
 
     /// A node's replica of a group, as it says itself.

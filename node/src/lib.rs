@@ -34,6 +34,8 @@ mod services;
 
 mod operations;
 
+mod accounts;
+
 mod host;
 
 mod admin;

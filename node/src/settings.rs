@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use marchland_accounts::{BuiltIn, CharacterRules};
 use marchland_admin::AdminToken;
 use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_proto::net::PlayersTls;
@@ -18,7 +19,7 @@ use marchland_types::seam::Entropy;
 use marchland_types::{Incarnation, NodeId, ReplicaId, WorldId, text};
 
 use crate::config::keys::{SettingsError, read_seed};
-use crate::config::{GridConfig, KeyedEngineConfig, MemberConfig, NodeConfig};
+use crate::config::{BuiltInConfig, GridConfig, KeyedEngineConfig, MemberConfig, NodeConfig};
 use crate::error::NodeError;
 use crate::seams::SystemEntropy;
 
@@ -99,6 +100,12 @@ pub struct NodeSettings {
     pub token_key: [u8; 32],
     /// The site whose tokens players sign in with.
     pub accounts: Option<Accounts>,
+    /// Accounts that Marchland stores itself.
+    pub built_in: Option<BuiltIn>,
+    /// Tokens that are signed with [`NodeSettings::token_key`] are refused, because it is no longer configured.
+    pub refuses_token_key: bool,
+    /// Slots, and the creation and deletion of characters.
+    pub characters: CharacterRules,
     /// What admin calls must carry.
     pub admin_token: Option<AdminToken>,
 }
@@ -123,7 +130,7 @@ impl NodeSettings {
         let token_key = match &config.development {
             Some(development) => read_seed(&development.token_key)?.public_key(),
             // A world has a key for ever. Nobody keeps the private half of this one, so nobody can sign by it.
-            None if config.accounts.is_some() => throw_away_key(),
+            None if config.accounts.is_some() || config.built_in_accounts.is_some() => throw_away_key(),
             None => [0; 32],
         };
         let admin_token = match &config.admin {
@@ -149,6 +156,8 @@ impl NodeSettings {
             ws: m.ws.clone(),
             http: m.http.clone().unwrap_or_default(),
         };
+        // An edge passes requests on, and needs no key.
+        let built_in = config.built_in_accounts.as_ref().filter(|_| config.is_shard());
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
             cluster: config.cluster.clone(),
@@ -226,6 +235,9 @@ impl NodeSettings {
             build: 0,
             token_key,
             accounts: None,
+            built_in: built_in.map(BuiltInConfig::settings).transpose()?,
+            refuses_token_key: built_in.is_some() && config.development.is_none(),
+            characters: config.characters.rules(),
             admin_token,
         })
     }

@@ -609,7 +609,7 @@ pub struct AttachAnswer {
     #[prost(uint32, tag = "13")]
     pub service_groups: u32,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionEnd {
     #[prost(uint64, tag = "1")]
     pub character: u64,
@@ -623,6 +623,9 @@ pub struct SessionEnd {
     /// of the session's resume secret. 0: a node of an earlier version
     #[prost(fixed64, tag = "5")]
     pub secret_tag: u64,
+    /// for the player; may be empty
+    #[prost(string, tag = "6")]
+    pub reason: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegionGone {
@@ -864,6 +867,99 @@ pub struct RegisterReply {
     pub roster: ::core::option::Option<super::super::storage::v1::Roster>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AuthRequest {
+    #[prost(string, tag = "1")]
+    pub method: ::prost::alloc::string::String,
+    /// after /auth/v1, without the query
+    #[prost(string, tag = "2")]
+    pub path: ::prost::alloc::string::String,
+    /// the header
+    #[prost(string, tag = "3")]
+    pub authorization: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub body: ::prost::bytes::Bytes,
+    /// the client's IP address
+    #[prost(string, tag = "5")]
+    pub address: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AuthReply {
+    #[prost(uint32, tag = "1")]
+    pub status: u32,
+    /// JSON
+    #[prost(string, tag = "2")]
+    pub body: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "3")]
+    pub retry_after_s: u32,
+    /// with status 405
+    #[prost(string, tag = "4")]
+    pub allow: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AccountRequest {
+    /// with `put`: a `guess` at this handle was right, and does not count
+    #[prost(string, tag = "8")]
+    pub forgive: ::prost::alloc::string::String,
+    #[prost(oneof = "account_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 9")]
+    pub what: ::core::option::Option<account_request::What>,
+}
+/// Nested message and enum types in `AccountRequest`.
+pub mod account_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        #[prost(bool, tag = "1")]
+        Enable(bool),
+        /// by number
+        #[prost(uint64, tag = "2")]
+        Get(u64),
+        /// by handle
+        #[prost(string, tag = "3")]
+        Find(::prost::alloc::string::String),
+        /// the same, counted as an attempt to guess the account's password
+        #[prost(string, tag = "4")]
+        Guess(::prost::alloc::string::String),
+        /// by the start of a handle
+        #[prost(string, tag = "5")]
+        Search(::prost::alloc::string::String),
+        #[prost(message, tag = "6")]
+        Put(super::super::super::storage::v1::StoredAccount),
+        /// reports the caller's world, and lists all
+        #[prost(message, tag = "7")]
+        Worlds(super::WorldStatus),
+        /// the next few from this number on, erased ones too
+        #[prost(uint64, tag = "9")]
+        Page(u64),
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AccountReply {
+    /// Unborn: accounts are not enabled. Gap: another revision was stored first
+    #[prost(uint32, tag = "1")]
+    pub code: u32,
+    #[prost(uint64, tag = "2")]
+    pub leader: u64,
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "4")]
+    pub retry_after_ms: u32,
+    #[prost(message, repeated, tag = "5")]
+    pub accounts: ::prost::alloc::vec::Vec<super::super::storage::v1::StoredAccount>,
+    #[prost(message, repeated, tag = "6")]
+    pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WorldStatus {
+    #[prost(uint32, tag = "1")]
+    pub world: u32,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    /// none: the world has not reported recently
+    #[prost(string, repeated, tag = "3")]
+    pub edges: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(uint32, tag = "4")]
+    pub players: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RecordWorldRequest {
     #[prost(message, optional, tag = "1")]
     pub world: ::core::option::Option<super::super::storage::v1::RealmWorld>,
@@ -885,7 +981,10 @@ pub struct RegisterNodeRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
-    #[prost(oneof = "operate_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
+    #[prost(
+        oneof = "operate_request::What",
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
+    )]
     pub what: ::core::option::Option<operate_request::What>,
 }
 /// Nested message and enum types in `OperateRequest`.
@@ -921,7 +1020,51 @@ pub mod operate_request {
         /// between nodes: gives the services these rules
         #[prost(message, tag = "11")]
         Services(super::super::super::storage::v1::ServiceSetup),
+        /// between nodes
+        #[prost(message, tag = "12")]
+        Characters(super::super::super::storage::v1::CharacterOrder),
+        /// between nodes
+        #[prost(message, tag = "13")]
+        Find(super::CharacterQuery),
+        /// between nodes: answered from this node's replica
+        #[prost(message, tag = "14")]
+        Record(super::RecordQuery),
+        /// a game master's request, as JSON
+        #[prost(string, tag = "15")]
+        Moderate(::prost::alloc::string::String),
+        /// between nodes: if this node leads the directory, it hands that over
+        #[prost(uint32, tag = "16")]
+        MakeWay(u32),
     }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CharacterQuery {
+    #[prost(oneof = "character_query::What", tags = "1, 2, 3, 4")]
+    pub what: ::core::option::Option<character_query::What>,
+}
+/// Nested message and enum types in `CharacterQuery`.
+pub mod character_query {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        /// the account, and all its characters
+        #[prost(string, tag = "1")]
+        Account(::prost::alloc::string::String),
+        #[prost(uint64, tag = "2")]
+        Character(u64),
+        #[prost(string, tag = "3")]
+        Name(::prost::alloc::string::String),
+        /// characters whose name or account starts with this
+        #[prost(string, tag = "4")]
+        Search(::prost::alloc::string::String),
+    }
+}
+/// A character as a region or a vault holds it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RecordQuery {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    #[prost(uint64, tag = "2")]
+    pub character: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportRequest {
@@ -1053,6 +1196,18 @@ pub struct OperateReply {
     /// with `placement_epoch`: the last entry that the directory's leader has applied
     #[prost(uint64, tag = "11")]
     pub directory_index: u64,
+    #[prost(message, repeated, tag = "12")]
+    pub characters: ::prost::alloc::vec::Vec<
+        super::super::storage::v1::DirectoryCharacter,
+    >,
+    #[prost(message, optional, tag = "13")]
+    pub account: ::core::option::Option<super::super::storage::v1::DirectoryAccount>,
+    /// empty: the replica does not have the character
+    #[prost(bytes = "bytes", tag = "14")]
+    pub record: ::prost::bytes::Bytes,
+    /// JSON
+    #[prost(string, tag = "15")]
+    pub moderated: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -1308,6 +1463,9 @@ pub struct StatusReply {
     /// of the world, wherever they are hosted; absent before version 4 of orders
     #[prost(uint32, optional, tag = "46")]
     pub service_groups: ::core::option::Option<u32>,
+    /// they are configured on this node; absent before version 5 of orders
+    #[prost(bool, optional, tag = "47")]
+    pub built_in_accounts: ::core::option::Option<bool>,
 }
 /// Something in a game's services or background tasks that needs a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1589,6 +1747,12 @@ pub struct InspectReply {
     /// by receiver
     #[prost(message, repeated, tag = "14")]
     pub sent: ::prost::alloc::vec::Vec<Sent>,
+    /// Of the directory and the realm. These describe the present state, so replicas may differ in them.
+    #[prost(string, repeated, tag = "15")]
+    pub account_faults: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// built-in ones
+    #[prost(uint64, tag = "16")]
+    pub accounts: u64,
 }
 /// A message in an outbox. It is on its way if its receiver has taken less in the same cut.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4217,6 +4381,299 @@ pub mod directory_server {
     }
 }
 /// Generated client implementations.
+pub mod auth_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// An edge passes each request below /auth/v1 to a node with replicas, which has the keys.
+    #[derive(Debug, Clone)]
+    pub struct AuthClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl AuthClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> AuthClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> AuthClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            AuthClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        pub async fn http(
+            &mut self,
+            request: impl tonic::IntoRequest<super::AuthRequest>,
+        ) -> std::result::Result<tonic::Response<super::AuthReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Auth/Http",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Auth", "Http"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod auth_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with AuthServer.
+    #[async_trait]
+    pub trait Auth: std::marker::Send + std::marker::Sync + 'static {
+        async fn http(
+            &self,
+            request: tonic::Request<super::AuthRequest>,
+        ) -> std::result::Result<tonic::Response<super::AuthReply>, tonic::Status>;
+    }
+    /// An edge passes each request below /auth/v1 to a node with replicas, which has the keys.
+    #[derive(Debug)]
+    pub struct AuthServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> AuthServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for AuthServer<T>
+    where
+        T: Auth,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/marchland.cluster.v1.Auth/Http" => {
+                    #[allow(non_camel_case_types)]
+                    struct HttpSvc<T: Auth>(pub Arc<T>);
+                    impl<T: Auth> tonic::server::UnaryService<super::AuthRequest>
+                    for HttpSvc<T> {
+                        type Response = super::AuthReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AuthRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Auth>::http(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HttpSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for AuthServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "marchland.cluster.v1.Auth";
+    impl<T> tonic::server::NamedService for AuthServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Generated client implementations.
 pub mod realm_client {
     #![allow(
         unused_variables,
@@ -4352,6 +4809,28 @@ pub mod realm_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Realm", "RegisterNode"));
             self.inner.unary(req, path, codec).await
         }
+        /// Any answer to an empty request shows that the node knows accounts.
+        pub async fn accounts(
+            &mut self,
+            request: impl tonic::IntoRequest<super::AccountRequest>,
+        ) -> std::result::Result<tonic::Response<super::AccountReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Realm/Accounts",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Realm", "Accounts"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -4378,6 +4857,11 @@ pub mod realm_server {
             &self,
             request: tonic::Request<super::RegisterNodeRequest>,
         ) -> std::result::Result<tonic::Response<super::RegisterReply>, tonic::Status>;
+        /// Any answer to an empty request shows that the node knows accounts.
+        async fn accounts(
+            &self,
+            request: tonic::Request<super::AccountRequest>,
+        ) -> std::result::Result<tonic::Response<super::AccountReply>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct RealmServer<T> {
@@ -4528,6 +5012,49 @@ pub mod realm_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RegisterNodeSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Realm/Accounts" => {
+                    #[allow(non_camel_case_types)]
+                    struct AccountsSvc<T: Realm>(pub Arc<T>);
+                    impl<T: Realm> tonic::server::UnaryService<super::AccountRequest>
+                    for AccountsSvc<T> {
+                        type Response = super::AccountReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AccountRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Realm>::accounts(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AccountsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -255,7 +255,7 @@ pub struct ChannelMessage {
     pub map_epoch: u64,
     #[prost(
         oneof = "channel_message::Body",
-        tags = "5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15"
+        tags = "5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
     )]
     pub body: ::core::option::Option<channel_message::Body>,
 }
@@ -285,6 +285,8 @@ pub mod channel_message {
         Deposit(super::Deposit),
         #[prost(message, tag = "15")]
         Withdraw(super::Withdraw),
+        #[prost(message, tag = "16")]
+        Directive(super::Directive),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -300,7 +302,7 @@ pub struct ChannelAck {
     pub cut: u64,
 }
 /// Directory to region: this character may attach with this session epoch.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Admit {
     #[prost(uint64, tag = "1")]
     pub character: u64,
@@ -321,6 +323,66 @@ pub struct Admit {
     /// unique items in `carried`, as its deposit named them
     #[prost(uint64, repeated, tag = "8")]
     pub items: ::prost::alloc::vec::Vec<u64>,
+    /// applies to the new session
+    #[prost(message, optional, tag = "9")]
+    pub directive: ::core::option::Option<Directive>,
+    /// JSON that the player chose, for a character that has never entered
+    #[prost(string, tag = "10")]
+    pub options: ::prost::alloc::string::String,
+    /// no session starts: the region destroys the character and its items
+    #[prost(bool, tag = "11")]
+    pub erase: bool,
+}
+/// Directory to region: what applies to a character that is in the world. A region that does not have it returns this.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Directive {
+    /// 0: `text` is a notice for every player of the region
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    #[prost(uint64, tag = "2")]
+    pub epoch: u64,
+    /// if not 0, a session with an epoch below `epoch` ends with this code
+    #[prost(uint32, tag = "3")]
+    pub code: u32,
+    /// the reason for that, or else a notice for the player
+    #[prost(string, tag = "4")]
+    pub text: ::prost::alloc::string::String,
+    /// the account's, when this was sent; absent: none
+    #[prost(message, optional, tag = "5")]
+    pub mute: ::core::option::Option<Sanction>,
+    #[prost(message, optional, tag = "6")]
+    pub move_to: ::core::option::Option<Point>,
+    /// of a character that was renamed
+    #[prost(string, tag = "7")]
+    pub name: ::prost::alloc::string::String,
+}
+/// A ban or a mute.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Sanction {
+    /// since 1970; 2^64 - 1: for ever
+    #[prost(uint64, tag = "1")]
+    pub until_ms: u64,
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+    /// both as a sentence for the player
+    #[prost(string, tag = "3")]
+    pub notice: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct Point {
+    #[prost(float, tag = "1")]
+    pub x: f32,
+    #[prost(float, tag = "2")]
+    pub z: f32,
+}
+/// Directory to every service group, as the body of a GameMessage.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CharacterNews {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    /// its new one; empty: it was erased
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
 }
 /// Directory to region: a newer session epoch lives elsewhere.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -377,7 +439,7 @@ pub struct Deposit {
     pub items: ::prost::alloc::vec::Vec<u64>,
 }
 /// Directory to vault: the character is to enter a region. The vault posts `admit` there, with what it kept.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Withdraw {
     #[prost(uint64, tag = "1")]
     pub to_group: u64,
@@ -440,7 +502,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -480,7 +542,81 @@ pub mod directory_entry {
         Placed(super::PlacementUpdate),
         #[prost(message, tag = "18")]
         Services(super::ServiceOrder),
+        #[prost(message, tag = "19")]
+        Characters(super::CharacterOrder),
     }
+}
+/// A change to an account or one of its characters. Needs orders of version 5. Answered like a sign-in.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CharacterOrder {
+    /// a retried order gives the same answer
+    #[prost(fixed64, tag = "1")]
+    pub request_id: u64,
+    #[prost(string, tag = "2")]
+    pub account: ::prost::alloc::string::String,
+    /// must be the account's
+    #[prost(uint64, tag = "3")]
+    pub character: u64,
+    /// for an account that was granted none
+    #[prost(uint32, tag = "4")]
+    pub slots: u32,
+    /// refused while the account is banned
+    #[prost(bool, tag = "5")]
+    pub by_player: bool,
+    #[prost(
+        oneof = "character_order::What",
+        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
+    )]
+    pub what: ::core::option::Option<character_order::What>,
+}
+/// Nested message and enum types in `CharacterOrder`.
+pub mod character_order {
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    pub enum What {
+        /// by the leader: it has found that all nodes know these orders
+        #[prost(bool, tag = "6")]
+        Enable(bool),
+        #[prost(message, tag = "7")]
+        Create(super::CharacterName),
+        #[prost(message, tag = "8")]
+        Rename(super::CharacterName),
+        /// it is erased after this many milliseconds
+        #[prost(uint64, tag = "9")]
+        Delete(u64),
+        #[prost(bool, tag = "10")]
+        Undelete(bool),
+        /// by the leader; refused unless the character's grace period is over
+        #[prost(bool, tag = "11")]
+        EraseDue(bool),
+        /// every character of the account, at once
+        #[prost(bool, tag = "12")]
+        EraseAll(bool),
+        /// the notice
+        #[prost(string, tag = "13")]
+        Kick(::prost::alloc::string::String),
+        /// `until_ms` 0 lifts it
+        #[prost(message, tag = "14")]
+        Ban(super::Sanction),
+        #[prost(message, tag = "15")]
+        Mute(super::Sanction),
+        #[prost(message, tag = "16")]
+        MoveTo(super::Point),
+        #[prost(string, tag = "17")]
+        Announce(::prost::alloc::string::String),
+        /// 0: back to the default
+        #[prost(uint32, tag = "18")]
+        GrantSlots(u32),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CharacterName {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// set by the leader, as in SignInOrder
+    #[prost(string, tag = "2")]
+    pub folded_name: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub options: ::prost::alloc::string::String,
 }
 /// Sign-ins that came at once. Each is decided for itself, in this order.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -596,6 +732,12 @@ pub struct SignInOrder {
     /// the name by which uniqueness is decided: folded by the proposer, so that no replica's tables matter
     #[prost(string, tag = "5")]
     pub folded_name: ::prost::alloc::string::String,
+    /// as in CharacterOrder; 0: the most that there can be. Needs orders of version 5
+    #[prost(uint32, tag = "6")]
+    pub slots: u32,
+    /// a free name is refused. Needs orders of version 5
+    #[prost(bool, tag = "7")]
+    pub existing_only: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SignInAnswer {
@@ -691,7 +833,7 @@ pub struct DirectoryCounters {
     #[prost(uint64, tag = "11")]
     pub cut_undo: u64,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DirectoryCharacter {
     #[prost(uint64, tag = "1")]
     pub character: u64,
@@ -727,12 +869,38 @@ pub struct DirectoryCharacter {
     /// log index of the entry that first told where it is, 0 for none: from then on it is somewhere
     #[prost(uint64, tag = "14")]
     pub located_index: u64,
+    #[prost(string, tag = "15")]
+    pub options: ::prost::alloc::string::String,
+    #[prost(bool, tag = "16")]
+    pub renamed: bool,
+    /// did not find the character in the world: goes to where it turns up
+    #[prost(message, optional, tag = "17")]
+    pub pending: ::core::option::Option<Directive>,
+    /// not 0 while it is deleted and can be undeleted
+    #[prost(uint64, tag = "18")]
+    pub erase_at_ms: u64,
+    /// log index of the entry that erased it. It then has no name and no account
+    #[prost(uint64, tag = "19")]
+    pub erased_index: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DirectoryAccount {
     /// in order of creation
     #[prost(uint64, repeated, tag = "1")]
     pub characters: ::prost::alloc::vec::Vec<u64>,
+    /// in their grace period; they take no slot
+    #[prost(uint64, repeated, tag = "2")]
+    pub deleted: ::prost::alloc::vec::Vec<u64>,
+    /// 0: the world's default
+    #[prost(uint32, tag = "3")]
+    pub granted_slots: u32,
+    /// the limit when `characters` last grew; 0: the most that there can be
+    #[prost(uint32, tag = "4")]
+    pub checked_slots: u32,
+    #[prost(message, optional, tag = "5")]
+    pub ban: ::core::option::Option<Sanction>,
+    #[prost(message, optional, tag = "6")]
+    pub mute: ::core::option::Option<Sanction>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DirectoryNode {
@@ -1354,7 +1522,7 @@ pub struct RealmEntry {
     pub format: u32,
     #[prost(uint64, tag = "2")]
     pub now_ms: u64,
-    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6")]
+    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6, 7, 8")]
     pub body: ::core::option::Option<realm_entry::Body>,
 }
 /// Nested message and enum types in `RealmEntry`.
@@ -1369,7 +1537,82 @@ pub mod realm_entry {
         Node(super::RealmNode),
         #[prost(message, tag = "6")]
         Cut(super::Cut),
+        /// by a node: it has found that all hosts of the realm know accounts
+        #[prost(bool, tag = "7")]
+        EnableAccounts(bool),
+        /// stored if its revision is the next one and its handles are free
+        #[prost(message, tag = "8")]
+        Account(super::StoredAccount),
     }
+}
+/// A built-in account. The realm keeps its handles unique, and does not read its body.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StoredAccount {
+    /// from 1, without gaps; 0 in the entry that creates it
+    #[prost(uint64, tag = "1")]
+    pub number: u64,
+    /// 1 when it is created
+    #[prost(uint64, tag = "2")]
+    pub revision: u64,
+    /// by which it is found. None: it was erased
+    #[prost(string, repeated, tag = "3")]
+    pub handles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// an AccountBody
+    #[prost(bytes = "bytes", tag = "4")]
+    pub body: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AccountBody {
+    /// part of its name in the worlds, because a restore can make a number free again
+    #[prost(fixed64, tag = "1")]
+    pub salt: u64,
+    /// empty for a guest
+    #[prost(string, tag = "2")]
+    pub username: ::prost::alloc::string::String,
+    /// PHC string
+    #[prost(string, tag = "3")]
+    pub password_hash: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub created_ms: u64,
+    #[prost(message, repeated, tag = "5")]
+    pub logins: ::prost::alloc::vec::Vec<Login>,
+    /// SHA-256 of the reset code
+    #[prost(bytes = "bytes", tag = "6")]
+    pub reset_hash: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "7")]
+    pub reset_until_ms: u64,
+}
+/// One device's sign-in: a family of refresh tokens.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Login {
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// of the only refresh token that is valid
+    #[prost(uint64, tag = "2")]
+    pub generation: u64,
+    /// of the refresh that raised it, so that the node's own retry is not taken for a reuse
+    #[prost(fixed64, tag = "3")]
+    pub request_id: u64,
+    #[prost(string, tag = "4")]
+    pub label: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "5")]
+    pub created_ms: u64,
+    #[prost(uint64, tag = "6")]
+    pub refreshed_ms: u64,
+    #[prost(uint64, tag = "7")]
+    pub expires_ms: u64,
+}
+/// One record. Absent until accounts are enabled.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AccountCounters {
+    #[prost(uint64, tag = "1")]
+    pub last_number: u64,
+}
+/// A chunk of a backup.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AccountPage {
+    #[prost(message, repeated, tag = "1")]
+    pub accounts: ::prost::alloc::vec::Vec<StoredAccount>,
 }
 /// What applying an entry of the realm answers to its proposer. Never stored.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1384,6 +1627,9 @@ pub struct RealmAnswer {
     /// of a cut: the highest one taken
     #[prost(uint64, tag = "4")]
     pub cut: u64,
+    /// the number of the account that was stored
+    #[prost(uint64, tag = "5")]
+    pub account: u64,
 }
 /// What a deployment begins with. As a record without the plan.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -71,11 +71,17 @@ pub enum Code {
     TokenKey = 31,
     /// The token was altered or not signed with the key it names. Remedy: get a new token.
     TokenSignature = 32,
+    /// The account is banned; the reason says why and until when. Remedy: show the reason, and do not reconnect.
+    Banned = 33,
+    /// A game master or a character change ended the session. Remedy: show the reason; sign in if asked to.
+    Kicked = 34,
+    /// The account has no such character, or has deleted it. Remedy: create or undelete the character.
+    NoCharacter = 35,
 }
 
 impl Code {
     /// Every code, for documentation and tests.
-    pub const ALL: [Code; 33] = [
+    pub const ALL: [Code; 36] = [
         Code::Ok,
         Code::WrongState,
         Code::Malformed,
@@ -109,6 +115,9 @@ impl Code {
         Code::TokenIssuer,
         Code::TokenKey,
         Code::TokenSignature,
+        Code::Banned,
+        Code::Kicked,
+        Code::NoCharacter,
     ];
 
     /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those are
@@ -163,8 +172,10 @@ mod tests {
     fn token_errors_are_sent_as_bad_token_with_a_cause() {
         for code in Code::ALL {
             let (outer, cause) = (code.outer() as u32, code.cause());
+            // Older clients stop at a code that they do not know, and show its reason. That is right for these.
+            let is_final = matches!(code, Code::Banned | Code::Kicked | Code::NoCharacter);
             assert!(
-                outer <= Code::TooManyCharacters as u32,
+                outer <= Code::TooManyCharacters as u32 || is_final,
                 "{code:?} would be sent to older clients that do not know it"
             );
             assert_eq!(Code::inner(outer, cause), code as u32);

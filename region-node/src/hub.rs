@@ -156,7 +156,7 @@ impl Link {
         };
         batch.sessions = changes.sessions.iter().filter(|session| speaks_for(session.character)).cloned().collect();
         batch.attached = changes.attached.iter().filter(is_answered).cloned().collect();
-        batch.ended = changes.ended.iter().filter(|end| asked(end.character, end.secret_tag)).copied().collect();
+        batch.ended = changes.ended.iter().filter(|end| asked(end.character, end.secret_tag)).cloned().collect();
         let follows = |character| self.sessions.follows(character);
         batch.moved = changes.gone_on.iter().filter(|moved| follows(CharacterId(moved.character))).copied().collect();
         // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same character.

@@ -8,7 +8,7 @@ use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectRep
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::{Census, RulesId};
-use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
+use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, watch};
 
 use crate::backlog::BacklogGauge;
@@ -159,6 +159,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// Where its entities stand. `None` while this replica has no state.
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>>;
+
+    /// The record of a character that this replica has.
+    fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>>;
 
     /// For status pages.
     fn facts(&self) -> RegionFacts;

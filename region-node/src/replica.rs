@@ -17,7 +17,7 @@ use marchland_proto::cluster::{InspectCode, InspectReply};
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
 use marchland_region_core::{Census, Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
-use marchland_types::{CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
+use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
 use tokio::sync::oneshot;
 
 use crate::arrivals::Arrivals;
@@ -363,6 +363,10 @@ impl<G: Game> Replica<G> {
 
     pub(crate) fn census(&self) -> Option<Census> {
         self.region.census()
+    }
+
+    pub(crate) fn record_of(&self, character: CharacterId) -> Option<bytes::Bytes> {
+        self.region.record_of(character)
     }
 
     pub(crate) fn view_at(&self, cut: CutNumber) -> Option<RegionView<G>> {

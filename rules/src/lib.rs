@@ -44,7 +44,7 @@ pub use marchland_types::{CharacterId, EntityId as Entity, ItemId};
 pub use serde_json::json;
 pub use tracing;
 
-pub use crate::app::{App, Call, Plugin, SetupError, SetupErrors};
+pub use crate::app::{App, Call, Plugin, SavedCharacter, SetupError, SetupErrors};
 pub use crate::content::Content;
 pub use crate::ctx::{Ctx, Walk};
 pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
@@ -52,8 +52,8 @@ pub use crate::error::{Error, OrRefuse, Result, refuse};
 pub use crate::map::MapObject;
 pub use crate::rules::{AnyGround, Rules};
 pub use crate::service::{
-    Answer, Character, Forward, Handler, LoggedEvent, Presence, RowKey, ServiceCtx, Task, TaskError, To, forward,
-    forward_event,
+    Answer, Character, CharacterChanged, Forward, Handler, LoggedEvent, Presence, RowKey, ServiceCtx, Task, TaskError,
+    To, forward, forward_event,
 };
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
@@ -69,6 +69,7 @@ pub mod prelude {
     pub use crate::testing::TestWorld;
     pub use crate::{
         App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,
-        OrRefuse, Plugin, Resource, Result, ServiceCtx, Time, To, Vec2, Walk, content, forward, forward_event, refuse,
+        OrRefuse, Plugin, Resource, Result, SavedCharacter, ServiceCtx, Time, To, Vec2, Walk, content, forward,
+        forward_event, refuse,
     };
 }

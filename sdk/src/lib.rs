@@ -49,6 +49,7 @@ struct Manual;
 #[doc = include_str!("../../docs/services.md")]
 #[doc = include_str!("../../docs/social.md")]
 #[doc = include_str!("../../docs/website.md")]
+#[doc = include_str!("../../docs/accounts.md")]
 struct ServicesManual;
 
 /// What most games need.

@@ -101,6 +101,8 @@ enum What {
 #[derive(clap::ValueEnum, Clone, Copy, Debug)]
 enum OperatorRole {
     Viewer,
+    /// A viewer who may also find, kick, mute, ban and move players.
+    GameMaster,
     Operator,
 }
 
@@ -109,6 +111,7 @@ impl OperatorRole {
     fn role(self) -> Role {
         match self {
             Self::Viewer => Role::Viewer,
+            Self::GameMaster => Role::GameMaster,
             Self::Operator => Role::Admin,
         }
     }

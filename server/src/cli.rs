@@ -5,7 +5,7 @@
 use std::process::ExitCode;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, generate, name_service, new};
+use crate::{arguments, bench, bots, completions, demo, dev, generate, launcher, name_service, new};
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
 
@@ -28,6 +28,10 @@ enum Command {
     Dev(dev::DevArgs),
     /// Write typed GDScript and TypeScript for the game in the current folder.
     Generate(generate::GenerateArgs),
+    /// Publish a game's files for a static web server, from which launchers install and update it.
+    Manifest(launcher::manifest::ManifestArgs),
+    /// Update a game, sign a player in, and start the game.
+    Launcher(launcher::LauncherArgs),
     /// Connect headless players to a running cluster and check the responses they get.
     Bots(bots::BotsArgs),
     /// Run a benchmark and compare it with a baseline from the same run.
@@ -51,6 +55,8 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Generate(args) => block_on(generate::run(args)).map(|()| ExitCode::SUCCESS),
+        Command::Manifest(args) => launcher::manifest::publish(args).map(|()| ExitCode::SUCCESS),
+        Command::Launcher(args) => launcher::run(&args).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),
         Command::Bench(args) => block_on(bench::run(args)),
         Command::Completions(args) => completions::run(&args, Cli::command()),

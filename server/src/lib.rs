@@ -29,6 +29,8 @@ pub mod dev;
 mod fork;
 #[cfg(feature = "demo")]
 mod generate;
+#[cfg(feature = "demo")]
+mod launcher;
 mod name_service;
 pub mod new;
 pub mod replay;

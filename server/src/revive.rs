@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, bail, ensure};
 use clap::{ArgGroup, Args};
 use marchland_admin::backup::{Manifest, Member, Shelf, Source};
+use marchland_types::NodeId;
 use serde_json::json;
 
 use crate::command::block_on;
@@ -106,7 +107,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         let said = json!({
             "backup": number, "world": name, "cut": cut, "groups": groups, "characters": characters, "sound": sound,
             "restored": !args.check, "source": source, "taken_ms": backup.taken_ms, "members": backup.members,
-            "warnings": warnings,
+            "warnings": warnings, "accounts": backup.accounts.unwrap_or(0),
         });
         println!("{said}");
         return Ok(());
@@ -119,6 +120,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         false => println!("restored backup {number} as {name:?}: {groups} groups match their hashes at cut {cut}"),
     }
     println!("  source   {source}\n  taken    {}\n  members  {}", backup.taken(), Member::list(&backup.members));
+    backup.accounts.iter().for_each(|accounts| println!("  accounts {accounts}"));
     for warning in &warnings {
         eprintln!("warning: {warning}");
     }
@@ -146,6 +148,10 @@ fn differences(backup: &Manifest, config: &NodeConfig) -> Vec<String> {
     }
     if !backup.members.is_empty() && backup.members != target.members {
         found.push(format!("the configuration has other members than the backup: {}", Member::list(&target.members)));
+    }
+    let is_member = |host: &NodeId| target.members.iter().any(|member| member.node == host.0);
+    if backup.accounts.is_some() && !config.realm_hosts().keys().all(is_member) {
+        found.push("the backup's accounts are not restored, because other worlds' nodes host the realm".to_owned());
     }
     found
 }
@@ -189,6 +195,12 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
                 doubtful.join(", ")
             ),
         }
+    }
+    if sources.loses_accounts {
+        eprintln!(
+            "warning: no given folder has the realm, so all built-in accounts are lost. Add the folder of one of its \
+             hosts with --survivor, or restore a backup."
+        );
     }
     let (node, lost) = (config.node, if lost.is_empty() { "none".to_owned() } else { lost.join(", ") });
     ensure!(

@@ -16,7 +16,7 @@ pub use channels::pump::{ChannelPump, Outbox, OutboxError};
 pub use directory::accounts::{Accounts, SiteKeys};
 pub use directory::client::{DirectoryClient, DirectoryError};
 pub use directory::server::Directories;
-pub use directory::service::DirectoryService;
+pub use directory::service::{DirectoryService, Terms};
 pub use directory::{Directory, OpenDirectoryError};
 pub use keyed::group::KeyedGroup;
 pub use keyed::inspect::Audited;

@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 
+use marchland::CharacterChanged;
 use marchland::prelude::*;
 
 use crate::contacts::{Contacts, Relation, friends, unless_blocked};
@@ -173,7 +174,7 @@ impl Plugin for Chat {
         }
         app.serve(post::<Channel>).serve(post::<Roster>).serve(recall::<Channel>).serve(recall::<Roster>);
         app.serve(listen).serve(relay).serve(without_blocked).serve(unless_blocked::<ChatLine>);
-        app.component::<Muted>().event::<ChatLine>();
+        app.on_character_changed(changed).component::<Muted>().event::<ChatLine>();
         keep_history(app);
     }
 }
@@ -188,6 +189,7 @@ fn mute(ctx: &mut Ctx<'_>, who: Entity, ChatMute { minutes }: ChatMute) -> Resul
 }
 
 pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
+    ctx.check_unmuted(who)?;
     let muted_for = ctx.get::<Muted>(who).map_or(Duration::ZERO, |muted| muted.until - ctx.now());
     muted_for.is_zero().or_refuse(format!("you are muted for {} more minutes", muted_for.as_secs().div_ceil(60)))
 }
@@ -289,6 +291,15 @@ fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: 
     } else {
         channel.members -= u64::from(cx.unsubscribe(who)?);
     }
+    if channel.members == 0 { forget(cx) } else { Ok(()) }
+}
+
+/// Only a named channel has subscribers.
+fn changed(cx: &mut ServiceCtx<'_>, channel: &mut Channel, change: CharacterChanged) -> Result {
+    if change.name.is_some() || channel.members == 0 {
+        return Ok(());
+    }
+    channel.members -= 1;
     if channel.members == 0 { forget(cx) } else { Ok(()) }
 }
 

@@ -8,8 +8,8 @@
 //!
 //! Whatever one player sends to another passes the receiver's key, which is where blocks apply.
 
-use marchland::Presence;
 use marchland::prelude::*;
+use marchland::{CharacterChanged, Presence};
 
 use crate::{ByName, find};
 
@@ -119,7 +119,7 @@ pub fn friends(app: &mut App) {
     // Each request notifies somebody.
     app.plugin(rate_limit("friends.add", 20, Duration::from_secs(60)));
     app.serve(relate).serve(asked).serve_returned(not_asked).serve(hear).serve(list).on_presence(moved);
-    app.event::<Contact>();
+    app.on_character_changed(changed).event::<Contact>();
 }
 
 impl Contacts {
@@ -151,7 +151,11 @@ fn list(_: &mut ServiceCtx<'_>, contacts: &mut Contacts, (): ()) -> Result<Conta
 }
 
 fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish }: Relate) -> Result<Forward<()>> {
-    let (me, other) = (cx.key_character()?, find(cx, &name)?);
+    // A blocked character does not know this key, which therefore keeps a name that may have changed or gone.
+    let blocked =
+        contacts.all.iter().find(|it| wish == Wish::Unblock && it.relation == Relation::Blocked && it.name == name);
+    let other = blocked.map_or_else(|| find(cx, &name), |it| Ok(Character { id: it.id, name: it.name.clone() }))?;
+    let me = cx.key_character()?;
     (other.id != me).or_refuse("that is your own name")?;
     let (id, was) = (other.id, contacts.relation(other.id));
     match (wish, was) {
@@ -245,6 +249,26 @@ fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -
         }
     }
     Ok(())
+}
+
+/// The character's own key passes the change on to its contacts.
+fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterChanged) -> Result {
+    let me = cx.key_character()?;
+    if change.id == me {
+        contacts.all.iter().try_for_each(|contact| cx.submit(changed, contact.id, change.clone()))?;
+        if change.name.is_none() {
+            let blocked = std::mem::take(contacts).all.into_iter().filter(|it| it.relation == Relation::Blocked);
+            blocked.into_iter().try_for_each(|contact| cx.mute(me, contact.id, false))?;
+        }
+        return Ok(());
+    }
+    let Some(contact) = contacts.all.iter_mut().find(|contact| contact.id == change.id) else { return Ok(()) };
+    let Some(name) = change.name else {
+        let gone = Character { id: contact.id, name: contact.name.clone() };
+        return cx.mute(me, gone.id, false).and_then(|()| contacts.set(cx, gone, Relation::None));
+    };
+    contact.name = name;
+    cx.push([me], contact.clone())
 }
 
 /// Ends a call by sending an event to this key's player, unless the player has blocked the caller.

@@ -1,6 +1,7 @@
 //! Leaderboards. Each season of a board is its own key, and the time says which season it is. A reset therefore needs
 //! no work, and happens even while the world is down.
 
+use marchland::CharacterChanged;
 use marchland::prelude::*;
 
 use crate::ranking::{Position, Ranked, Ranking};
@@ -158,6 +159,7 @@ impl Leaderboards {
 impl Plugin for Leaderboards {
     fn build(self, app: &mut App) {
         app.setting(self).serve(record).serve(read).serve(delete).rows::<Ranked>().rows::<Position>();
+        app.on_character_changed(tell_seasons).on_character_changed(changed);
         app.route("leaderboard.top", |ctx, _, query| ctx.setting::<Self>()?.read(ctx.now(), query, None));
         app.route("leaderboard.around", |ctx, who, query| {
             ctx.setting::<Self>()?.read(ctx.now(), query, ctx.character_id(who))
@@ -223,4 +225,21 @@ fn read(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, Read { query, around, en
 
 fn delete(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, _: Delete) -> Result {
     if ranking.delete_some(cx)? { cx.at(cx.now(), delete, Delete) } else { Ok(()) }
+}
+
+fn tell_seasons(cx: &mut ServiceCtx<'_>, _: &mut Boards, change: CharacterChanged) -> Result {
+    for (board, (_, reset)) in &cx.setting::<Leaderboards>()?.0 {
+        let current = reset.season(cx.now());
+        let previous = current.map(|(start, length)| Some((start.saturating_sub(length), length)));
+        previous.into_iter().chain([current]).try_for_each(|it| cx.submit(changed, key(board, it), change.clone()))?;
+    }
+    Ok(())
+}
+
+fn changed(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, CharacterChanged { id, name }: CharacterChanged) -> Result {
+    let Some(position) = cx.row::<Position>(id)?.filter(|_| ranking.len() > 0) else { return Ok(()) };
+    match name {
+        Some(name) => cx.put_row(position.key(), &Ranked { character: Character { id, name }, position }),
+        None => ranking.remove(cx, position).and_then(|()| cx.remove_row::<Position>(id)),
+    }
 }

@@ -23,7 +23,7 @@ pub(crate) struct Position {
 }
 
 impl Position {
-    fn key(self) -> (Reverse<i64>, u64) {
+    pub(crate) fn key(self) -> (Reverse<i64>, u64) {
         (Reverse(self.score), self.order)
     }
 }
@@ -91,7 +91,7 @@ impl Ranking {
         Ok(())
     }
 
-    fn remove(&mut self, cx: &mut ServiceCtx<'_>, position: Position) -> Result {
+    pub(crate) fn remove(&mut self, cx: &mut ServiceCtx<'_>, position: Position) -> Result {
         let at = self.run_of(position);
         self.runs[at].length -= 1;
         self.runs.dedup_by(|next, run| {

@@ -1,5 +1,6 @@
 //! The service behind parties and guilds. Each group is one key, and its members are that key's subscribers.
 
+use marchland::CharacterChanged;
 use marchland::prelude::*;
 
 use crate::contacts::unless_blocked;
@@ -80,7 +81,7 @@ pub(crate) struct Seated {
 }
 
 pub(crate) fn register(app: &mut App) {
-    app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>);
+    app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>).on_character_changed(changed);
     app.event::<GroupInvitation>().event::<GroupChanged>().plugin(chat::keep_history);
 }
 
@@ -221,4 +222,13 @@ pub(crate) fn info(cx: &mut ServiceCtx<'_>, roster: &mut Roster, (): ()) -> Resu
 pub(crate) fn expel(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ByName { name }: ByName) -> Result {
     (!roster.members.is_empty()).or_refuse("there is no guild with this name")?;
     roster.remove(cx, roster.named(cx, &name)?, GroupChange::Kicked)
+}
+
+fn changed(cx: &mut ServiceCtx<'_>, roster: &mut Roster, CharacterChanged { id, name }: CharacterChanged) -> Result {
+    match (roster.position(id), name) {
+        (Some(at), Some(name)) => roster.members[at].character.name = name,
+        (Some(at), None) => roster.remove(cx, at, GroupChange::Left)?,
+        (None, _) => {}
+    }
+    Ok(())
 }

@@ -47,6 +47,14 @@ pub const RESUME_SECRET_BYTES: usize = 32;
 pub const LOOK_MAX_BYTES: usize = 1024;
 /// Characters of one account in one world. Bounds the account's record, and what one token holder can claim of the names.
 pub const CHARACTERS_PER_ACCOUNT_MAX: usize = 32;
+/// The options that a player chooses for a new character, in bytes of JSON.
+pub const CHARACTER_OPTIONS_MAX_BYTES: usize = 1024;
+/// A notice from a game master, or the sentence about a ban or a mute, in bytes.
+pub const NOTICE_MAX_BYTES: usize = 512;
+/// The code of the event with a notice for a player. Its body is UTF-8.
+pub const NOTICE_EVENT: u32 = 1_000_002;
+/// The code of the `GameMessage` with which a directory tells services that a character was renamed or erased.
+pub const CHARACTER_NEWS_CODE: u32 = 1_000_003;
 /// Largest WebSocket message that a client is sent: a reply that goes alone, everything in view, and what happens near.
 pub const SERVER_MESSAGE_MAX_BYTES: usize = 160 * 1024;
 /// Largest compressed wall bitmap that a client is sent. With larger walls, clients play without predicting them.

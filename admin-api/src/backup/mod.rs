@@ -4,6 +4,8 @@
 //! ask for directory and vaults ─▶ take the cut ─▶ ask every replica for its hash ─▶ ask for the regions ─▶ manifest
 //! ```
 //!
+//! Built-in accounts are read last, so that every character in the backup has its account.
+//!
 //! States come from followers, which serve no edge. The hash of what was sent must be the majority's.
 
 mod shelf;
@@ -81,6 +83,8 @@ pub struct Made {
     pub groups: usize,
     /// In the world, logged in or not.
     pub characters: u64,
+    /// Built-in accounts, of all worlds.
+    pub accounts: u64,
     /// Of all states together.
     pub bytes: u64,
     /// Of those, what the folder did not have.
@@ -128,7 +132,8 @@ async fn write(cluster: &AdminCluster, shelf: &Shelf) -> Result<(Made, Manifest)
     let (bytes, new_bytes) = (shelf.check(&manifest)?, shelf.new_bytes(&manifest));
     let (backup, groups) = (shelf.add(&manifest)?, manifest.groups.len());
     let Manifest { cut, characters, sound, .. } = manifest;
-    Ok((Made { backup, cut, groups, characters, bytes, new_bytes, sound, ..Made::default() }, manifest))
+    let accounts = manifest.accounts.unwrap_or(0);
+    Ok((Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, ..Made::default() }, manifest))
 }
 
 /// Whether a node's replica of a group can take part. One that cannot is treated as if its node were down.
@@ -199,8 +204,11 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     }
     let report = judge(&answers);
     let (characters, sound) = (report.characters, report.sound());
+    let (accounts, account_chunks) = accounts(shelf, &found, &said, turn).await?;
     Ok(Manifest {
-        format: shelf::FORMAT,
+        format: if account_chunks.is_empty() { shelf::FIRST_FORMAT } else { shelf::FORMAT },
+        accounts: (!account_chunks.is_empty()).then_some(accounts),
+        account_chunks,
         taken_ms: taken_ms.unwrap_or(0),
         cut: cut.0,
         characters,
@@ -211,6 +219,25 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
         members,
         groups,
     })
+}
+
+/// The number of built-in accounts, and their chunks. Any node reads them from the realm, wherever that is hosted.
+async fn accounts(
+    shelf: &Shelf,
+    found: &Survey<'_>,
+    said: &[StatusReply],
+    turn: usize,
+) -> Result<(u64, Vec<String>), BackupError> {
+    let able = said.iter().filter(|node| node.built_in_accounts.is_some() && !node.groups.is_empty() && !node.outside);
+    let Some(node) = able.cycle().nth(turn).and_then(|node| found.nodes.get(&NodeId(node.node))) else {
+        return Ok(Default::default());
+    };
+    let pieces = node.read_cut(GroupId::realm(), CutNumber(0)).await.map_err(VerifyError::from)?;
+    match pieces_of(shelf, GroupId::realm(), pieces).await {
+        // A world that does not use them must not depend on the realm.
+        Err(BackupError::Group(..)) if said.iter().all(|node| !node.built_in_accounts()) => Ok(Default::default()),
+        read => read.map(|(count, chunks, _)| (count, chunks)),
+    }
 }
 
 /// Each attempt asks another follower.
@@ -229,8 +256,17 @@ async fn ask(
 async fn receive(
     shelf: &Shelf,
     group: GroupId,
-    mut pieces: Streaming<CutPiece>,
+    pieces: Streaming<CutPiece>,
 ) -> Result<(GroupState, String), BackupError> {
+    let (hash, chunks, world) = pieces_of(shelf, group, pieces).await?;
+    Ok((GroupState::new(group, hash, chunks), world))
+}
+
+async fn pieces_of(
+    shelf: &Shelf,
+    group: GroupId,
+    mut pieces: Streaming<CutPiece>,
+) -> Result<(u64, Vec<String>, String), BackupError> {
     let failed = |why: &str| BackupError::Group(group, why.to_owned());
     let (mut chunks, mut world) = (Vec::new(), String::new());
     loop {
@@ -240,7 +276,7 @@ async fn receive(
         match piece.map_err(|status| failed(status.message()))?.and_then(|piece| piece.piece) {
             Some(Piece::Chunk(chunk)) => chunks.push(shelf.put(&chunk)?),
             Some(Piece::WorldSection(section)) => world = section,
-            Some(Piece::StateHash(hash)) => return Ok((GroupState::new(group, hash, chunks), world)),
+            Some(Piece::StateHash(hash)) => return Ok((hash, chunks, world)),
             None => return Err(failed("its state stream ended early")),
         }
     }

@@ -21,7 +21,9 @@ use sha2::{Digest, Sha256};
 
 use super::{Member, Source};
 
-pub(super) const FORMAT: u32 = 1;
+/// Adds accounts. A backup without any has the first format, so that earlier versions can restore it.
+pub(super) const FORMAT: u32 = 2;
+pub(super) const FIRST_FORMAT: u32 = 1;
 const CHUNKS: &str = "chunks";
 /// Among the chunks: the file that is being written.
 const PART: &str = "part";
@@ -71,9 +73,19 @@ pub struct Manifest {
     pub members: Vec<Member>,
     /// Directory, vaults and regions.
     pub groups: Vec<GroupState>,
+    /// Built-in accounts, of all worlds. Absent if the world has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accounts: Option<u64>,
+    /// The chunks that hold them, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub account_chunks: Vec<String>,
 }
 
 impl Manifest {
+    fn chunks(&self) -> impl Iterator<Item = &String> {
+        self.groups.iter().flat_map(|group| &group.chunks).chain(&self.account_chunks)
+    }
+
     /// The world that it was taken from. Id and name are empty if the `[world]` section is damaged.
     #[must_use]
     pub fn source(&self) -> Source {
@@ -230,7 +242,7 @@ impl Shelf {
         let text = text::read(&path).map_err(at(&path))?;
         let damaged = |error: serde_json::Error| ShelfError::Damaged(path.clone(), error.to_string());
         match serde_json::from_str(&text).map_err(damaged)? {
-            Head { format: FORMAT } => serde_json::from_str(&text).map_err(damaged),
+            Head { format: FIRST_FORMAT..=FORMAT } => serde_json::from_str(&text).map_err(damaged),
             Head { format } => Err(ShelfError::Newer(path.clone(), format)),
         }
     }
@@ -251,7 +263,7 @@ impl Shelf {
 
     /// Reads every chunk of a backup. Returns their bytes.
     pub fn check(&self, manifest: &Manifest) -> Result<u64, ShelfError> {
-        manifest.groups.iter().flat_map(|group| &group.chunks).map(|name| Ok(self.chunk(name)?.len() as u64)).sum()
+        manifest.chunks().map(|name| Ok(self.chunk(name)?.len() as u64)).sum()
     }
 
     /// Writes a chunk unless the folder has it whole. Returns its name.
@@ -267,7 +279,7 @@ impl Shelf {
     /// What was written for this backup, without attempts that failed.
     pub(super) fn new_bytes(&self, manifest: &Manifest) -> u64 {
         let written = self.written.borrow();
-        manifest.groups.iter().flat_map(|group| &group.chunks).filter_map(|name| written.get(name)).sum()
+        manifest.chunks().filter_map(|name| written.get(name)).sum()
     }
 
     /// Makes a backup count. Returns its number.
@@ -302,7 +314,7 @@ impl Shelf {
     }
 
     fn remove_unused(&self, chunks: Vec<String>, manifests: Vec<Manifest>) -> Result<(), ShelfError> {
-        let used: BTreeSet<_> = manifests.into_iter().flat_map(|m| m.groups).flat_map(|group| group.chunks).collect();
+        let used: BTreeSet<_> = manifests.iter().flat_map(Manifest::chunks).collect();
         let mut unused = chunks.iter().filter(|name| is_chunk_name(name) && !used.contains(*name));
         unused.try_for_each(|name| remove(&self.folder.join(CHUNKS).join(name)))
     }

@@ -27,7 +27,7 @@ pub(crate) async fn call(
     let command = describe(order);
     if !operator.gives_orders {
         tracing::warn!(%operator, command, "audit: refused, viewers cannot make changes");
-        return refuse(Code::Forbidden, format!("{} is a viewer: calls require the admin role", operator.name()));
+        return refuse(Code::Forbidden, operator.lacks_admin("calls require"));
     }
     if order.body.len() > BODY_MAX_BYTES {
         return refuse(Code::TooLarge, CallGameError::TooLarge(order.body.len()).to_string());

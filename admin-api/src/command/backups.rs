@@ -47,12 +47,13 @@ impl<W: Write> Terminal<'_, W> {
 }
 
 fn backed_up(made: &Made) -> String {
-    let Made { backup, cut, groups, characters, bytes, new_bytes, sound, other_backups, not_removed } = made;
+    let Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, other_backups, not_removed } = made;
     let verdict =
         if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
+    let accounts = if *accounts == 0 { String::new() } else { format!(" {accounts} accounts,") };
     let mut text = format!(
-        "backup {backup} at cut {cut}: {groups} groups, {characters} characters, {bytes} bytes, {new_bytes} new; \
-         {verdict}\n"
+        "backup {backup} at cut {cut}: {groups} groups, {characters} characters,{accounts} {bytes} bytes, {new_bytes} \
+         new; {verdict}\n"
     );
     if *other_backups > 0 {
         text += &format!(

@@ -9,6 +9,7 @@ mod direct;
 mod nodes;
 mod operations;
 mod output;
+mod players;
 mod services;
 
 use std::io::Write;
@@ -155,6 +156,16 @@ enum AdminCommand {
     /// Read the world's event log.
     #[command(subcommand)]
     Events(EventsCommand),
+    /// Find, inspect, kick, mute, ban and move players. Requires the game-master or admin role. Every action is
+    /// recorded in the audit log.
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  \
+        marchland admin --ready-file r.json player show Ada\n  \
+        marchland admin --ready-file r.json player ban Ada --for 7d --reason 'selling gold'\n\n\
+        Exit code 0: done. 1: refused, or the outcome is unknown."
+    )]
+    Player(marchland_accounts::Action),
     /// Manage characters.
     Character {
         #[command(subcommand)]
@@ -391,6 +402,7 @@ impl AdminArgs {
             | AdminCommand::World { .. }
             | AdminCommand::Map(_)
             | AdminCommand::Call(_)
+            | AdminCommand::Player(_)
             | AdminCommand::Service(_)
             | AdminCommand::Events(_)
             | AdminCommand::Operation(_)
@@ -403,6 +415,7 @@ impl AdminArgs {
         match &self.command {
             AdminCommand::Node(command) => terminal.node(command).await,
             AdminCommand::Call(args) => terminal.call(args).await,
+            AdminCommand::Player(action) => terminal.player(action).await,
             AdminCommand::Service(command) => terminal.service(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,

@@ -137,6 +137,9 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
             let _ = writeln!(text, "{what}: {}", ids.join(", "));
         }
     }
+    for fault in &report.account_faults {
+        let _ = writeln!(text, "{}", marchland_types::text::printable(fault));
+    }
     for channel in &report.broken_channels {
         let _ = writeln!(text, "messages were lost {channel}: restore a backup");
     }

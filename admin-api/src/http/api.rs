@@ -10,8 +10,9 @@ use axum::extract::{DefaultBodyLimit, FromRequestParts, Path, Query, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
-use axum::{Json, Router};
+use axum::routing::{get, post};
+use axum::{Extension, Json, Router};
+use marchland_accounts::{Action, Moderation};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
 use marchland_proto::codes::Code;
@@ -25,7 +26,8 @@ use serde_json::{Value, json};
 
 use super::{Backend, pages};
 use crate::AdminBackend;
-use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView};
+use crate::audit::Audit;
+use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView, random_id};
 use crate::operator::Operator;
 
 /// Room for a key and a reason in which every character is escaped.
@@ -39,6 +41,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .route("/nodes", get(nodes))
         .route("/operations", get(list).post(order))
         .route("/operations/{id}", get(show))
+        .route("/moderation", post(moderate).layer(Extension(Audit::default())))
         .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
         .route("/calls", super::calls::route())
         .merge(super::website::router())
@@ -105,6 +108,20 @@ async fn world(State(backend): Backend, headers: HeaderMap) -> Answer<WorldView>
 async fn nodes(State(backend): Backend, operator: Operator) -> Answer<Vec<MemberView>> {
     let reply = checked(operator.operate(&*backend, OperateRequest { what: Some(What::Nodes(true)) }).await)?;
     Ok(Json(reply.nodes.into_iter().map(Into::into).collect()))
+}
+
+async fn moderate(
+    State(backend): Backend,
+    Extension(audit): Extension<Audit>,
+    operator: Operator,
+    body: Result<Json<Action>, JsonRejection>,
+) -> Answer<Value> {
+    let Json(action) = body.map_err(|bad| malformed(bad.body_text()))?;
+    let id = random_id().ok_or_else(|| Problem(StatusCode::SERVICE_UNAVAILABLE, "no random numbers".into()))?;
+    let result = crate::moderation::moderate(backend, audit, operator, Moderation { id, action }).await;
+    let status =
+        |code: marchland_accounts::ProblemCode| StatusCode::from_u16(code.status()).unwrap_or(StatusCode::CONFLICT);
+    result.map(Json).map_err(|problem| Problem(status(problem.code), problem.error))
 }
 
 #[derive(Deserialize)]

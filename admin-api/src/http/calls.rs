@@ -53,7 +53,7 @@ async fn call(
         body.map_err(|bad| malformed(bad.body_text()))?;
     if !operator.gives_orders {
         tracing::warn!(%operator, order = "a call", "audit: refused, viewers cannot make changes");
-        let why = format!("{} is a viewer: calls require the admin role", operator.name());
+        let why = operator.lacks_admin("calls require");
         return Err(Problem(StatusCode::FORBIDDEN, why));
     }
     let is_code = command.as_ref().is_some_and(|name| name.parse::<u32>().is_ok());

@@ -21,6 +21,8 @@ struct RegionsPage {
     /// Reveals a restart that happened between two requests.
     uptime_ms: u64,
     members: Vec<MemberPages>,
+    /// Where players connect, and where they sign in with an account.
+    edges: Vec<String>,
     /// Empty while the node is starting.
     regions: Vec<OwnedRegion>,
 }
@@ -45,6 +47,6 @@ pub(super) async fn page(State(backend): Backend, headers: HeaderMap) -> Respons
     for MemberPages { http, .. } in &members {
         origins.extend([http.clone(), http.replace("//127.0.0.1:", "//localhost:")]);
     }
-    let page = RegionsPage { node: status.node, uptime_ms: status.uptime_ms, members, regions };
+    let page = RegionsPage { node: status.node, uptime_ms: status.uptime_ms, members, edges: backend.edges(), regions };
     readable_for(&origins, &headers, Json(page).into_response())
 }

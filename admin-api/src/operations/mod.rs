@@ -78,6 +78,11 @@ pub(crate) async fn ask_until(cluster: &AdminCluster, what: What, end: Instant) 
     Err(OperateError::Unknown(said.unwrap_or(silence)))
 }
 
+/// Identifies a request that may be repeated.
+pub(crate) fn random_id() -> Option<u64> {
+    u64::from_str_radix(&random_key()?[..16], 16).ok()
+}
+
 /// The move of a region's replica. The directory's leader fills in the world.
 #[must_use]
 pub fn replica_move(region: u32, from: u32, to: u32) -> Change {

@@ -163,7 +163,11 @@ impl From<Operation> for OperationView {
             Some(Change::Direct(DirectChange { what: None })) | None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
-        let what = format!("{} {}", describe(order.change), order.command).trim_end().to_owned();
+        // A game master's action is stored as a call, which earlier versions can read.
+        let what = match order.command.starts_with("player ") {
+            true => order.command.clone(),
+            false => format!("{} {}", describe(order.change), order.command).trim_end().to_owned(),
+        };
         Self {
             id,
             kind,

@@ -83,6 +83,12 @@ pub struct VerifyReport {
     /// Channels whose two ends do not fit, as after `marchland recover`: at most [`LISTED_MAX`] of them.
     #[serde(default)]
     pub broken_channels: Vec<String>,
+    /// Built-in accounts. 0 unless the realm is hosted by this world's nodes.
+    #[serde(default)]
+    pub accounts: u64,
+    /// Names that exist twice, accounts above their slots, and lost accounts: at most [`LISTED_MAX`] of them.
+    #[serde(default)]
+    pub account_faults: Vec<String>,
 }
 
 /// Ids that a report lists of each kind.
@@ -117,6 +123,7 @@ impl VerifyReport {
             && self.characters_in_two_places == 0
             && self.characters_missing == 0
             && self.broken_channels.is_empty()
+            && self.account_faults.is_empty()
     }
 }
 
@@ -172,6 +179,10 @@ pub fn judge(groups: &[GroupAnswers]) -> VerifyReport {
     report.duplicated_item_ids = duplicated_items.into_iter().take(LISTED_MAX).collect();
     report.doubled_character_ids = doubled_characters.into_iter().take(LISTED_MAX).collect();
     report.missing_character_ids = missing_characters.into_iter().take(LISTED_MAX).collect();
+    let states = || groups.iter().flat_map(|group| &group.replicas).flat_map(|replica| &replica.state);
+    let faults: BTreeSet<_> = states().flat_map(|state| &state.account_faults).collect();
+    report.account_faults = faults.into_iter().take(LISTED_MAX).cloned().collect();
+    report.accounts = states().map(|state| state.accounts).max().unwrap_or(0);
     report.broken_channels = broken_channels(&accepted).take(LISTED_MAX).collect();
     report
 }

@@ -5,6 +5,7 @@
 //! takes each reply once and acknowledges it, and knows what [`PlayerClient::resume_key`] needs. When to send what, and
 //! when to come back after a lost socket, is the caller's.
 
+mod auth;
 mod decode;
 mod view;
 
@@ -36,6 +37,8 @@ use crate::player_stream::PlayerStream;
 
 pub use decode::BadFrame;
 pub use view::{Fault, FrameInfo, Other, PlayerView};
+
+pub use self::auth::{auth_request, auth_request_on};
 
 /// Allocated for every connection; frames are a few hundred bytes.
 const READ_BUFFER_BYTES: usize = 4 * 1024;
@@ -133,6 +136,19 @@ pub enum Heard {
     },
 }
 
+async fn open<T: Transport>(
+    transport: &T,
+    address: &str,
+    options: &ClientOptions,
+) -> io::Result<PlayerStream<T::Stream>> {
+    let stream = transport.connect(address).await?;
+    stream.tune_for_cluster()?;
+    Ok(match &options.tls {
+        None => PlayerStream::Plain(stream),
+        Some((connector, name)) => PlayerStream::Tls(Box::new(connector.connect(name.clone(), stream).await?.into())),
+    })
+}
+
 /// A connected player.
 pub struct PlayerClient<S> {
     ws: WebSocketStream<PlayerStream<S>>,
@@ -156,15 +172,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
         login: &Login,
     ) -> Result<Self, ClientError> {
         let lost = |e: &dyn std::fmt::Display| ClientError::Lost(e.to_string());
-        let stream = transport.connect(address).await.map_err(|e| lost(&e))?;
-        stream.tune_for_cluster().map_err(|e| lost(&e))?;
-        let (stream, scheme) = match &options.tls {
-            None => (PlayerStream::Plain(stream), "ws"),
-            Some((connector, name)) => {
-                let tls = connector.connect(name.clone(), stream).await.map_err(|e| lost(&e))?;
-                (PlayerStream::Tls(Box::new(tls.into())), "wss")
-            }
-        };
+        let stream = open(transport, address, options).await.map_err(|e| lost(&e))?;
+        let scheme = if options.tls.is_some() { "wss" } else { "ws" };
         let mut request = format!("{scheme}://{address}/").into_client_request().map_err(|e| lost(&e))?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES).write_buffer_size(0);

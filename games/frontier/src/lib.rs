@@ -24,6 +24,7 @@ extern crate marchland_rules as marchland;
 
 mod actions;
 mod animals;
+mod characters;
 pub mod components;
 mod edition;
 mod ground;
@@ -39,7 +40,7 @@ mod words;
 use bytes::Bytes;
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, Ground, GroupId, Guide,
-    Refusal, Registry, RulesId, Spawn, Timer, World,
+    Record, Refusal, Registry, RulesId, Spawn, Timer, World,
 };
 use prost::Message;
 
@@ -212,6 +213,22 @@ impl Game for Frontier {
         };
         let look = Look { variant: (character.0 % CHARACTER_LOOKS) as u32, ..Look::default() };
         Spawn::new(kind::CHARACTER).at([x, 0.0, z]).look(look.encode_to_vec())
+    }
+
+    fn check_character(&self, _name: &str, options: &str) -> Result<(), String> {
+        characters::chosen_look(options).map(|_| ())
+    }
+
+    fn created(&self, ctx: &mut Context<'_, Self>, who: EntityId, options: &str) {
+        characters::apply(ctx, who, options);
+    }
+
+    fn summary(&self, character: &Record) -> Option<String> {
+        Some(characters::summary(character))
+    }
+
+    fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
+        characters::component_json(tag, bytes)
     }
 
     fn entered(&self, ctx: &mut Context<'_, Self>, who: EntityId, entrance: Entrance) {

@@ -1,5 +1,5 @@
-//! A world whose players signed in by tokens of `/play/token` comes to take those of a studio's own site, node by node, as docs/accounts.md says.
-//! Whoever plays goes on, and in between both kinds of token count.
+//! A world switches from development tokens to those of a studio's site, node by node, as docs/providers.md says.
+//! Players stay connected, and in between both kinds of token are accepted.
 
 use std::time::Duration;
 

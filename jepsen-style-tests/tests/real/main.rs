@@ -21,6 +21,7 @@ mod full_disk;
 mod game_commands;
 mod health;
 mod kill_all;
+mod launcher;
 mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
@@ -29,8 +30,10 @@ mod nodes;
 mod odd_replica;
 mod operations;
 mod other_build;
+mod patron;
 mod placement;
 mod plants;
+mod players;
 mod power_cut;
 mod refusals;
 mod renewal;
@@ -177,6 +180,13 @@ const TESTS: &[Test] = &[
     alone("services_gained: a world of an earlier version gains services by an upgrade", |scene| {
         Box::pin(services::gained(scene))
     }),
+    shared("players: accounts, characters and game masters, up to a restored backup", |scene| {
+        Box::pin(players::run(scene))
+    }),
+    shared("players_outage: a world plays on while the account store is down", |scene| {
+        Box::pin(players::outage(scene))
+    }),
+    shared("launcher: an update is all or nothing, and the game gets a ticket", |scene| Box::pin(launcher::run(scene))),
     alone("website: grants apply once, and a webhook gets every event in order", |scene| Box::pin(website::run(scene))),
     shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
     shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
+use marchland_accounts::Api;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
 use marchland_admin::health::{Finding, judge_node};
 use marchland_admin::{AdminBackend, Answer, ApiKey, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
@@ -107,6 +108,7 @@ pub struct NodeAdmin<C> {
     tickets: Tickets,
     pub(crate) api_keys: OnceLock<Vec<ApiKey>>,
     pub(crate) site_keys: Option<marchland_router::SiteKeys>,
+    has_built_in_accounts: bool,
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -127,6 +129,7 @@ impl<C: Clock> NodeAdmin<C> {
             tickets: Tickets::default(),
             api_keys: OnceLock::new(),
             site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
+            has_built_in_accounts: settings.built_in.is_some(),
             stands_still: AtomicBool::new(false),
             replicas: Replicas::default(),
             services: ServiceHub::default(),
@@ -193,6 +196,10 @@ impl<C: Clock> NodeAdmin<C> {
 
     fn operations(&self) -> Option<Arc<dyn Operate>> {
         self.groups.get().and_then(|_| self.replicas.get(GroupId::directory(self.world))?.operations())
+    }
+
+    fn players(&self) -> Option<Arc<Api>> {
+        self.groups.get().and_then(|_| Some(self.replicas.players(self.world)?.api()))
     }
 
     async fn skip(&self, group: GroupId, index: LogIndex, order: Vec<u8>) -> SkipEntryReply {
@@ -263,7 +270,11 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn read_cut(&self, group: GroupId, cut: CutNumber) -> Pieces {
-        self.hosted(group).and_then(|(_, hosted)| hosted.read_cut(cut)).unwrap_or_else(|| {
+        let pieces = match group == GroupId::realm() {
+            true => self.players().map(crate::accounts::export),
+            false => self.hosted(group).and_then(|(_, hosted)| hosted.read_cut(cut)),
+        };
+        pieces.unwrap_or_else(|| {
             let status = Status::not_found(format!("node {} has no replica of {group}", self.node));
             futures::stream::iter([Err(status)]).boxed()
         })
@@ -334,6 +345,14 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             Some(operations) => Box::pin(async move { operations.answer(request).await }),
             None => Box::pin(std::future::ready(operations::without_replicas())),
         }
+    }
+
+    fn edges(&self) -> Vec<String> {
+        self.members.for_edge().edges
+    }
+
+    fn accounts(&self) -> Option<Arc<Api>> {
+        self.players().filter(|_| !self.members.is_outside())
     }
 
     fn tickets(&self) -> &Tickets {

@@ -1,9 +1,10 @@
-//! The service through which other nodes pass on operators' requests.
+//! The services through which other nodes pass on the requests of operators and players.
 
 use std::sync::Arc;
 
+use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
-use marchland_proto::cluster::{OperateReply, OperateRequest};
+use marchland_proto::cluster::{AuthReply, AuthRequest, OperateReply, OperateRequest};
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_router_core::operation::ORDERS_VERSION;
 use marchland_types::WorldId;
@@ -32,5 +33,21 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
             None => without_replicas(),
         };
         Ok(Response::new(OperateReply { version: ORDERS_VERSION, ..reply }))
+    }
+}
+
+pub(crate) fn auth_server<C: Clock>(admin: Arc<NodeAdmin<C>>, world: WorldId) -> AuthServer<FromPeers<C>> {
+    AuthServer::new(FromPeers(admin, world))
+}
+
+#[tonic::async_trait]
+impl<C: Clock> Auth for FromPeers<C> {
+    async fn http(&self, request: Request<AuthRequest>) -> Result<Response<AuthReply>, Status> {
+        let (Self(admin, world), peer) = (self, peer_of(&request)?);
+        if !peer.may(PeerRole::Edge, *world) {
+            return Err(Status::permission_denied(format!("{peer} is not an edge of world {world}")));
+        }
+        let api = admin.players().ok_or_else(|| Status::unavailable("this node has no open replicas"))?;
+        Ok(Response::new(api.http(request.into_inner()).await))
     }
 }

@@ -32,6 +32,7 @@ impl<C: Clock> NodeAdmin<C> {
             refusals: facts.refusals.into_iter().map(Into::into).collect(),
             troubles: facts.troubles,
             service_groups: Some(self.services.setup.borrow().groups),
+            built_in_accounts: Some(self.has_built_in_accounts),
             roster,
             cards,
             node: self.node.0,

@@ -43,6 +43,10 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     if let Some(keys) = config.accounts.as_ref().and_then(|accounts| accounts.keys_file.as_ref()) {
         found.extend(read_site_keys(keys).err().map(|error| format!("{error:#} (accounts.keys_file)")));
     }
+    if let Some(built_in) = config.built_in_accounts.as_ref().filter(|_| config.is_shard()) {
+        let remedy = "(built_in_accounts.key_file): make one with `openssl rand -hex 32`, and give it to all nodes";
+        found.extend(built_in.settings().err().map(|reason| format!("{reason} {remedy}")));
+    }
     if let Some(development) = &config.development {
         found.extend(read_seed(&development.token_key).err().map(|reason| format!("{reason} (development.token_key)")));
     }

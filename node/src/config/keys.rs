@@ -13,7 +13,7 @@ pub enum SettingsError {
     /// A file cannot be read.
     #[error("cannot read {0}: {1}")]
     Unreadable(PathBuf, std::io::Error),
-    /// The file of `development.token_key` has other content.
+    /// The file of `development.token_key` or `built_in_accounts.key_file` has other content.
     #[error("{0} is not 32 bytes in hex")]
     NotASeed(PathBuf),
     /// The file of `admin.token_file` is empty.
@@ -33,8 +33,13 @@ pub enum SettingsError {
     World(toml::ser::Error),
 }
 
-/// Reads the 32 bytes in hex that sign sign-in tokens.
+/// Reads the key that signs development tokens.
 pub(crate) fn read_seed(path: &Path) -> Result<TokenSigner, SettingsError> {
+    read_secret(path).map(|seed| TokenSigner::from_seed(&seed))
+}
+
+/// Reads 32 bytes in hex.
+pub(super) fn read_secret(path: &Path) -> Result<[u8; 32], SettingsError> {
     let text = text::read(path).map_err(|error| SettingsError::Unreadable(path.to_owned(), error))?;
     let text = text.trim();
     let mut seed = [0; 32];
@@ -46,7 +51,7 @@ pub(crate) fn read_seed(path: &Path) -> Result<TokenSigner, SettingsError> {
         })
     });
     parsed.ok_or_else(|| SettingsError::NotASeed(path.to_owned()))?;
-    Ok(TokenSigner::from_seed(&seed))
+    Ok(seed)
 }
 
 /// Reads a file with the public keys of the studio's site.

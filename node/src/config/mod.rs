@@ -10,6 +10,7 @@ mod flaws;
 mod grid;
 pub(crate) mod keys;
 mod paths;
+mod players;
 mod realm;
 pub(crate) mod website;
 mod world;
@@ -28,6 +29,7 @@ pub use self::flaws::flaws;
 pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
+pub use self::players::{BuiltInConfig, CharactersConfig};
 pub use self::realm::{RealmAddress, RealmConfig};
 pub use self::website::{ApiKeyConfig, WebhookConfig, WebsiteConfig};
 pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
@@ -109,6 +111,12 @@ pub struct NodeConfig {
     /// With whose tokens players sign in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<AccountsConfig>,
+    /// Accounts that Marchland stores itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub built_in_accounts: Option<BuiltInConfig>,
+    /// Slots, and the creation and deletion of characters.
+    #[serde(default, skip_serializing_if = "CharactersConfig::is_default")]
+    pub characters: CharactersConfig,
     /// The API keys and webhooks of the studio's website.
     #[serde(default, skip_serializing_if = "WebsiteConfig::is_empty")]
     pub website: WebsiteConfig,
@@ -415,6 +423,7 @@ impl NodeConfig {
             ("edge.tls.key", players_key),
             ("admin.token_file", self.admin.as_mut().map(|admin| &mut admin.token_file)),
             ("accounts.keys_file", self.accounts.as_mut().and_then(|accounts| accounts.keys_file.as_mut())),
+            ("built_in_accounts.key_file", self.built_in_accounts.as_mut().map(|built_in| &mut built_in.key_file)),
             ("development.token_key", self.development.as_mut().map(|development| &mut development.token_key)),
         ];
         for (key, path) in paths.into_iter().chain(self.website.paths()).filter_map(|(key, path)| Some((key, path?))) {
@@ -494,6 +503,8 @@ impl NodeConfig {
         if let Some(accounts) = &self.accounts {
             accounts.validate()?;
         }
+        self.built_in_accounts.iter().try_for_each(BuiltInConfig::validate)?;
+        self.characters.validate()?;
         self.website.validate()?;
         let raft = &self.raft;
         let heartbeat_max = marchland_raft::Timings::default().append_ms;

@@ -12,7 +12,7 @@ use marchland_proto::client::Walls;
 use marchland_proto::storage::Genesis;
 use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
-use marchland_region_core::{DecodeError, Game, Ground, Region, character_template};
+use marchland_region_core::{DecodeError, Dossier, Game, Ground, Region, character_template};
 use marchland_router_core::{RegionMap, grid};
 use marchland_types::{MapEpoch, WorldId};
 
@@ -88,10 +88,21 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit>;
 }
 
-/// A game of any type, as far as its services go.
+/// A game of any type, for what runs outside regions.
 pub trait WithServices: Send + Sync {
     /// See [`Game::services`].
     fn services(&self) -> Option<&dyn Services>;
+    /// See [`Game::check_character`].
+    ///
+    /// # Errors
+    /// The game's reason, for the player.
+    fn check_character(&self, _name: &str, _options: &str) -> Result<(), String> {
+        Ok(())
+    }
+    /// Describes a character, unless these rules cannot read its record.
+    fn dossier(&self, _record: &[u8]) -> Option<Dossier> {
+        None
+    }
 }
 
 struct Typed<G>(Arc<G>);
@@ -99,6 +110,14 @@ struct Typed<G>(Arc<G>);
 impl<G: Game> WithServices for Typed<G> {
     fn services(&self) -> Option<&dyn Services> {
         self.0.services()
+    }
+
+    fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
+        self.0.check_character(name, options)
+    }
+
+    fn dossier(&self, record: &[u8]) -> Option<Dossier> {
+        Dossier::of(&*self.0, record).ok()
     }
 }
 

@@ -6,11 +6,13 @@
 //! before this start. Until the log is open, the service makes no statement about the world.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use marchland_proto::cluster::directory_server::Directory;
+use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
-    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, RegisterReply, RegisterRequest, SignInReply,
-    SignInRequest,
+    DeliverAnswer, DeliverRequest, LocateReply, LocateRequest, OperateRequest, RegisterReply, RegisterRequest,
+    SignInReply, SignInRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, peer_of};
@@ -20,10 +22,13 @@ use marchland_router::{Directories, RealmSlot};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, ReplicaId, WorldId};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::Replicas;
 use crate::members::Members;
+
+const MAKE_WAY_WITHIN: Duration = Duration::from_millis(300);
 
 /// Routes calls to this node's keyed groups, and answers callers who ask before the world exists.
 pub(crate) struct Front<K, C> {
@@ -91,7 +96,13 @@ impl<K: KeyedStore, C: Clock> Front<K, C> {
 #[tonic::async_trait]
 impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
     async fn sign_in(&self, request: Request<SignInRequest>) -> Result<Response<SignInReply>, Status> {
-        self.directories.sign_in(request).await
+        let world = WorldId(request.get_ref().world);
+        let (Some(service), Some(players)) = (self.directories.get(world), self.replicas.players(world)) else {
+            let reason = "this node does not host the world's directory".into();
+            return Ok(Response::new(SignInReply { code: Code::NotLeader as u32, reason, ..SignInReply::default() }));
+        };
+        let (peer, request) = (peer_of(&request)?, request.get_ref());
+        Ok(Response::new(service.sign_in_on(peer, request.clone(), players.terms(request)).await))
     }
 
     async fn locate(&self, request: Request<LocateRequest>) -> Result<Response<LocateReply>, Status> {
@@ -108,7 +119,19 @@ impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
             let reason = format!("world {world} has not been created yet, as far as this node knows");
             return Ok(Response::new(RegisterReply { code: Code::Unborn as u32, reason, ..RegisterReply::default() }));
         }
+        let caller = peer_of(&request)?.node;
+        let is_new = request.get_ref().node.as_ref().is_some_and(|node| node.incarnation == 0);
         let reply = self.directories.register(request).await?;
+        // A new folder cannot reach the leader if that is the machine whose node number it takes over.
+        if is_new
+            && reply.get_ref().code == Code::NotLeader as u32
+            && ReplicaId(reply.get_ref().leader).node() == caller
+            && let Some(operations) = self.replicas.get(GroupId::directory(world)).and_then(|it| it.operations())
+        {
+            // The caller asks again in any case, so it does not wait long for a leader that may be gone.
+            let request = OperateRequest { what: Some(What::MakeWay(caller.0)) };
+            drop(timeout(MAKE_WAY_WITHIN, operations.answer(request)).await);
+        }
         Ok(reply.map(|reply| RegisterReply { roster: Some(self.members.registry.roster().clone()), ..reply }))
     }
 }

@@ -13,9 +13,10 @@ use marchland_proto::net::PeerIdentity;
 use marchland_raft::MachineFault;
 use marchland_region::RegionPort;
 use marchland_router::Audited;
-use marchland_types::{CutNumber, GroupId};
+use marchland_types::{CutNumber, GroupId, WorldId};
 use tonic::Status;
 
+use crate::accounts::ServePlayers;
 use crate::operations::Operate;
 
 /// How far a cut may be above the highest one on this node. Using up the numbers takes 2^44 cuts.
@@ -30,7 +31,7 @@ pub(crate) trait Hosted: Send + Sync {
     /// Stops serving the replica and closes its raft group. Its log, vote and state stay on disk.
     async fn close(&self);
 
-    /// Its state at a cut, for a backup. `None` for a group that backups leave out.
+    /// Its state at a cut, for a backup. `None` for the realm, of which backups hold only the accounts.
     fn read_cut(&self, _cut: CutNumber) -> Option<Pieces> {
         None
     }
@@ -69,6 +70,11 @@ pub(crate) trait Hosted: Send + Sync {
     fn operations(&self) -> Option<Arc<dyn Operate>> {
         None
     }
+
+    /// The players' API, if it is the directory.
+    fn players(&self) -> Option<Arc<dyn ServePlayers>> {
+        None
+    }
 }
 
 /// A state's pieces as the admin service sends them.
@@ -83,6 +89,10 @@ pub(crate) struct Replicas(Arc<RwLock<BTreeMap<GroupId, Arc<dyn Hosted>>>>);
 impl Replicas {
     pub(crate) fn get(&self, group: GroupId) -> Option<Arc<dyn Hosted>> {
         self.0.read().unwrap_or_else(PoisonError::into_inner).get(&group).cloned()
+    }
+
+    pub(crate) fn players(&self, world: WorldId) -> Option<Arc<dyn ServePlayers>> {
+        self.get(GroupId::directory(world))?.players()
     }
 
     /// All of them, in the order of their groups.

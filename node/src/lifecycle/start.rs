@@ -115,6 +115,7 @@ impl<'a, S: Seams> Start<'a, S> {
         routes.add_service(front.realm().clone().into_server());
         routes.add_service(AdminService::server(source.clone(), settings.admin_token.clone()));
         routes.add_service(crate::admin::peers::server(source.clone(), settings.world));
+        routes.add_service(crate::admin::peers::auth_server(source.clone(), settings.world));
         self.raft_slot.add_to(&mut routes);
         add_standard_services(&mut routes, source.clone()).map_err(std::io::Error::other)?;
         let listener = seams.transport().listen(&settings.listen_grpc).await?;

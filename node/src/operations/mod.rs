@@ -3,8 +3,10 @@
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
 //! - `placement.rs` moves the replicas of a placed world;
+//! - `characters.rs` changes and finds characters, for the players' API and for game masters;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
+mod characters;
 mod driver;
 mod load;
 mod nodes;
@@ -14,6 +16,7 @@ mod services;
 mod steps;
 
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -23,7 +26,7 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::{
-    CallAnswer, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall, RulesId,
+    CallAnswer, CharacterQuery, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall, RulesId,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
@@ -104,6 +107,9 @@ pub(super) struct Operations<S: Seams> {
     pub(super) recent: RecentReports,
     /// The rules of this build.
     pub(super) rules: RulesId,
+    pub(super) keyed: S::KeyedNode,
+    /// Set once every replica of the directory is known to apply orders about characters.
+    pub(super) has_character_orders: AtomicBool,
 }
 
 impl<S: Seams> Operate for Operations<S> {
@@ -148,7 +154,7 @@ impl<S: Seams> Operate for Operations<S> {
 }
 
 impl<S: Seams> Operations<S> {
-    fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         matches!(self.directory.group().status().role, Role::Leader(_))
     }
 
@@ -195,6 +201,7 @@ impl<S: Seams> Operations<S> {
                 | What::Call(_)
                 | What::Reports(_)
                 | What::Service(_)
+                | What::Record(_)
         ) {
             let current = self.directory.group().read_barrier().await;
             current.map_err(|error| Unanswered::Unavailable(format!("{error}: see `health`")))?;
@@ -219,6 +226,19 @@ impl<S: Seams> Operations<S> {
             What::Reports(request) => reply.reports = self.own_reports(request).await,
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
+            What::Characters(order) => return self.change_characters(order).await,
+            What::Find(CharacterQuery { what: Some(query) }) => {
+                let (characters, account) = self.directory.find_characters(query).await?;
+                (reply.characters, reply.account) = (characters, Some(account));
+            }
+            What::Record(query) => reply.record = self.own_record(query).await?.unwrap_or_default(),
+            What::Find(_) | What::Moderate(_) => return Err(Unanswered::Refused("the request is malformed".into())),
+            What::MakeWay(node) => {
+                let group = self.directory.group();
+                if let Some(heir) = group.heirs().into_iter().next().filter(|_| NodeId(node) == self.members.own()) {
+                    group.transfer_leadership(heir).await.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
+                }
+            }
             What::Placement(_) => {
                 reply.directory_index = self.directory.group().applied().map_or(0, |applied| applied.index.0);
                 reply.placement_epoch =

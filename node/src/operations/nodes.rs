@@ -10,7 +10,9 @@ use marchland_proto::cluster::{NodeLook, OperateRequest};
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
-use marchland_router_core::operation::{ORDERS_VERSION, Objection, PLACEMENT_VERSION, SERVICES_VERSION};
+use marchland_router_core::operation::{
+    CHARACTERS_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, SERVICES_VERSION,
+};
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
 use tokio::time::timeout;
@@ -119,6 +121,7 @@ impl<S: Seams> Operations<S> {
             let is_older = |version, is_needed| is_needed && look.version < version;
             if is_older(PLACEMENT_VERSION, all.placement.is_some())
                 || is_older(SERVICES_VERSION, all.services.is_some())
+                || is_older(CHARACTERS_VERSION, all.version >= CHARACTERS_VERSION)
             {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }

@@ -43,10 +43,11 @@ pub(crate) fn run(file: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> 
 /// A new world needs a way to sign in. An existing world has its token key in its directory.
 pub(crate) fn has_sign_in(file: &Path, config: &NodeConfig) -> anyhow::Result<()> {
     let is_new = || !note::was_part(file, config) && FolderOwner::is_new(&ReadOnlyDisk, &config.data).unwrap_or(false);
+    let has_tokens = config.accounts.is_some() || config.built_in_accounts.is_some() || config.development.is_some();
     ensure!(
-        config.accounts.is_some() || config.development.is_some() || !config.may_bootstrap() || !is_new(),
-        "players could not sign in to a new world: add an [accounts] or a [development] section to {}. If the world \
-         exists, set `world.exists = true`",
+        has_tokens || !config.may_bootstrap() || !is_new(),
+        "players could not sign in to a new world: add an [accounts] or a [development] section to {}, or a \
+         [built_in_accounts] section. If the world exists, set `world.exists = true`",
         file.display()
     );
     Ok(())

@@ -56,6 +56,7 @@ pub fn check(
         };
         hash.and_then(|hash| same_hash(state, hash)).with_context(|| format!("cannot restore {group}"))?;
     }
+    super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;
     if let Some(group) = described.groups.iter().find(|group| !present.contains(group)) {
         bail!("the backup lacks {group}");

@@ -4,6 +4,7 @@
 //! The world gets a new lineage and a higher floor. These keep out every other folder from before, whose log would
 //! contradict the new one.
 
+mod accounts;
 mod check;
 mod restore;
 mod survivors;

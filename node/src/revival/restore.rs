@@ -11,10 +11,10 @@ use marchland_storage::disk::{Disk, RealDisk, replace_file};
 use marchland_storage::folder::{FolderError, FolderOwner};
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_storage::raft_log::LogOp;
-use marchland_types::{CutNumber, GroupKind, Incarnation, LogIndex, Position, RegionId, ReplicaId, Term};
+use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Position, RegionId, ReplicaId, Term};
 
 use super::check::{check, same_hash, whole};
-use super::{FolderBefore, Stopped, UNFINISHED};
+use super::{FolderBefore, Stopped, UNFINISHED, accounts};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
 use crate::game::served::AnyServed;
@@ -61,6 +61,13 @@ async fn fill(
     replace_file(&RealDisk, &data.join(UNFINISHED), b"")?;
     for state in &backup.groups {
         stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
+    }
+    // A realm that other worlds share has its own accounts, which are newer.
+    if !backup.account_chunks.is_empty() && stopped.members.own_the_realm() {
+        let (realm, position) = (GroupId::realm(), Position { term: Term(1), index: LogIndex(1) });
+        let applied = Applied { position: Some(position), membership: Bytes::new() };
+        accounts::install(&stopped.keyed.namespace(realm), accounts::pages(shelf, backup), &applied).await?;
+        stopped.log(realm, LogOp::Purge(position)).await?;
     }
     let own = ReplicaId::new(config.node_id(), Incarnation(stopped.floor().await?));
     stopped.revive(own, own.incarnation().0, NodeState::Active, &[]).await?;

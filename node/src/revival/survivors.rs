@@ -30,6 +30,8 @@ pub struct Sources {
     pub doubtful: Vec<GroupId>,
     /// Groups that no survivor has, with the nodes that hosted them.
     pub missing: BTreeMap<GroupId, Vec<NodeId>>,
+    /// No survivor hosted the realm, so the world goes on without its built-in accounts.
+    pub loses_accounts: bool,
 }
 
 impl Sources {
@@ -93,6 +95,10 @@ impl<S: Seams> Stopped<S> {
                 epoch = table.epoch;
             }
         }
+        // Everything else in the realm is reported to it again.
+        if self.settings.built_in.is_some() && self.members.own_the_realm() {
+            hosts.insert(GroupId::realm(), self.members.realm_hosts().into_iter().map(|(node, _)| node).collect());
+        }
         let mut sources = Sources::default();
         for (group, hosts) in hosts {
             let mut found = BTreeSet::new();
@@ -101,6 +107,7 @@ impl<S: Seams> Stopped<S> {
                 found.extend(folder.reach(group).await?.map(|last| (last, node == self.settings.node, node)));
             }
             match found.last() {
+                None if group == GroupId::realm() => sources.loses_accounts = true,
                 // Without a table, a group that has lost its state fetches it from nobody, as it always did.
                 None if epoch > 0 => drop(sources.missing.insert(group, hosts)),
                 None => {}

@@ -7,6 +7,7 @@ mod pace;
 
 use std::future::Future;
 use std::path::Path;
+use std::sync::mpsc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use marchland_edge::{EdgeWorker, run_worker};
@@ -86,6 +87,11 @@ pub trait Seams: Clone + Send + Sync + 'static {
     /// Where regions run.
     fn executor(&self) -> Self::Executor;
 
+    /// Runs work such as hashing a password where it delays no tick, one job after the other. Callers bound the jobs.
+    fn run_slowly(&self, job: Box<dyn FnOnce() + Send>) {
+        job();
+    }
+
     /// Opens the keyed store of a node. Called once in a node's life.
     fn open_keyed(
         &self,
@@ -111,13 +117,23 @@ pub type WriterEnd = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
 pub struct Production {
     clock: SystemClock,
     executor: ThreadExecutor,
+    slow: mpsc::Sender<Box<dyn FnOnce() + Send>>,
 }
+
+/// With it, a busy core gives slow work about a tenth of its time, so players can still sign in to a busy node.
+const SLOW_NICENESS: i32 = 10;
 
 impl Production {
     /// Starts the worker threads: one for regions on a small machine, up to half of the cores on a large one.
     pub fn start() -> std::io::Result<Self> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        Ok(Self { clock: SystemClock::start(), executor: ThreadExecutor::start((cores / 2).max(1))? })
+        let (slow, jobs) = mpsc::channel::<Box<dyn FnOnce() + Send>>();
+        std::thread::Builder::new().name("passwords".into()).spawn(move || {
+            // SAFETY: a plain system call. On Linux it affects only this thread, and raising the value cannot fail.
+            unsafe { libc::nice(SLOW_NICENESS) };
+            jobs.into_iter().for_each(|job| job());
+        })?;
+        Ok(Self { clock: SystemClock::start(), executor: ThreadExecutor::start((cores / 2).max(1))?, slow })
     }
 }
 
@@ -148,6 +164,11 @@ impl Seams for Production {
 
     fn executor(&self) -> ThreadExecutor {
         self.executor.clone()
+    }
+
+    fn run_slowly(&self, job: Box<dyn FnOnce() + Send>) {
+        // If the thread has ended, the caller sees that its job was dropped.
+        drop(self.slow.send(job));
     }
 
     async fn open_keyed(&self, dir: &Path, options: KeyedOptions) -> Result<DiskKeyedNode, KeyedError> {

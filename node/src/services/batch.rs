@@ -7,11 +7,14 @@ use bytes::Bytes;
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, Notice, ServiceReply};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{ChannelAck, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite};
+use marchland_proto::storage::{
+    ChannelAck, CharacterNews, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite,
+};
 use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Writes};
 use marchland_router::KeyedService;
 use marchland_router_core::fold;
-use marchland_types::{GroupId, planted};
+use marchland_types::limits::CHARACTER_NEWS_CODE;
+use marchland_types::{GroupId, GroupKind, planted};
 use prost::Message;
 
 use super::leader::{Interrupted, Leader};
@@ -89,6 +92,13 @@ impl<'a, S: Seams> Batch<'a, S> {
             }
             match message.body {
                 Some(Body::Game(game)) if game.code == MESSAGE_CODE => drop(self.run(Job::Message(game.body)).await?),
+                Some(Body::Game(game))
+                    if game.code == CHARACTER_NEWS_CODE
+                        && from.kind() == Some(GroupKind::Directory)
+                        && let Ok(news) = CharacterNews::decode(game.body.clone()) =>
+                {
+                    drop(self.run(Job::News(self.leader.group.group().id(), news)).await?)
+                }
                 _ => tracing::warn!(%from, message.seq, "a message to a service group is of an unknown kind"),
             }
             (taken_seq, self.cut) = (message.seq, self.cut.max(message.cut));

@@ -61,7 +61,8 @@ impl Inbox {
         let refused = |code: Code| DeliverAnswer { code: code as u32, leader: self.hint(), ..DeliverAnswer::default() };
         let (world, from) = (self.group.id().world(), request.messages.first().map(|first| GroupId(first.from_group)));
         let may_send = |from: GroupId| {
-            from.world() == world && matches!(from.kind(), Some(GroupKind::Region | GroupKind::Service))
+            from.world() == world
+                && matches!(from.kind(), Some(GroupKind::Region | GroupKind::Service | GroupKind::Directory))
         };
         let is_one_channel = request.messages.iter().all(|message| Some(GroupId(message.from_group)) == from);
         match (peer.may(Role::Shard, world), from.is_some_and(may_send) && is_one_channel) {

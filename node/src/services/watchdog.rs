@@ -24,7 +24,7 @@ const ABANDONED_MAX: usize = 16;
 
 impl ServiceHub {
     /// The result of `work`, or `None` if the handler has hung, now or too often before.
-    pub(super) async fn guard<T: Send + 'static>(
+    pub(crate) async fn guard<T: Send + 'static>(
         &self,
         executor: impl Executor,
         (group, handler): (GroupId, &'static str),

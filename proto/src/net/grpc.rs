@@ -133,6 +133,7 @@ cluster_clients!(
     crate::cluster::topics_client::TopicsClient<Channel>,
     crate::cluster::clocks_client::ClocksClient<Channel>,
     crate::cluster::directory_client::DirectoryClient<Channel>,
+    crate::cluster::auth_client::AuthClient<Channel>,
     crate::cluster::realm_client::RealmClient<Channel>,
     crate::cluster::operations_client::OperationsClient<Channel>,
     crate::cluster::admin_client::AdminClient<Channel>

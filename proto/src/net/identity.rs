@@ -20,6 +20,8 @@ pub enum Role {
     Admin,
     /// An operator's tool that may only look. Nodes that do not know the role refuse it.
     Viewer,
+    /// A viewer who may also moderate players.
+    GameMaster,
 }
 
 impl Role {
@@ -37,6 +39,7 @@ impl Role {
             Role::Edge => "edge",
             Role::Admin => "admin",
             Role::Viewer => "viewer",
+            Role::GameMaster => "game-master",
         }
     }
 }
@@ -50,6 +53,7 @@ impl FromStr for Role {
             "edge" => Ok(Role::Edge),
             "admin" => Ok(Role::Admin),
             "viewer" => Ok(Role::Viewer),
+            "game-master" => Ok(Role::GameMaster),
             _ => Err(BadIdentity(format!("unknown role {text:?}"))),
         }
     }

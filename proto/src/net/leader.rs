@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-use crate::cluster::{LocateReply, RecordWorldReply, RegisterReply, SignInReply};
+use crate::cluster::{AccountReply, LocateReply, RecordWorldReply, RegisterReply, SignInReply};
 use crate::codes::Code;
 
 /// Before a member is asked that another one has named as the leader.
@@ -56,6 +56,7 @@ macro_rules! reply {
 }
 
 reply!(SignInReply, this => &this.reason, this.retry_after_ms);
+reply!(AccountReply, _this => &_this.reason, 0);
 reply!(RegisterReply, _this => &_this.reason, 0);
 reply!(RecordWorldReply, _this => &_this.reason, 0);
 reply!(LocateReply, _ => "", 0);

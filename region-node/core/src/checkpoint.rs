@@ -288,9 +288,7 @@ impl<G: Game> Region<G> {
     }
 
     fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool) -> Result<Self, DecodeError> {
-        let mut components = Registry::default();
-        game.components(&mut components);
-        let state = State::decode(components, bytes)?;
+        let state = State::decode(Registry::of(&*game), bytes)?;
         let mut ground = None;
         if let Some(genesis) = &state.genesis {
             let (wanted, found) = (state.core.rules(), RulesId::of(&*game));

@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::entity::Spawn;
 use crate::ground::Ground;
 use crate::guide::Guide;
+use crate::record::Record;
 use crate::service::Services;
 use crate::timer::Timer;
 use crate::upgrade::RulesId;
@@ -227,6 +228,26 @@ pub trait Game: Send + Sync + Sized + 'static {
 
     /// The entity of a character that enters for the first time. A place in a wall is moved to the nearest free one.
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn;
+
+    /// Decides whether a player may have a character with this name and these options, before it is created or renamed.
+    /// `options` is a JSON object, or empty if the player chose none. The error is shown to the player.
+    fn check_character(&self, _name: &str, options: &str) -> Result<(), String> {
+        if options.is_empty() { Ok(()) } else { Err("characters of this game have no options".into()) }
+    }
+
+    /// Applies the options that [`Game::check_character`] accepted, perhaps under earlier rules. This runs when the
+    /// character first enters, before [`Game::entered`].
+    fn created(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _options: &str) {}
+
+    /// What the selection screen shows of a character, as JSON. It is no part of the state.
+    fn summary(&self, _character: &Record) -> Option<String> {
+        None
+    }
+
+    /// A stored component as JSON, for game masters. `None`: its bytes are shown.
+    fn component_json(&self, _tag: u32, _bytes: &[u8]) -> Option<String> {
+        None
+    }
 
     /// A player has signed in, which starts a new session. This runs before [`Game::entered`], and also if the
     /// character was still in the world.

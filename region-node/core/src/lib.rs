@@ -18,6 +18,7 @@ mod dead_letters;
 mod deed;
 mod doing;
 mod dormant;
+mod dossier;
 mod effects;
 mod entity;
 mod game;
@@ -27,6 +28,7 @@ mod guide;
 mod hash;
 mod invariants;
 mod inventory;
+mod muted;
 mod random;
 mod record;
 mod region;
@@ -54,6 +56,7 @@ pub use crate::context::{AREA_EVENT_MAX_BYTES, AREA_EVENTS_MAX, Context, Invento
 pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD_LETTERS_MAX_BYTES, SKIPPED_MAX};
 pub use crate::deed::{Deed, DeedAnswer, DeedOutcome, Holder, ItemMove};
 pub use crate::doing::{Doing, Handler};
+pub use crate::dossier::Dossier;
 pub use crate::effects::{
     Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, OrderOutcome, SessionReply, TakenCut,
 };

@@ -106,6 +106,13 @@ impl Record {
         Ok(Self { identity, body, session, inventory, components, timers })
     }
 
+    /// One of its components. `None` also if these rules cannot read it.
+    #[must_use]
+    pub fn get<C: crate::Component>(&self) -> Option<C> {
+        let (_, bytes) = self.components.iter().find(|(tag, _)| *tag == C::TAG)?;
+        C::take(&mut Reader::new(bytes)).ok()
+    }
+
     /// The entity's id.
     #[must_use]
     pub fn entity(&self) -> EntityId {

@@ -165,8 +165,7 @@ impl<G: Game> Region<G> {
     /// A region before its genesis.
     #[must_use]
     pub fn new(game: Arc<G>) -> Self {
-        let mut components = Registry::default();
-        game.components(&mut components);
+        let components = Registry::of(&*game);
         Self::with_state(game, State::new(components), None)
     }
 

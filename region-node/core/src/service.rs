@@ -12,6 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{Notice, OutsideCall, ServiceReply, ServiceRequest};
+use marchland_proto::storage::CharacterNews;
 use marchland_types::{CharacterId, GroupId, WorldId};
 
 use crate::hash::hash;
@@ -96,6 +97,8 @@ pub enum Job {
     Timer(Bytes, Bytes),
     /// A request from outside the game.
     Request(ServiceRequest),
+    /// A character was renamed or erased. Every group gets this, and is named here.
+    News(GroupId, CharacterNews),
 }
 
 /// Something that a job reads.

@@ -109,7 +109,9 @@ impl<G: Game> RegionView<G> {
         reply.items.sort_unstable();
         reply.characters.sort_unstable();
         reply.sessions.sort_by_key(|session| session.character);
-        let hashes = self.state.hashes(true, &mut Writer::new());
+        let mut hashes = self.state.hashes(true, &mut Writer::new());
+        // A replica of an earlier release would otherwise seem to differ.
+        hashes.retain(|part| *part != (<crate::muted::Muted as crate::Component>::NAME, 0));
         reply.components =
             hashes.into_iter().map(|(name, hash)| cluster::ComponentHash { name: name.into(), hash }).collect();
         reply

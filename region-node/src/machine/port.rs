@@ -9,7 +9,7 @@ use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatc
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region};
 use marchland_storage::disk::Disk;
-use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
+use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{RegionMachine, lock};
@@ -143,6 +143,11 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>> {
         let census = self.run(|replica| replica.census());
         Box::pin(async move { census.await.ok().flatten() })
+    }
+
+    fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>> {
+        let record = self.run(move |replica| replica.record_of(character));
+        Box::pin(async move { record.await.ok().flatten() })
     }
 
     fn facts(&self) -> RegionFacts {

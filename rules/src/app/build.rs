@@ -159,7 +159,8 @@ impl App {
             .chain(self.max_speed.map(|speed| speed.to_bits().into()))
             .chain(self.linger.map(crate::time::millis))
             .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))))
-            .chain(self.services_hash());
+            .chain(self.services_hash())
+            .chain(self.creation.iter().map(|creation| of(&creation.options)));
         parts.fold(mix(ground_hash, json(serde_json::to_vec(&self.stored))), mix)
     }
 }

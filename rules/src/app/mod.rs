@@ -1,6 +1,7 @@
 //! [`App`]: where plugins register a game's parts.
 
 mod build;
+mod characters;
 mod error;
 mod hooks;
 mod plugin;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_region_core::{Game, OnGhosts, Registry, mix};
 
+pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
 pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, System};
 pub use self::plugin::Plugin;
@@ -42,6 +44,8 @@ pub struct App {
     pub(crate) filters: Vec<Filter>,
     pub(crate) commands: BTreeMap<&'static str, Command>,
     pub(crate) hooks: Hooks,
+    pub(crate) creation: Option<characters::Creation>,
+    pub(crate) summary: Option<characters::Summarise>,
     pub(crate) services: Catalogue,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
@@ -100,6 +104,7 @@ pub(crate) struct ComponentInfo {
     pub(crate) seen_by: SeenBy,
     pub(crate) on_ghosts: bool,
     pub(crate) colour: Option<&'static str>,
+    pub(crate) to_json: crate::service::ToJson,
     pub(crate) register: fn(&mut Registry),
 }
 
@@ -214,6 +219,7 @@ impl App {
                 seen_by: C::SEEN_BY,
                 on_ghosts: C::ON_GHOSTS,
                 colour: C::COLOUR,
+                to_json: crate::service::to_json::<C>,
                 register,
             };
             self.components.insert(C::CODE, info);

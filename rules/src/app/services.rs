@@ -11,7 +11,7 @@ use super::{App, SetupError, TypeInfo};
 use crate::schema::Role;
 use crate::service::{CharacterQuery, Endpoint, Registered, Selector, encode, to_json};
 use crate::wire::{self, Source};
-use crate::{Answer, Ctx, Entity, Error, Handler, Message, Presence, Result, Task};
+use crate::{Answer, CharacterChanged, Ctx, Entity, Error, Handler, Message, Presence, Result, Task};
 
 impl App {
     /// Turns on messages to any character, topics and the event log. Every other method that needs services calls it.
@@ -45,13 +45,24 @@ impl App {
         self.serve(handler)
     }
 
+    /// Runs a handler when a character is renamed or erased: for the key that is the character's id, and for each key
+    /// to whose topic the character is subscribed. The handler may pass the change on to other keys.
+    pub fn on_character_changed<S: Message + Default>(
+        &mut self,
+        handler: impl Handler<S, CharacterChanged, ()>,
+    ) -> &mut Self {
+        self.serve(handler)
+    }
+
     fn add_handler<S: Message + Default, M: Message, A: Answer>(
         &mut self,
         selector: Selector,
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
         self.services().store::<S>(Role::Message);
-        self.store::<M>(Role::Message);
+        if M::CODE != CharacterChanged::CODE {
+            self.store::<M>(Role::Message);
+        }
         let second = self.plugins.current();
         let new = Registered::new(handler, Some(second));
         let name = new.name;
@@ -144,6 +155,8 @@ impl App {
     pub(super) fn services_hash(&self) -> Option<u64> {
         let catalogue = &self.services;
         let handlers = catalogue.handlers.iter().filter(|(_, handler)| handler.plugin.is_some());
+        // Regions never send this message, so adding its handlers needs no upgrade.
+        let handlers = handlers.filter(|(it, _)| it.message != CharacterChanged::CODE);
         let handlers = handlers.map(|(it, _)| mix(mix(it.service.into(), it.message.into()), it.is_returned.into()));
         let names = catalogue.endpoints.keys().chain(catalogue.queries.keys()).map(|name| hash(0, name.as_bytes()));
         (catalogue.groups > 0).then(|| handlers.chain(names).fold(catalogue.groups.into(), mix))

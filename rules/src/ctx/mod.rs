@@ -115,6 +115,12 @@ impl<'a> Ctx<'a> {
         Ok(&account.0.id)
     }
 
+    /// Refuses if a game master has muted a character's account, with the reason. A route that shows a player's text
+    /// to others should call it.
+    pub fn check_unmuted(&self, character: Entity) -> Result {
+        self.raw.muted(character).map_or(Ok(()), |notice| crate::refuse(notice.to_owned()))
+    }
+
     /// Whether an entity is in this region or near it.
     #[must_use]
     pub fn exists(&self, entity: Entity) -> bool {

@@ -10,13 +10,14 @@ use marchland_region_core::{
 use super::calls::Moves;
 use super::life_cycle::{Record, run_hooks, run_systems};
 use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
-use crate::Entity;
 use crate::ctx::mail::Held;
 use crate::ctx::mailbox::{Departures, Mailbox};
 use crate::ctx::replicate::Stale;
 use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::service::to_json;
+use crate::{Entity, SavedCharacter};
 
 const MAX_SPEED: f32 = 5.0;
 /// Ticks between two attempts to deliver held messages and missed changes.
@@ -130,6 +131,42 @@ impl Game for Rules {
         }
         let at = self.with_ctx(raw, |ctx| ctx.spawn_point());
         Spawn::new(CHARACTER_KIND).at([at.x, 0.0, at.y])
+    }
+
+    fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
+        match (&self.app.creation, self.wrapped()) {
+            (Some(creation), _) => (creation.check)(name, options).map_err(|error| error.to_string()),
+            (None, Some(game)) => game.check_character(name, options),
+            (None, None) if options.is_empty() => Ok(()),
+            (None, None) => Err("characters of this game have no options".into()),
+        }
+    }
+
+    fn created(&self, raw: &mut Context<'_, Self>, who: Entity, options: &str) {
+        match (&self.app.creation, self.wrapped()) {
+            (Some(creation), _) => self.with_ctx(raw, |ctx| {
+                run_hooks(ctx, &self.app.hooks.equip, who);
+                ctx.run_logged("applying a character's options", Some(who), |ctx| (creation.apply)(ctx, who, options));
+            }),
+            (None, Some(game)) => game.created(raw, who, options),
+            (None, None) => {}
+        }
+    }
+
+    fn summary(&self, record: &marchland_region_core::Record) -> Option<String> {
+        let Some(summary) = &self.app.summary else { return self.wrapped()?.summary(record) };
+        let summary = summary(&SavedCharacter { record, rules: self });
+        let failed = |error: &_| tracing::warn!(target: "marchland_rules", %error, "a character's summary failed");
+        summary.inspect_err(failed).ok().map(|json| json.to_string())
+    }
+
+    fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
+        let json = match self.app.components.get(&tag) {
+            Some(component) => (component.to_json)(bytes),
+            None if tag == <Account as crate::Message>::CODE => to_json::<Account>(bytes),
+            None => return self.wrapped()?.component_json(tag, bytes),
+        };
+        json.ok().map(|json| json.to_string())
     }
 
     fn signed_in(&self, raw: &mut Context<'_, Self>, who: Entity, account: &str) {

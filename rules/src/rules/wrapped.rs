@@ -7,7 +7,7 @@ use std::any::Any;
 use bytes::Bytes;
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, Entrance, Game, Ground, GroupId, Guide, Letter,
-    Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+    Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
 };
 
 use super::Rules;
@@ -122,6 +122,9 @@ forward! {
         fn max_speed() -> f32;
         fn speed(world: &World, who: Entity) -> f32;
         fn linger_ms() -> u64;
+        fn check_character(name: &str, options: &str) -> Result<(), String>;
+        fn summary(character: &Record) -> Option<String>;
+        fn component_json(tag: u32, bytes: &[u8]) -> Option<String>;
     }
     with_context {
         fn genesis();
@@ -129,6 +132,7 @@ forward! {
         fn redrawn(before: Option<[[f32; 2]; 2]>);
         fn enter(character: CharacterId, name: &str) -> Spawn;
         fn signed_in(who: Entity, account: &str);
+        fn created(who: Entity, options: &str);
         fn entered(who: Entity, entrance: Entrance);
         fn leaving(who: Entity);
         fn command(who: Entity, action: Action<'_>) -> Result<Bytes, Refusal>;

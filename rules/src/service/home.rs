@@ -10,12 +10,12 @@
 //! across borders, delivery after a sign-out, and presence. The region's half is in `ctx/mailbox.rs`.
 
 use bytes::Bytes;
-use marchland_region_core::GroupId;
+use marchland_region_core::{GroupId, Refusal};
 use marchland_types::{RegionId, planted};
 
-use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo};
-use super::{Catalogue, Forward, ServiceCtx, outside};
-use crate::limits::LETTERS_MAX;
+use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo, returned};
+use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
+use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
 use crate::{CharacterId, Message, OrRefuse, Result};
 
 /// Letters that are sent before the first of them is confirmed.
@@ -34,6 +34,8 @@ pub(crate) struct Home {
     last: u64,
     /// Transient letters up to this number are from before the last sign-out.
     expired: u64,
+    /// Messages that were on their way must not leave anything behind.
+    is_erased: bool,
 }
 
 /// Has one stateless key for each name as it was typed.
@@ -78,7 +80,7 @@ pub struct Presence {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(store).built_in(take_report).built_in(keep_snapshot).built_in(resolve);
+    catalogue.built_in(store).built_in(take_report).built_in(keep_snapshot).built_in(resolve).built_in(erase);
     catalogue.rows.extend([Letter::CODE, Snapshot::CODE]);
 }
 
@@ -88,7 +90,38 @@ fn resolve(cx: &mut ServiceCtx<'_>, _: &mut Names, letter: Letter) -> Result<For
     Ok(Forward::to(Draft::Sealed(mail)))
 }
 
+/// Returns the letters that will never be read, and refuses the calls among them.
+fn erase(cx: &mut ServiceCtx<'_>, home: &mut Home, change: CharacterChanged) -> Result {
+    if change.name.is_some() {
+        return Ok(());
+    }
+    let letters = cx.rows::<Letter>(home.confirmed + 1, WINDOW as usize)?;
+    for letter in &letters {
+        home.confirmed += 1;
+        cx.remove_row::<Letter>(home.confirmed)?;
+        let answer = match (&letter.content, &letter.returns_to) {
+            (Content::Command { caller, .. }, _) => {
+                ReplyTo::Outside { key: caller.clone() }.mail(Err(Refusal::because("the character was deleted")))
+            }
+            // One that was sent may have had its effect, and returning it as well would double what it carries.
+            (_, Some(sender)) if home.confirmed > home.sent.max(home.expired) => {
+                Some(returned(sender.clone(), letter.code, letter.body.clone()))
+            }
+            _ => None,
+        };
+        answer.iter().for_each(|mail| cx.post_always(mail));
+    }
+    home.is_erased = true;
+    if letters.len() == WINDOW as usize {
+        cx.post_always(cx.mail);
+        return Ok(());
+    }
+    *home = Home { is_erased: true, ..Home::default() };
+    cx.rows::<Snapshot>((), ROWS_READ_MAX)?.iter().try_for_each(|snapshot| cx.remove_row::<Snapshot>(&snapshot.query))
+}
+
 fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, letter: Letter) -> Result {
+    (!home.is_erased).or_refuse("there is no such character")?;
     // These end something that the character began, so they are never refused.
     if !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
         if home.report == 0 {
@@ -114,12 +147,15 @@ fn answer_from_snapshot(cx: &mut ServiceCtx<'_>, query: &str, caller: &str) -> R
     Ok(())
 }
 
-fn keep_snapshot(cx: &mut ServiceCtx<'_>, _: &mut Home, new: Snapshot) -> Result {
-    let is_newer = cx.row::<Snapshot>(&new.query)?.is_none_or(|old| old.report < new.report);
+fn keep_snapshot(cx: &mut ServiceCtx<'_>, home: &mut Home, new: Snapshot) -> Result {
+    let is_newer = !home.is_erased && cx.row::<Snapshot>(&new.query)?.is_none_or(|old| old.report < new.report);
     if is_newer { cx.put_row(&new.query, &new) } else { Ok(()) }
 }
 
 fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Result {
+    if home.is_erased {
+        return Ok(());
+    }
     for number in home.confirmed + 1..=report.confirmed.min(home.last) {
         cx.remove_row::<Letter>(number)?;
     }

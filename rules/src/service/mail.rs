@@ -75,6 +75,11 @@ impl Address {
     pub(crate) fn bytes(&self) -> Vec<u8> {
         [&self.service.to_be_bytes()[..], &(self.key.len() as u16).to_be_bytes(), self.key.as_bytes()].concat()
     }
+
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (service, rest) = bytes.split_first_chunk()?;
+        Some(Self { service: u32::from_be_bytes(*service), key: String::from_utf8(rest.get(2..)?.to_vec()).ok()? })
+    }
 }
 
 /// Who waits for the result of a handler.

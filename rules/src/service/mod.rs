@@ -6,9 +6,11 @@
 //! | `run.rs` | runs one job: the handler, then its reply or its failure |
 //! | `ctx.rs`, `rows.rs`, `timers.rs`, `topics.rs` | what a handler can do |
 //! | `home.rs` | the built-in service that reaches characters |
+//! | `changes.rs` | tells keys that a character was renamed or erased |
 //! | `outside.rs`, `events.rs` | the built-in services for the studio's website |
 //! | `task.rs` | background tasks |
 
+mod changes;
 mod ctx;
 pub(crate) mod events;
 pub(crate) mod home;
@@ -26,6 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::service::TaskBody;
 use serde_json::Value as Json;
 
+pub use self::changes::CharacterChanged;
 pub use self::ctx::ServiceCtx;
 pub use self::home::Presence;
 use self::mail::Outcome;

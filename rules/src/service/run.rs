@@ -27,7 +27,7 @@ fn mail_of(job: &Job) -> Result<Mail> {
     let to = match job {
         Job::Message(body) | Job::Timer(_, body) => return super::decode(body),
         Job::Request(ServiceRequest { what: Some(What::Call(call)) }) => Address::of::<Outside>(call_key(call)),
-        Job::Request(_) => Address::of::<Log>(""),
+        Job::Request(_) | Job::News(..) => Address::of::<Log>(""),
     };
     Ok(Mail::encoded(to, 0, Bytes::new()))
 }
@@ -57,6 +57,8 @@ impl Services for Rules {
             Job::Timer(key, body) if cx.record(key).ok().flatten().as_ref() != Some(body) => {}
             Job::Timer(key, _) => cx.handle(Some(key)),
             Job::Message(_) => cx.handle(None),
+            // It fails only for lack of a read, and then runs again.
+            Job::News(group, news) => drop(cx.pass_on(*group, news)),
         }
         cx.finish()
     }

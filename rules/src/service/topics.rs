@@ -123,7 +123,7 @@ impl ServiceCtx<'_> {
         Ok(())
     }
 
-    fn subscriptions(&self, character: CharacterId) -> Result<Subscriptions> {
+    pub(super) fn subscriptions(&self, character: CharacterId) -> Result<Subscriptions> {
         let stored = self.record(&subscriptions_key(character))?.unwrap_or_default();
         let unreadable = |_| Error::Unreadable { name: "Subscriptions", error: DecodeError::Invalid };
         Ok(Subscriptions { character: character.0, ..prost::Message::decode(stored).map_err(unreadable)? })

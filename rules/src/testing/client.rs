@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use marchland_proto::cluster::StoredReply;
 use marchland_proto::records::quantize;
-use marchland_proto::storage::{SessionInputs, StoredInput, stored_input};
+use marchland_proto::storage::{Admit, SessionInputs, StoredInput, stored_input};
 use marchland_region_core::testing::Country;
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M};
 
@@ -42,9 +42,10 @@ impl Client {
     }
 
     /// Starts a new session.
-    pub(super) fn sign_in(&mut self, country: &mut Country<Rules>, region: u32) {
+    pub(super) fn sign_in(&mut self, country: &mut Country<Rules>, region: u32, options: &str) {
         let (character, name, epoch) = (self.character, std::mem::take(&mut self.name), self.epoch + 1);
-        country.enter(region, character, &name);
+        let (account, options) = (name.clone(), options.to_owned());
+        country.enter_with(region, Admit { character, name: name.clone(), account, options, ..Admit::default() });
         *self = Self { character, name, epoch, ..Self::default() };
     }
 

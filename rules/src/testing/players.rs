@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use glam::Vec2;
 use marchland_proto::storage::{DetachOrder, StoredAction, StoredMove, stored_input::What};
-use marchland_region_core::{Code, Game, Refusal};
+use marchland_region_core::{Code, Dossier, Game, Refusal};
 use marchland_types::SecretTag;
 use marchland_types::limits::TICK_MS;
+use serde_json::Value as Json;
 
 use super::client::{Client, apply_components};
 use super::{PATIENCE_TICKS, Refused, TestWorld};
@@ -25,6 +26,24 @@ impl TestWorld {
     /// Signs a player in, and returns their character. Its account has the same name. A name that was used before
     /// returns to its character.
     pub fn join(&mut self, name: &str) -> Entity {
+        self.sign_in(name, "")
+    }
+
+    /// Creates a character with [options](crate::App::character_options), and signs its player in.
+    pub fn create(&mut self, name: &str, options: Json) -> Result<Entity, Refused> {
+        self.rules.check_character(name, &options.to_string()).map_err(Refused)?;
+        Ok(self.sign_in(name, &options.to_string()))
+    }
+
+    /// The [summary](crate::App::character_summary) of a character, online or not.
+    #[must_use]
+    pub fn summary(&self, character: Entity) -> Option<Json> {
+        let id = CharacterId(self.clients.get(&character)?.character);
+        let record = (1..=self.regions).find_map(|region| self.country.region(region).record_of(id))?;
+        serde_json::from_str(&Dossier::of(&*self.rules, &record).ok()?.summary?).ok()
+    }
+
+    fn sign_in(&mut self, name: &str, options: &str) -> Entity {
         let known = self.clients.iter().find(|(_, client)| client.name == name).map(|(entity, _)| *entity);
         let character = self.clients.len() as u64 + 1;
         let online_in =
@@ -33,7 +52,7 @@ impl TestWorld {
         let mut client = known.unwrap_or_else(|| Client::new(character, name));
         // Like a server, it spreads new characters over the regions, which then hand them to the right one.
         let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.regions + 1);
-        client.sign_in(&mut self.country, region);
+        client.sign_in(&mut self.country, region, options);
         self.tick();
         client.receive(&self.country);
         let effects = self.country.effects.values().flat_map(|effects| &effects.attached);

@@ -7,7 +7,9 @@ use bytes::Bytes;
 use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice};
-use marchland_proto::storage::{ChannelAck, ChannelMessage, GameMessage, Subscriptions, channel_message};
+use marchland_proto::storage::{
+    ChannelAck, ChannelMessage, CharacterNews, GameMessage, Subscriptions, channel_message,
+};
 use marchland_region_core::service::{
     Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, Space, due_ms, group_of_request,
     subscriptions_key, timers_until,
@@ -17,7 +19,7 @@ use serde_json::Value as Json;
 
 use super::{PATIENCE_TICKS, Refused, TestWorld};
 use crate::service::mail::Address;
-use crate::{CharacterId, LoggedEvent, Message};
+use crate::{CharacterId, Entity, LoggedEvent, Message};
 
 type Records = BTreeMap<Bytes, Bytes>;
 
@@ -102,7 +104,7 @@ impl TestWorld {
     fn answer(&self, group: GroupId, query: Query) -> Pairs {
         let records = self.services.records.get(&group).into_iter();
         let pair = |(key, value): (&Bytes, &Bytes)| (key.clone(), value.clone());
-        let characters = self.clients.values();
+        let characters = self.clients.values().filter(|client| !client.name.is_empty());
         let character = match query {
             Query::Get(key) => return records.filter_map(|records| records.get_key_value(&key)).map(pair).collect(),
             Query::Range(from, to, limit) => {
@@ -136,6 +138,20 @@ impl TestWorld {
                 client.events.push_back((push.code, push.body.clone()));
             }
         }
+    }
+
+    /// Tells the services that an offline character was renamed, or with `None` that it was erased.
+    #[track_caller]
+    pub fn change_character(&mut self, character: Entity, name: Option<&str>) {
+        let client = self.clients.get_mut(&character).filter(|it| it.kept_in.is_some()).expect("an offline character");
+        name.unwrap_or_default().clone_into(&mut client.name);
+        let news = CharacterNews { character: client.character, name: client.name.clone() };
+        for group in
+            (1..=self.rules.groups()).map(|number| GroupId::service(self.world_id(), number)).collect::<Vec<_>>()
+        {
+            self.run_job(group, &Job::News(group, news.clone()));
+        }
+        self.tick();
     }
 
     /// Holds back a region's messages to services, as a network partition would, or lets them pass again.

@@ -3,6 +3,7 @@
 extern crate marchland_rules as marchland;
 
 mod borders;
+mod characters;
 mod codec;
 mod handlers;
 mod limits;
@@ -32,7 +33,7 @@ struct Diary {
     text: String,
 }
 
-#[derive(Message, Debug, PartialEq)]
+#[derive(Message, Default, Debug, PartialEq)]
 struct Gold {
     gold: u32,
 }

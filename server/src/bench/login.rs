@@ -16,7 +16,7 @@ use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
 use marchland_admin::client::cluster_status;
 use marchland_edge::client::Login;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -40,7 +40,7 @@ const TOKENS_AT_ONCE: usize = 16;
 /// Log-ins of the baseline, one after the other.
 const QUIET_LOG_INS: usize = 20;
 /// How often the world's rate is asked for.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Arguments of `marchland bench login`.
 #[derive(Args, Clone, Debug)]
@@ -55,12 +55,19 @@ pub(super) struct LoginArgs {
     /// Grid of regions, as columns x rows.
     #[arg(long, value_name = "WxH", default_value_t)]
     grid: GridConfig,
+    /// Repeat the run with built-in accounts, and also measure passwords and a flood of wrong ones.
+    #[arg(long)]
+    accounts: bool,
 }
 
 /// Sign-ins per second when a thousand players come at once.
 pub(super) async fn rate_per_s(dir: &Path) -> anyhow::Result<f64> {
-    let outcome =
-        run(&LoginArgs { players: 1_000, present: 20, grid: GridConfig { columns: 2, rows: 2 } }, dir, false).await?;
+    let outcome = run(
+        &LoginArgs { players: 1_000, present: 20, grid: GridConfig { columns: 2, rows: 2 }, accounts: false },
+        dir,
+        false,
+    )
+    .await?;
     outcome.results["log_ins_per_s"].as_f64().ok_or_else(|| anyhow::anyhow!("no sign-in was measured"))
 }
 
@@ -70,6 +77,8 @@ struct Measured {
     took: Duration,
     met: Arc<Met>,
     present: Present,
+    /// With built-in accounts.
+    passwords: Value,
 }
 
 /// How those fared who were there before.
@@ -82,8 +91,19 @@ struct Present {
 pub(super) async fn run(args: &LoginArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
     ensure!((1..=10_000).contains(&args.players), "--players must be between 1 and 10000");
     ensure!(args.present <= 1_000, "--present must be at most 1000");
+    let mut outcome = one_run(&LoginArgs { accounts: false, ..args.clone() }, &dir.join("cluster"), talk).await?;
+    if args.accounts {
+        let built_in = one_run(args, &dir.join("accounts"), talk).await?.results;
+        let rate = |results: &Value| results["log_ins_per_s"].as_f64().unwrap_or_default();
+        outcome.ratios.insert("built_in_rate_to_development".into(), rate(&built_in) / rate(&outcome.results));
+        outcome.results["built_in"] = built_in;
+    }
+    Ok(outcome)
+}
+
+async fn one_run(args: &LoginArgs, data: &Path, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan {
-        data: dir.join("cluster"),
+        data: data.to_owned(),
         nodes: 3,
         worlds: vec!["login".into()],
         grid: args.grid,
@@ -96,10 +116,10 @@ pub(super) async fn run(args: &LoginArgs, dir: &Path, talk: bool) -> anyhow::Res
     let mut servers = LocalCluster::start(Layout::open(&plan, &SystemEntropy)?, None, None)?;
     let measured = measure(args, &mut servers, talk).await;
     let clean = servers.stop().await;
-    let Measured { quiet_ms, wait_ms, took, met, present } = measured?;
+    let Measured { quiet_ms, wait_ms, took, met, present, passwords } = measured?;
     ensure!(clean, "a node did not stop cleanly");
     let inside = met.inside.load(Relaxed);
-    Ok(Outcome {
+    let mut outcome = Outcome {
         name: "login",
         params: json!({
             "players": args.players, "present": args.present, "grid": args.grid.to_string(), "nodes": 3, "fsync": true,
@@ -117,7 +137,11 @@ pub(super) async fn run(args: &LoginArgs, dir: &Path, talk: bool) -> anyhow::Res
         }),
         baseline: json!({ "wait_ms": quiet_ms, "present": { "longest_gap_ms": present.quiet_gap_ms } }),
         ratios: [("wait_p99_to_quiet".to_owned(), wait_ms.p99 as f64 / quiet_ms.p99.max(1) as f64)].into(),
-    })
+    };
+    if args.accounts {
+        outcome.results["passwords"] = passwords;
+    }
+    Ok(outcome)
 }
 
 async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Measured> {
@@ -145,7 +169,10 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
         let target = targets[number % targets.len()].clone();
         async move { fetch_token(&target.http, &name_of(number)).await }
     });
-    let tokens: Vec<String> = futures::stream::iter(tokens).buffered(TOKENS_AT_ONCE).try_collect().await?;
+    let (tokens, passwords) = match args.accounts {
+        true => super::login_accounts::measure(&targets, &cluster, args.players).await?,
+        false => (futures::stream::iter(tokens).buffered(TOKENS_AT_ONCE).try_collect().await?, Value::Null),
+    };
 
     bots.begin_window(Window::Struck);
     let (met, (stop, stopped), began) = (Arc::<Met>::default(), watch::channel(false), Instant::now());
@@ -177,11 +204,11 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
     let took = if met.inside.load(Relaxed) < args.players as u64 { GIVEN_UP_AFTER } else { last };
     let present = Present { gap_ms: bots.gaps(Window::Struck), quiet_gap_ms: bots.gaps(Window::Quiet), time_rate_min };
     bots.stop().await;
-    Ok(Measured { quiet_ms: Times::of(&quiet), wait_ms: Times::of(&waits), took, met, present })
+    Ok(Measured { quiet_ms: Times::of(&quiet), wait_ms: Times::of(&waits), took, met, present, passwords })
 }
 
 /// The lowest rate at which a region ticks, in percent.
-async fn time_rate(cluster: &Cluster) -> u32 {
+pub(super) async fn time_rate(cluster: &Cluster) -> u32 {
     let view = cluster_status(cluster.admin()).await;
     let groups = view.nodes.iter().filter_map(|node| node.status.as_ref()).flat_map(|status| &status.groups);
     groups.filter(|group| group.owner).map(|group| group.time_rate).min().unwrap_or(100)

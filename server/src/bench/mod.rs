@@ -15,6 +15,7 @@ mod handoff;
 mod idle;
 mod log;
 mod login;
+mod login_accounts;
 mod login_client;
 mod npc;
 mod ports;

@@ -5,7 +5,8 @@
 //! DATA/lock                    held while an `up` runs
 //! DATA/authority.{pem,key}     development authority of the cluster
 //! DATA/admin.{pem,key,token}   what operators' tools present
-//! DATA/token.key               signs sign-in tokens
+//! DATA/token.key               signs development tokens
+//! DATA/accounts.key            proves the tokens of built-in accounts
 //! DATA/website.key             an API key with every scope; it also signs webhooks
 //! DATA/node-K/node.toml, node.{pem,key}, node.log, data/
 //! DATA/node-K/added            marks a node that `up --add-node` has added
@@ -34,13 +35,14 @@ use super::claim::{Claim, no_node_runs, ports_are_free};
 use super::plan::NODES_MAX;
 pub use super::plan::{Asked, ClusterPlan, OwnMap};
 use crate::config::{
-    self, AdminConfig, ApiKeyConfig, DemoEdition, DevelopmentConfig, EdgeConfig, GridConfig, GroundConfig,
-    ListenConfig, MemberConfig, NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress, RealmConfig, RulesConfig,
-    StorageConfig, TlsConfig, TokensFor, WebhookConfig, WebsiteConfig, WorldConfig,
+    self, AdminConfig, ApiKeyConfig, BuiltInConfig, CharactersConfig, DemoEdition, DevelopmentConfig, EdgeConfig,
+    GridConfig, GroundConfig, ListenConfig, MemberConfig, NodeConfig, REALM_HOSTS, RaftConfig, RealmAddress,
+    RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WebhookConfig, WebsiteConfig, WorldConfig,
 };
 
 const FORMAT: u32 = 1;
 const WEBSITE_KEY: &str = "website.key";
+const ACCOUNTS_KEY: &str = "accounts.key";
 const ADDED: &str = "added";
 /// Mode of the folder: it has secrets, logs, and what players own.
 const OWNER_ALONE: u32 = 0o700;
@@ -376,6 +378,7 @@ impl Claimed {
             "admin.key",
             "admin.token",
             "token.key",
+            ACCOUNTS_KEY,
             WEBSITE_KEY,
             "cluster.toml",
             LOCK_FILE,
@@ -407,6 +410,7 @@ impl Claimed {
         let authority = authority(&data, &cluster.cluster)?;
         let admin_token = secret(&data.join("admin.token"), entropy)?;
         secret(&data.join("token.key"), entropy)?;
+        secret(&data.join(ACCOUNTS_KEY), entropy)?;
         secret(&data.join(WEBSITE_KEY), entropy)?;
         certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
         let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
@@ -501,6 +505,13 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         },
         admin: Some(AdminConfig { token_file: "../admin.token".into() }),
         accounts: None,
+        built_in_accounts: Some(BuiltInConfig {
+            key_file: Path::new("..").join(ACCOUNTS_KEY),
+            // All players and bots of a development cluster share one address.
+            sign_ups_per_minute: Some(6_000),
+            ..BuiltInConfig::default()
+        }),
+        characters: CharactersConfig::default(),
         website: website(cluster),
         development: Some(DevelopmentConfig {
             token_key: "../token.key".into(),

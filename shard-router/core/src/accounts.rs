@@ -1,5 +1,6 @@
-//! The rules for account names, and the limit on characters per account.
+//! The rules for account names, an account's slots, and its sanctions.
 
+use marchland_proto::storage::{DirectoryAccount, Sanction};
 pub use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 
 /// Longest name of an account, in bytes of UTF-8. Long enough for an address or another system's id.
@@ -28,6 +29,25 @@ pub fn check_account(account: &str) -> Result<(), BadAccount> {
         Some(c) => Err(BadAccount::Control(c as u32)),
         None => Ok(()),
     }
+}
+
+/// How many live characters an account may have, in a world whose default is `default`. 0 stands for the most.
+#[must_use]
+pub fn slots_of(account: &DirectoryAccount, default: u32) -> usize {
+    let set = [account.granted_slots, default].into_iter().find(|slots| *slots != 0);
+    set.map_or(CHARACTERS_PER_ACCOUNT_MAX, |slots| CHARACTERS_PER_ACCOUNT_MAX.min(slots as usize))
+}
+
+/// Whether an account has more characters than it was allowed when it got the last one. Its slots may be fewer by now.
+#[must_use]
+pub fn exceeds_slots(account: &DirectoryAccount) -> bool {
+    account.characters.len() > slots_of(&DirectoryAccount::default(), account.checked_slots)
+}
+
+/// A ban or a mute, unless it has expired.
+#[must_use]
+pub fn in_force(sanction: &Option<Sanction>, now_ms: u64) -> Option<&Sanction> {
+    sanction.as_ref().filter(|sanction| now_ms < sanction.until_ms)
 }
 
 #[cfg(test)]

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use marchland_proto::storage::{
-    ChannelMessage, DirectoryAccount, DirectoryChannel, DirectoryChannelList, DirectoryCharacter, DirectoryCounters,
-    DirectoryFolder, DirectoryNode, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld, VaultCharacter, VaultStub,
+    AccountCounters, ChannelMessage, DirectoryAccount, DirectoryChannel, DirectoryChannelList, DirectoryCharacter,
+    DirectoryCounters, DirectoryFolder, DirectoryNode, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld,
+    StoredAccount, VaultCharacter, VaultStub,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, NodeId, ReplicaId, WorldId};
 use prost::Message;
 
-use crate::accounts::CHARACTERS_PER_ACCOUNT_MAX;
+use crate::accounts::exceeds_slots;
 use crate::directory::REQUESTS_KEPT;
 use crate::group::inbox::SET_ASIDE_MAX;
 use crate::keys::{BadKey, Key, RequestDigest};
@@ -65,6 +66,7 @@ struct State {
     characters: BTreeMap<u64, DirectoryCharacter>,
     names: BTreeMap<String, u64>,
     accounts: BTreeMap<String, DirectoryAccount>,
+    doomed: BTreeSet<(u64, u64)>,
     nodes: Nodes,
     requests: BTreeMap<RequestDigest, u64>,
     orders: BTreeMap<u64, RequestDigest>,
@@ -86,6 +88,9 @@ struct Realm {
     worlds: BTreeMap<WorldId, RealmWorld>,
     names: BTreeMap<String, WorldId>,
     world_of: BTreeMap<NodeId, WorldId>,
+    last_user: u64,
+    users: BTreeMap<u64, StoredAccount>,
+    handles: BTreeMap<String, u64>,
     nodes: Nodes,
 }
 
@@ -134,6 +139,9 @@ pub fn check_realm(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
     let common = collect(records, |key, value| realm.collect(key, value))?;
     channels(&common)?;
     realm.nodes.check()?;
+    hold!(realm.users.keys().copied().eq(1..=realm.last_user), "accounts are not 1 to {}", realm.last_user);
+    let held = realm.users.iter().flat_map(|(number, user)| user.handles.iter().map(move |handle| (handle, number)));
+    hold!(held.collect::<BTreeSet<_>>().into_iter().eq(&realm.handles), "handles differ from those of the accounts");
     let begun = realm.genesis.is_some();
     hold!(
         begun || (realm.worlds.is_empty() && realm.nodes.nodes.is_empty()),
@@ -219,6 +227,7 @@ impl State {
                 self.names.insert(name.clone(), u64::from_be_bytes(id));
             }
             Key::Account(account) => drop(self.accounts.insert(account.clone(), read(key, value)?)),
+            Key::Doomed(due_ms, id) => drop(self.doomed.insert((*due_ms, id.0))),
             Key::Request(digest) => {
                 let record: DirectoryRequest = read(key, value)?;
                 self.requests.insert(*digest, record.order);
@@ -281,6 +290,9 @@ impl Realm {
             Key::RealmWorld(id) => drop(self.worlds.insert(*id, read(key, value)?)),
             Key::WorldName(name) => drop(self.names.insert(name.clone(), world()?)),
             Key::WorldOf(node) => drop(self.world_of.insert(*node, world()?)),
+            Key::Users => self.last_user = read::<AccountCounters>(key, value)?.last_number,
+            Key::User(number) => drop(self.users.insert(*number, read(key, value)?)),
+            Key::Handle(handle) => drop(self.handles.insert(handle.clone(), read(key, value)?)),
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),
             _ => return Ok(false),
         }
@@ -302,26 +314,27 @@ impl Vault {
 }
 
 fn names_and_accounts(state: &State, counters: &DirectoryCounters) -> Result<(), Violation> {
-    for (&id, character) in &state.characters {
-        hold!(id <= counters.last_character, "character {id} was never given out");
+    let last = counters.last_character;
+    hold!(state.characters.keys().copied().eq(1..=last), "characters are not 1 to {last}");
+    let named: Vec<_> = state.characters.iter().filter(|(_, character)| character.erased_index == 0).collect();
+    for &(&id, character) in &named {
         let holder = state.names.get(&character.folded_name);
         hold!(holder == Some(&id), "the name of character {id} belongs to {holder:?}");
-        let listed = state.accounts.get(&character.account).is_some_and(|a| a.characters.contains(&id));
+        let listed = state.accounts.get(&character.account).is_some_and(|account| {
+            if character.erase_at_ms == 0 { &account.characters } else { &account.deleted }.contains(&id)
+        });
         hold!(listed, "the account of character {id} does not list it");
         hold!(character.group != 0 && character.move_number > 0, "character {id} is nowhere");
         // One that was seeded has not been signed in.
         hold!((character.epoch > 0) == (character.admitted_group != 0), "character {id} was never admitted");
     }
-    hold!(
-        state.names.len() == state.characters.len(),
-        "{} names, {} characters",
-        state.names.len(),
-        state.characters.len()
-    );
-    let owned: usize = state.accounts.values().map(|a| a.characters.len()).sum();
-    hold!(owned == state.characters.len(), "accounts list {owned} of {} characters", state.characters.len());
+    hold!(state.names.len() == named.len(), "{} names, {} characters", state.names.len(), named.len());
+    let owned: usize = state.accounts.values().map(|a| a.characters.len() + a.deleted.len()).sum();
+    hold!(owned == named.len(), "accounts list {owned} of {} characters", named.len());
+    let deleted = named.iter().map(|(id, character)| (character.erase_at_ms, **id)).filter(|(due_ms, _)| *due_ms != 0);
+    hold!(deleted.collect::<BTreeSet<_>>() == state.doomed, "deleted characters differ from those due to be erased");
     for (account, record) in &state.accounts {
-        hold!(record.characters.len() <= CHARACTERS_PER_ACCOUNT_MAX, "account {account:?} has too many characters");
+        hold!(!exceeds_slots(record), "account {account:?} has too many characters");
     }
     Ok(())
 }

@@ -71,6 +71,14 @@ pub enum Key {
     Progress,
     /// A record of a game's services. Only the game knows what it means.
     Service(Bytes),
+    /// A deleted character, by the time at which it is erased. The value is its account.
+    Doomed(u64, CharacterId),
+    /// The counters of the realm's accounts (`AccountCounters`).
+    Users,
+    /// A built-in account (`StoredAccount`).
+    User(u64),
+    /// Which built-in account has a handle: its number, as a `UInt64Value`.
+    Handle(String),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -112,6 +120,10 @@ impl Key {
             Self::OperationKey(_) => 27,
             Self::Progress => 28,
             Self::Service(_) => 29,
+            Self::Doomed(..) => 30,
+            Self::Users => 31,
+            Self::User(_) => 32,
+            Self::Handle(_) => 33,
         }
     }
 
@@ -127,7 +139,8 @@ impl Key {
             | Self::Channels
             | Self::Realm
             | Self::Operations
-            | Self::Progress => {}
+            | Self::Progress
+            | Self::Users => {}
             Self::Service(key) => out.put_slice(key),
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
             Self::Node(node) | Self::WorldOf(node) => out.put_u32(node.0),
@@ -139,11 +152,19 @@ impl Key {
             Self::Character(character) | Self::Kept(character) | Self::Stub(character) | Self::Seeded(character) => {
                 out.put_u64(character.0);
             }
-            Self::Name(text) | Self::Account(text) | Self::WorldName(text) | Self::OperationKey(text) => {
-                out.put_slice(text.as_bytes())
-            }
+            Self::Name(text)
+            | Self::Account(text)
+            | Self::WorldName(text)
+            | Self::OperationKey(text)
+            | Self::Handle(text) => out.put_slice(text.as_bytes()),
             Self::Request(digest) => out.put_slice(digest),
-            Self::RequestOrder(order) | Self::Undo(order) | Self::Operation(order) => out.put_u64(*order),
+            Self::RequestOrder(order) | Self::Undo(order) | Self::Operation(order) | Self::User(order) => {
+                out.put_u64(*order)
+            }
+            Self::Doomed(due_ms, character) => {
+                out.put_u64(*due_ms);
+                out.put_u64(character.0);
+            }
             Self::Posted(group, seq) | Self::SetAside(group, seq) => {
                 out.put_u64(group.0);
                 out.put_u64(*seq);
@@ -165,7 +186,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 | 25 | 28 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -197,6 +218,10 @@ impl Key {
             27 => text(rest).map(Self::OperationKey),
             28 => Some(Self::Progress),
             29 => Some(Self::Service(Bytes::copy_from_slice(rest))),
+            30 => two(rest).map(|(GroupId(due_ms), character)| Self::Doomed(due_ms, CharacterId(character))),
+            31 => Some(Self::Users),
+            32 => number(rest).map(Self::User),
+            33 => text(rest).map(Self::Handle),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -254,6 +279,10 @@ mod tests {
             (Key::OperationKey("a".into()), 27),
             (Key::Progress, 28),
             (Key::Service("a".into()), 29),
+            (Key::Doomed(2, CharacterId(1)), 30),
+            (Key::Users, 31),
+            (Key::User(1), 32),
+            (Key::Handle("a".into()), 33),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -309,7 +338,10 @@ mod tests {
         }
 
         #[test]
-        fn bytes_are_a_key_in_one_spelling_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..24), ordinal in 0u8..31) {
+        fn bytes_are_a_key_in_one_spelling_or_refused(
+            bytes in proptest::collection::vec(any::<u8>(), 0..24),
+            ordinal in 0u8..35,
+        ) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {
                     prop_assert_eq!(key.encode(), bytes);

@@ -41,6 +41,7 @@ mod model;
 mod names;
 pub mod operation;
 pub mod placement;
+mod rate;
 mod realm;
 mod records;
 pub mod roster;
@@ -51,7 +52,9 @@ mod token;
 mod txn;
 mod vault;
 
-pub use accounts::{ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account};
+pub use accounts::{
+    ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account, exceeds_slots, in_force, slots_of,
+};
 pub use check::{Violation, check, check_realm, check_vault};
 pub use directory::{
     REQUESTS_KEPT, SEED_COUNT_MAX, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX, VAULTS_MAX, apply,
@@ -66,6 +69,7 @@ pub use jwt::{
 pub use keys::{BadKey, Key, RequestDigest};
 pub use map::{BadChange, BadMap, MapCache, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};
 pub use names::{BadName, FOLDED_NAME_MAX_BYTES, Name, fold};
+pub use rate::RateLimit;
 pub use realm::{WORLD_NODES_MAX, apply_realm, encode_realm_entry};
 pub use records::{KEYED_FORMAT, record_hash};
 pub use service::{apply_service, encode_service_entry};

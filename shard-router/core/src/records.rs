@@ -30,6 +30,12 @@ pub(crate) fn request_digest(order: &marchland_proto::storage::SignInOrder) -> R
     first_bytes::<16>(&hash.finalize()).unwrap_or_default()
 }
 
+/// The same for an order about characters.
+pub(crate) fn order_digest(order: &marchland_proto::storage::CharacterOrder) -> RequestDigest {
+    let hash = Sha256::new().chain_update(order.request_id.to_le_bytes()).chain_update(&order.account);
+    first_bytes::<16>(&hash.finalize()).unwrap_or_default()
+}
+
 fn first_bytes<const N: usize>(bytes: &[u8]) -> Option<[u8; N]> {
     bytes.first_chunk::<N>().copied()
 }

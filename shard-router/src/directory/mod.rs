@@ -1,6 +1,7 @@
 //! A directory's replica on a node, put together.
 
 pub(crate) mod accounts;
+pub(crate) mod characters;
 pub(crate) mod client;
 pub(crate) mod server;
 pub(crate) mod service;

@@ -39,14 +39,25 @@ use crate::realm::issuer::Issuer;
 /// One world's directory on one node.
 pub struct DirectoryService<G, K, C> {
     world: WorldId,
-    orders: Arc<Orders<G, C>>,
+    pub(super) orders: Arc<Orders<G, C>>,
     sign_ins: SignInQueue<G, C>,
     view: DirectoryView<K>,
     /// Never changes once the world has begun.
     verifier: OnceLock<TokenVerifier>,
     issuer: Option<Arc<dyn Issuer>>,
     accounts: Option<Accounts>,
-    stored_names: StoredNames,
+    pub(super) stored_names: StoredNames,
+}
+
+/// What a node has found out about a sign-in beforehand.
+#[derive(Default)]
+pub struct Terms {
+    /// The account that the token proves, or why it proves none. `None` leaves the token to the directory.
+    pub account: Option<Result<String, (Code, String)>>,
+    /// Why the sign-in must not create a character.
+    pub no_creation: Option<(Code, String)>,
+    /// The default number of slots. `None` until every node knows the orders that have it.
+    pub slots: Option<u32>,
 }
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
@@ -114,8 +125,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         Ok(self.verifier.get())
     }
 
-    /// The account that a token proves, or why it proves none.
-    async fn account_of(&self, token: &str) -> Result<Result<String, (Code, String)>, ReadError> {
+    /// The account that a token of the studio's site or of the world's own key proves, or why it proves none.
+    pub async fn account_of(&self, token: &str) -> Result<Result<String, (Code, String)>, ReadError> {
         let now_ms = self.orders.clock.wall_ms();
         let is_of_world = token.starts_with(TOKEN_PREFIX);
         match &self.accounts {
@@ -138,6 +149,16 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
 
     /// Signs an account in to a character, for an edge.
     pub async fn sign_in(&self, peer: &PeerIdentity, request: SignInRequest) -> SignInReply {
+        self.sign_in_on(peer, request, std::future::ready(Terms::default())).await
+    }
+
+    /// The same on the node's terms, which are only worked out if this replica leads.
+    pub async fn sign_in_on(
+        &self,
+        peer: &PeerIdentity,
+        request: SignInRequest,
+        terms: impl Future<Output = Terms>,
+    ) -> SignInReply {
         let refused = |code: Code, reason: String| SignInReply {
             code: code.outer() as u32,
             cause: code.cause(),
@@ -154,7 +175,12 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         if let Err(error) = self.orders.leading() {
             return failed(&error);
         }
-        let account = match self.account_of(&request.token).await {
+        let Terms { account, no_creation, slots } = terms.await;
+        let account = match account {
+            Some(account) => Ok(account),
+            None => self.account_of(&request.token).await,
+        };
+        let account = match account {
             Ok(Ok(account)) => account,
             Ok(Err((code, reason))) => return refused(code, reason),
             Err(error) => return failed(&OrderError::Fault(error.to_string())),
@@ -167,7 +193,16 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             Ok(name) => name,
             Err(bad) => return refused(Code::BadName, bad.to_string()),
         };
+        if let Some((code, reason)) = no_creation.clone() {
+            match self.view.character_named(&name.key).await {
+                Ok(Some(_)) => {}
+                Ok(None) => return refused(code, reason),
+                Err(error) => return failed(&OrderError::Fault(error.to_string())),
+            }
+        }
         let order = SignInOrder {
+            slots: slots.unwrap_or(0),
+            existing_only: slots.is_some() && no_creation.is_some(),
             account,
             character_name: name.shown,
             folded_name: name.key,

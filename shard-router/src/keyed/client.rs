@@ -58,7 +58,8 @@ impl<T: Transport> KeyedClient<T> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner).list = members;
     }
 
-    pub(crate) async fn ask<Q, R: LeaderReply, F: Future<Output = Result<Response<R>, Status>>>(
+    /// The leader's reply, which may be a refusal.
+    pub(crate) async fn reply<Q, R: LeaderReply, F: Future<Output = Result<Response<R>, Status>>>(
         &self,
         within: Duration,
         request: impl Fn() -> Q,
@@ -66,7 +67,16 @@ impl<T: Transport> KeyedClient<T> {
     ) -> Result<R, CallError> {
         let members = self.members.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let reply = self.leader.ask(&members, within, || true, move |channel| call(channel, request())).await;
-        let reply = reply.map_err(|none| CallError::Unknown(none.last))?;
+        reply.map_err(|none| CallError::Unknown(none.last))
+    }
+
+    pub(crate) async fn ask<Q, R: LeaderReply, F: Future<Output = Result<Response<R>, Status>>>(
+        &self,
+        within: Duration,
+        request: impl Fn() -> Q,
+        call: impl Fn(Channel, Q) -> F,
+    ) -> Result<R, CallError> {
+        let reply = self.reply(within, request, call).await?;
         match Code::from_u32(reply.code()) {
             Some(Code::Ok) => Ok(reply),
             Some(code) => Err(CallError::Refused { code, reason: reply.reason().to_owned() }),

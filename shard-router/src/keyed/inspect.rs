@@ -16,6 +16,7 @@ use marchland_router_core::{Key, VaultAtCut, taken_at};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::{CharacterId, CutNumber, GroupId};
 
+use crate::keyed::indexes::{self, Tally};
 use crate::keyed::orders::OrderError;
 use crate::keyed::records::{ReadError, Records};
 
@@ -68,12 +69,14 @@ pub(crate) async fn directory<K: KeyedStore>(id: GroupId, records: &Records<K>, 
         if cut.0 != 0 {
             let cut = kept_cut(id, records, cut).await?;
             // What its own entry told came behind the cut, or is left out.
-            let characters = located(records, cut.index).await?;
-            return Ok(InspectReply { characters, ..reply(&cut) });
+            let mut tally = Tally::of_directory(records).await?;
+            let characters = located(records, cut.index, |character| tally.character(character)).await?;
+            let account_faults = tally.directory_faults(records).await?;
+            return Ok(InspectReply { characters, account_faults, ..reply(&cut) });
         }
         for _ in 0..TRIES {
             let now = now(records).await?;
-            let characters = located(records, now.index.saturating_add(1)).await?;
+            let characters = located(records, now.index.saturating_add(1), drop).await?;
             if is_still(records, &now).await? {
                 return Ok(InspectReply { characters, ..reply(&now) });
             }
@@ -83,19 +86,35 @@ pub(crate) async fn directory<K: KeyedStore>(id: GroupId, records: &Records<K>, 
     answer(id, told.await)
 }
 
-/// Characters that were located before an entry. When one was first located never changes, so it does not matter when it is read.
-async fn located<K: KeyedStore>(records: &Records<K>, before: u64) -> Result<Vec<u64>, ReadError> {
+/// Characters that were located and not erased before an entry. Both indexes are set once, so it does not matter when
+/// they are read. `each` gets every character.
+async fn located<K: KeyedStore>(
+    records: &Records<K>,
+    before: u64,
+    mut each: impl FnMut(DirectoryCharacter),
+) -> Result<Vec<u64>, ReadError> {
     let mut characters = Vec::new();
     let take = |_, character: DirectoryCharacter| {
-        if (1..before).contains(&character.located_index) {
+        if (1..before).contains(&character.located_index) && !(1..before).contains(&character.erased_index) {
             characters.push(character.character);
         }
+        each(character);
     };
     records.each(&Key::Character(CharacterId(0)), take).await?;
     Ok(characters)
 }
 
-/// Of the realm or a service group, which has neither characters nor items: its state hash tells replicas apart.
+/// Of the realm.
+pub(crate) async fn realm<K: KeyedStore>(id: GroupId, records: &Records<K>, cut: CutNumber) -> InspectReply {
+    let reply = plain(id, records, cut).await;
+    if reply.code() != InspectCode::Ok {
+        return reply;
+    }
+    let found = indexes::realm(records).await.map_err(Failed::Read);
+    answer(id, found.map(|(accounts, account_faults)| InspectReply { accounts, account_faults, ..reply }))
+}
+
+/// Of a group that has neither characters nor items: its state hash tells replicas apart.
 pub(crate) async fn plain<K: KeyedStore>(id: GroupId, records: &Records<K>, cut: CutNumber) -> InspectReply {
     let told = async {
         if cut.0 != 0 {

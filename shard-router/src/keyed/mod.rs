@@ -2,6 +2,7 @@
 
 pub(crate) mod client;
 pub(crate) mod group;
+mod indexes;
 pub(crate) mod inspect;
 pub(crate) mod machine;
 pub(crate) mod orders;

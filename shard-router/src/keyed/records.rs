@@ -4,10 +4,12 @@
 //! read barrier of the group it is linearizable, without one it may be old.
 
 use bytes::Bytes;
-use marchland_proto::storage::{ChannelMessage, DirectoryApplied, DirectoryChannel, DirectoryCounters, DirectoryCut};
+use marchland_proto::storage::{
+    ChannelMessage, DirectoryApplied, DirectoryChannel, DirectoryCounters, DirectoryCut, VaultCharacter,
+};
 use marchland_router_core::Key;
 use marchland_storage::keyed::{KeyedError, KeyedStore};
-use marchland_types::{CutNumber, GroupId};
+use marchland_types::{CharacterId, CutNumber, GroupId};
 use prost::Message;
 
 /// Records read at once from a long range.
@@ -84,6 +86,23 @@ impl<K: KeyedStore> Records<K> {
                 return Ok(());
             }
         }
+    }
+
+    /// The first records of a type, from `first` on.
+    pub(crate) async fn page(&self, first: &Key, limit: usize) -> Result<Vec<(Key, Bytes)>, ReadError> {
+        let page = self.store.range(&first.encode(), &Key::range(first.ordinal()).1, limit).await?;
+        Ok(page.into_iter().map(|(key, value)| (damaged_key(&key, first), value)).collect())
+    }
+
+    /// The first records whose keys end in a text that starts with that of `prefix`.
+    pub(crate) async fn search(&self, prefix: &Key, limit: usize) -> Result<Vec<Bytes>, ReadError> {
+        let (start, page) = (prefix.encode(), self.page(prefix, limit).await?);
+        Ok(page.into_iter().filter(|(key, _)| key.encode().starts_with(&start)).map(|(_, value)| value).collect())
+    }
+
+    /// A character that a vault keeps.
+    pub async fn kept(&self, character: CharacterId) -> Result<Option<VaultCharacter>, ReadError> {
+        self.read(Key::Kept(character)).await
     }
 
     /// The position that this replica has applied.

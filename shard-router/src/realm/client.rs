@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use marchland_proto::cluster::realm_client::RealmClient as Grpc;
-use marchland_proto::cluster::{RecordWorldRequest, RegisterNodeRequest};
+use marchland_proto::cluster::{AccountReply, AccountRequest, RecordWorldRequest, RegisterNodeRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_proto::storage::{RealmNode, RealmWorld};
@@ -70,6 +70,12 @@ impl<T: Transport> RealmClient<T> {
             |channel, request: RegisterNodeRequest| async move { Grpc::over(channel).register_node(request).await };
         let reply = self.0.ask(within, || request.clone(), call).await.map_err(|none| no_answer(none, within))?;
         Ok(Incarnation(reply.incarnation))
+    }
+
+    /// Reads or changes accounts. A refusal is a reply too.
+    pub async fn accounts(&self, request: AccountRequest, within: Duration) -> Result<AccountReply, RealmError> {
+        let call = |channel, request: AccountRequest| async move { Grpc::over(channel).accounts(request).await };
+        self.0.reply(within, || request.clone(), call).await.map_err(|none| no_answer(none, within))
     }
 }
 

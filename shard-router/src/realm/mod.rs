@@ -1,5 +1,6 @@
 //! The realm's replica on a node, put together.
 
+mod accounts;
 pub(crate) mod client;
 pub(crate) mod issuer;
 pub(crate) mod members;

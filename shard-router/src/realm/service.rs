@@ -2,13 +2,13 @@
 //!
 //! Only the leader carries out orders; others name it. A node may speak for the worlds of its certificate alone.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bytes::Bytes;
 use marchland_proto::cluster::realm_server::{Realm, RealmServer};
 use marchland_proto::cluster::{
-    InspectReply, RecordWorldReply, RecordWorldRequest, RegisterNodeRequest, RegisterReply, SeedCharactersReply,
-    SeedCharactersRequest, TakeCutReply,
+    AccountReply, AccountRequest, InspectReply, RecordWorldReply, RecordWorldRequest, RegisterNodeRequest,
+    RegisterReply, SeedCharactersReply, SeedCharactersRequest, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
@@ -22,6 +22,7 @@ use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, WorldId};
 use tonic::{Request, Response, Status};
 
+use super::accounts::Volatile;
 use crate::keyed::group::KeyedGroup;
 use crate::keyed::inspect::{self, Audited, cut_reply};
 use crate::keyed::orders::{OrderError, Orders};
@@ -30,8 +31,9 @@ use crate::options::DirectoryOptions;
 
 /// The realm on one node.
 pub struct RealmService<G, K, C> {
-    orders: Orders<G, C>,
+    pub(super) orders: Orders<G, C>,
     view: RealmView<K>,
+    pub(super) volatile: Mutex<Volatile>,
 }
 
 /// Why a call was not carried out: code, leader, reason.
@@ -40,7 +42,9 @@ type Refusal = (Code, u64, String);
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
     /// Over a group and the records of its machine.
     pub fn new(group: G, view: RealmView<K>, clock: C, options: DirectoryOptions) -> Self {
-        Self { orders: Orders::new(GroupId::realm(), group, clock, options), view }
+        // Nobody outside knows to the nanosecond when the replica was opened.
+        let volatile = Mutex::new(Volatile::new(clock.monotonic().as_nanos() as u64 ^ clock.wall_ms().rotate_left(32)));
+        Self { orders: Orders::new(GroupId::realm(), group, clock, options), view, volatile }
     }
 
     /// The group.
@@ -121,7 +125,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Audited for RealmService<G, K, C> {
     }
 
     fn inspect(&self, cut: CutNumber) -> BoxFuture<'_, InspectReply> {
-        Box::pin(inspect::plain(self.orders.id, self.view.records(), cut))
+        Box::pin(inspect::realm(self.orders.id, self.view.records(), cut))
     }
 
     fn seed(&self, _request: SeedCharactersRequest, _record: Bytes) -> BoxFuture<'_, SeedCharactersReply> {
@@ -179,6 +183,14 @@ const NOT_HERE: u32 = Code::NotLeader as u32;
 
 #[tonic::async_trait]
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> Realm for RealmSlot<G, K, C> {
+    async fn accounts(&self, request: Request<AccountRequest>) -> Result<Response<AccountReply>, Status> {
+        let peer = peer_of(&request)?.clone();
+        Ok(Response::new(match self.get() {
+            Some(service) => service.accounts(&peer, request.into_inner()).await,
+            None => AccountReply { code: NOT_HERE, ..AccountReply::default() },
+        }))
+    }
+
     async fn record_world(&self, request: Request<RecordWorldRequest>) -> Result<Response<RecordWorldReply>, Status> {
         let peer = peer_of(&request)?.clone();
         Ok(Response::new(match self.get() {

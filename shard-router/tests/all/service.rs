@@ -50,6 +50,8 @@ async fn a_sign_in_whose_answer_was_not_heard_takes_effect_once() {
 async fn stored_before(rig: &Rig, account: &str, name: &str) {
     let name = Name::before_folding(name).expect("a name");
     let order = SignInOrder {
+        slots: 0,
+        existing_only: false,
         account: account.into(),
         character_name: name.shown().into(),
         folded_name: name.folded().into(),

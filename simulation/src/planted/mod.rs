@@ -140,6 +140,10 @@ pub const ALL: &[Bug] = &[
     bug("service-message-twice", "services", 100, "a service group handles a message again when it is sent again"),
     bug("letters-not-resent", "services", 100, "a home does not send a letter again that missed its character"),
     bug("calls-overtake", "services", 100, "a call is sent while an earlier one is on its way from another region"),
+    bug("name-given-twice", "accounts", 20, "a character is created with a name that another one has"),
+    bug("slots-not-checked", "accounts", 20, "an account gets more characters than it has slots"),
+    bug("account-overwritten", "accounts", 20, "of two concurrent changes of an account, the last one wins"),
+    bug("directive-not-resent", "accounts", 50, "a ban that misses a character at a border is not sent again"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug(
         "hash-map-order",

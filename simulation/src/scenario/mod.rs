@@ -4,6 +4,8 @@
 #![cfg_attr(not(feature = "demo"), allow(dead_code, unused_imports))]
 
 #[cfg(feature = "demo")]
+mod accounts;
+#[cfg(feature = "demo")]
 mod asleep;
 #[cfg(feature = "demo")]
 mod borders;
@@ -112,6 +114,8 @@ pub static ALL: &[Scenario] = &[
     placement::SCENARIO,
     #[cfg(feature = "demo")]
     services::SCENARIO,
+    #[cfg(feature = "demo")]
+    accounts::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

@@ -2,6 +2,7 @@
 
 extern crate marchland_rules as marchland;
 
+mod changes;
 mod chat;
 mod contacts;
 mod groups;

@@ -73,6 +73,12 @@ const TOKEN_ISSUER := 30
 const TOKEN_KEY := 31
 ## The token was altered or not signed with the key it names.
 const TOKEN_SIGNATURE := 32
+## The account is banned; the reason says why and until when.
+const BANNED := 33
+## A game master or a character change ended the session.
+const KICKED := 34
+## The account has no such character, or has deleted it.
+const NO_CHARACTER := 35
 
 const _MEANINGS: Dictionary[int, String] = {
 	OK: "Success.",
@@ -108,6 +114,9 @@ const _MEANINGS: Dictionary[int, String] = {
 	TOKEN_ISSUER: "This world does not trust the token's issuer.",
 	TOKEN_KEY: "The token's signing key is not currently published by its issuer.",
 	TOKEN_SIGNATURE: "The token was altered or not signed with the key it names.",
+	BANNED: "The account is banned; the reason says why and until when.",
+	KICKED: "A game master or a character change ended the session.",
+	NO_CHARACTER: "The account has no such character, or has deleted it.",
 }
 
 

@@ -118,14 +118,15 @@ impl Session {
     pub fn handle_ended(&mut self, end: &SessionEnd, out: &mut Vec<Effect>) {
         let Some(key) = self.key() else { return };
         if key.is_named(end.epoch, end.attach, end.secret_tag) {
+            let reason = if end.reason.is_empty() { "session ended by the region" } else { &end.reason };
             if let State::Playing(playing) | State::Leaving { playing, .. } = &self.state {
                 // The region has let go by itself.
                 let group = playing.group;
                 self.state = State::Closed;
                 out.push(Effect::Detach { group, order: detach_order(key, false) });
-                out.push(Effect::Close(refusal_of(end.code, "session ended by the region")));
+                out.push(Effect::Close(refusal_of(end.code, reason)));
             } else {
-                self.refuse(refusal_of(end.code, "session ended by the region"), out);
+                self.refuse(refusal_of(end.code, reason), out);
             }
         }
     }

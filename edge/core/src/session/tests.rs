@@ -308,7 +308,14 @@ fn what_a_region_says_of_the_same_numbers_with_another_secret_is_not_for_this_cl
     assert_eq!(driven.attached(answer(other, Code::Superseded)), []);
     assert!(matches!(driven.attached(answer(own, Code::Ok))[..], [Effect::Welcome(_)]));
     // Who plays is not thrown out by one.
-    let end = |secret_tag| SessionEnd { character: 5, epoch: 3, attach: 4, code: Code::Superseded as u32, secret_tag };
+    let end = |secret_tag| SessionEnd {
+        character: 5,
+        epoch: 3,
+        attach: 4,
+        code: Code::Superseded as u32,
+        secret_tag,
+        reason: String::new(),
+    };
     assert_eq!(driven.effects(|s, _, _, out| s.handle_ended(&end(other), out)), []);
     let effects = driven.effects(|s, _, _, out| s.handle_ended(&end(own), out));
     let [Effect::Detach { order, .. }, Effect::Close(refusal)] = &effects[..] else { panic!("{effects:?}") };

@@ -449,6 +449,7 @@ impl Inner {
         }
         if order.attach > session.attach && session.attached {
             ended.push(SessionEnd {
+                reason: String::new(),
                 character: order.character,
                 epoch: session.epoch,
                 attach: session.attach,
@@ -486,7 +487,7 @@ impl Inner {
                     self.goodbyes.push(order.character);
                     let code = Code::Goodbye as u32;
                     let (character, epoch, attach) = (order.character, order.epoch, order.attach);
-                    ended.push(SessionEnd { character, epoch, attach, code, secret_tag });
+                    ended.push(SessionEnd { character, epoch, attach, code, secret_tag, reason: String::new() });
                 }
             }
         }

@@ -8,6 +8,9 @@ use crate::messages::{Said, Say};
 use crate::{EVENT_SAID, Frontier, SAY_MAX_BYTES, talk};
 
 pub(crate) fn say(ctx: &mut Context<'_, Frontier>, who: EntityId, what: Say) -> Result<Bytes, Refusal> {
+    if let Some(notice) = ctx.muted(who) {
+        return Err(Refusal::because(notice.to_owned()));
+    }
     if what.text.is_empty() || what.text.len() > SAY_MAX_BYTES {
         return Err(Refusal::because("say something, in at most 200 bytes"));
     }

@@ -17,6 +17,7 @@ use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CutNumber, GroupId};
 use tokio::task::JoinSet;
 
+use crate::accounts::{NodeBackend, Players, ServePlayers};
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
 use crate::host::founding::found_world;
@@ -36,6 +37,7 @@ struct Replica<S: Seams> {
     machine: Arc<KeyedMachine<S::Keyed>>,
     served_by: marchland_router::Directories<Group, S::Keyed, NodeClock<S::Clock>>,
     operations: Arc<Operations<S>>,
+    players: Arc<Players<S>>,
     sleepers: Arc<Sleepers>,
     /// The `[world]` section of the configuration, which a backup keeps with the directory.
     world_section: String,
@@ -62,7 +64,7 @@ impl<S: Seams> Kind for Directories<S> {
         let recorded = directory.view().operations().await?;
         self.0.services.follow(recorded.services);
         members.registry.follow(recorded);
-        let operations = Operations::<S> {
+        let operations = Arc::new(Operations::<S> {
             directory: directory.service(),
             raft: raft.clone(),
             regions: regions.clone(),
@@ -73,12 +75,23 @@ impl<S: Seams> Kind for Directories<S> {
             clock: clock.clone(),
             recent: RecentReports::default(),
             rules: self.0.rules(),
+            keyed: keyed.clone(),
+            has_character_orders: false.into(),
+        });
+        let backend = NodeBackend {
+            seams: self.0.seams.clone(),
+            operations: operations.clone(),
+            realm: realm.clone(),
+            game: self.0.served.game.with_services(),
+            world_name: settings.world_name.clone(),
+            refuses_token_key: settings.refuses_token_key,
         };
         let replica = Replica {
             service: directory.service(),
             machine: directory.machine(),
             served_by: front.directories().clone(),
-            operations: Arc::new(operations),
+            operations,
+            players: Arc::new(Players::new(backend, settings)),
             sleepers: Arc::new(Sleepers::new(regions.clone())),
             world_section: settings.world_section.clone(),
         };
@@ -95,7 +108,7 @@ impl<S: Seams> Replica<S> {
         context: &Arc<Context<S>>,
         tasks: &mut JoinSet<()>,
     ) {
-        let Self { service, machine, served_by, operations, sleepers, .. } = self;
+        let Self { service, machine, served_by, operations, players, sleepers, .. } = self;
         let (members, client) = (&context.members, realm.clone());
         // The replica may be elected from here on, however long the regions take to open.
         served_by.insert(service.clone());
@@ -120,6 +133,7 @@ impl<S: Seams> Replica<S> {
         // These expect the node's other replicas to be there.
         tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
         tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
+        tasks.spawn(context.once_open(context.until_stop(players.keep_up())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
@@ -154,5 +168,9 @@ impl<S: Seams> Hosted for Replica<S> {
 
     fn operations(&self) -> Option<Arc<dyn Operate>> {
         Some(self.operations.clone())
+    }
+
+    fn players(&self) -> Option<Arc<dyn ServePlayers>> {
+        Some(self.players.clone())
     }
 }

@@ -154,6 +154,11 @@ impl<G: Game> Region<G> {
 
     /// Ends the attach that is in force. The session stays and may be resumed.
     pub(crate) fn end_attach(&mut self, slot: u32, code: Code, effects: &mut Effects<G>) {
+        self.end_attach_because(slot, code, "", effects);
+    }
+
+    /// The same, with a reason for the player.
+    pub(crate) fn end_attach_because(&mut self, slot: u32, code: Code, reason: &str, effects: &mut Effects<G>) {
         let now_ms = self.world.now_ms();
         let Some(session) = self.world.state.sessions.get(slot) else { return };
         if !session.is_attached() {
@@ -161,7 +166,7 @@ impl<G: Game> Region<G> {
         }
         let mut session = session.clone();
         session.presence = Presence::Away { since_ms: now_ms };
-        effects.ended.push(end_of(&session, code));
+        effects.ended.push(SessionEnd { reason: reason.to_owned(), ..end_of(&session, code) });
         self.world.put_session(slot, Some(session));
     }
 
@@ -210,6 +215,7 @@ fn end_of(session: &Session, code: Code) -> SessionEnd {
         attach: session.attach.0,
         code: code as u32,
         secret_tag: session.secret_tag().0,
+        reason: String::new(),
     }
 }
 

@@ -51,7 +51,7 @@ impl<G: Game> Region<G> {
     fn can_settle(&self, message: &ChannelMessage) -> bool {
         let answers = match &message.body {
             Some(Body::Handoff(_)) => return self.can_settle_handoff(),
-            Some(Body::Admit(_) | Body::Game(_)) => 1,
+            Some(Body::Admit(_) | Body::Game(_) | Body::Directive(_)) => 1,
             _ => 0,
         };
         let waiting = self.world.state.channels.waiting(GroupId(message.from_group));
@@ -66,6 +66,8 @@ impl<G: Game> Region<G> {
         let panics = self.world.state.core.counters.panics;
         match &message.body {
             None => self.refuse_message(),
+            Some(Body::Admit(admit)) if admit.erase => self.erase(from, admit, effects),
+            Some(Body::Directive(directive)) => self.take_directive(from, directive, effects),
             Some(Body::Admit(admit)) => self.admit(from, admit, effects),
             Some(Body::Expel(expel)) => self.expel(expel, effects),
             Some(Body::MapChange(change)) => self.take_map(change, effects),

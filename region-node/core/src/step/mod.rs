@@ -9,6 +9,7 @@
 mod attach;
 mod border;
 mod changes;
+mod directive;
 mod handler;
 mod handoff;
 mod input;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;
-use marchland_proto::storage::{Admit, ChannelMessage, Deposit, EntityHandoff, Expel, LocationUpdate, Moved};
+use marchland_proto::storage::{Admit, Deposit, EntityHandoff, Expel, LocationUpdate};
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGES_MAX, SESSIONS_PER_REGION_MAX};
 use marchland_types::{CharacterId, GroupId, MoveNumber, RegionId, SessionEpoch, planted, vault_of};
 
@@ -32,6 +32,7 @@ pub(crate) struct FreshSession {
     secret_hash: Bytes,
     name: String,
     account: String,
+    options: String,
 }
 
 impl<G: Game> Region<G> {
@@ -46,6 +47,7 @@ impl<G: Game> Region<G> {
         if let Some((slot, session, _)) = self.world.session_of(character) {
             if epoch > session.epoch {
                 self.take_over(slot, admit, effects);
+                self.direct(character, admit.directive.as_ref(), effects);
             }
             if !admit.carried.is_empty() {
                 // It is here already, and comes once more: one of the two is none. Nothing is thrown away.
@@ -57,12 +59,7 @@ impl<G: Game> Region<G> {
             return;
         }
         if admit.carried.is_empty() && self.has_gone(character, MoveNumber(admit.move_number)) {
-            let message = ChannelMessage { body: Some(MessageBody::Admit(admit.clone())), ..ChannelMessage::default() };
-            self.post(
-                from,
-                MessageBody::Moved(Box::new(Moved { character: character.0, message: Some(Box::new(message)) })),
-            );
-            return;
+            return self.send_back_to(from, character, MessageBody::Admit(admit.clone()));
         }
         if self.world.session_count() >= SESSIONS_PER_REGION_MAX {
             self.world.state.core.counters.admissions_refused += 1;
@@ -70,7 +67,7 @@ impl<G: Game> Region<G> {
             return;
         }
         let (secret_hash, name, account) = (admit.secret_hash.clone(), admit.name.clone(), admit.account.clone());
-        let fresh = FreshSession { epoch, secret_hash, name, account };
+        let fresh = FreshSession { epoch, secret_hash, name, account, options: admit.options.clone() };
         let dormant = self.world.state.dormants.get(character).map(|dormant| dormant.record.clone());
         let entered = match dormant.as_deref().or((!admit.carried.is_empty()).then_some(&admit.carried)) {
             None => self.enter(character, fresh, MoveNumber(admit.move_number), effects),
@@ -78,7 +75,7 @@ impl<G: Game> Region<G> {
                 Ok(mut record) => {
                     record.identity.move_number = record.identity.move_number.max(MoveNumber(admit.move_number));
                     record.identity.character = Some(character);
-                    self.name_template(&mut record, admit);
+                    self.name_record(&mut record, admit);
                     let arrived = if dormant.is_none() { record.inventory.items.len() as u64 } else { 0 };
                     let entered = self.wake(character, record, Some(fresh), effects);
                     if entered.is_some() {
@@ -96,11 +93,15 @@ impl<G: Game> Region<G> {
             }
         } else {
             self.world.state.borders.stubs.remove(character);
+            self.direct(character, admit.directive.as_ref(), effects);
         }
     }
 
-    /// A character that was made with many others has no entity and no name yet.
-    fn name_template(&mut self, record: &mut Record, admit: &Admit) {
+    /// A character that was made with many others has no entity and no name yet. One that was renamed has its old name.
+    fn name_record(&mut self, record: &mut Record, admit: &Admit) {
+        if let Some(directive) = admit.directive.as_ref().filter(|directive| !directive.name.is_empty()) {
+            record.identity.name = directive.name.as_str().into();
+        }
         if record.identity.entity.0 == 0
             && let Some(entity) = self.world.new_entity_id()
         {
@@ -119,7 +120,7 @@ impl<G: Game> Region<G> {
             Ok(mut record) => {
                 record.identity.move_number = record.identity.move_number.max(MoveNumber(admit.move_number));
                 record.identity.character = Some(character);
-                self.name_template(&mut record, admit);
+                self.name_record(&mut record, admit);
                 record
             }
             // What cannot be read is no character; it is kept to be looked at.
@@ -141,7 +142,7 @@ impl<G: Game> Region<G> {
     }
 
     /// Whether a character that the directory sends for is elsewhere by now: it left, or it never came with that number.
-    fn has_gone(&self, character: CharacterId, move_number: MoveNumber) -> bool {
+    pub(super) fn has_gone(&self, character: CharacterId, move_number: MoveNumber) -> bool {
         let left = self.world.state.borders.stubs.get(character).is_some();
         left || (move_number > FIRST_MOVE && self.world.state.dormants.get(character).is_none())
     }
@@ -202,6 +203,7 @@ impl<G: Game> Region<G> {
                 Mover::default(),
             );
             game.signed_in(ctx, entity, &fresh.account);
+            game.created(ctx, entity, &fresh.options);
             game.entered(ctx, entity, Entrance::First);
             Ok::<_, ()>(slot)
         });
@@ -250,16 +252,20 @@ impl<G: Game> Region<G> {
 
     /// Takes a character out of the world. When `resumable`, its session goes on and may be taken up with its secret.
     pub(crate) fn leave(&mut self, slot: u32, resumable: bool, effects: &mut Effects<G>) {
+        self.say_leaving(slot, effects);
+        self.leave_quietly(slot, resumable, effects);
+    }
+
+    pub(super) fn say_leaving(&mut self, slot: u32, effects: &mut Effects<G>) {
         let Some(view) = self.world.at_slot(slot) else { return };
         let entity = view.identity.entity;
         let _ = self.handle(effects, Handler::Leaving(entity), |game, ctx| {
             game.leaving(ctx, entity);
             Ok::<_, std::convert::Infallible>(())
         });
-        self.leave_quietly(slot, resumable, effects);
     }
 
-    /// The same without a word to the game.
+    /// [`Region::leave`] without a word to the game.
     pub(crate) fn leave_quietly(&mut self, slot: u32, resumable: bool, effects: &mut Effects<G>) {
         if self.deposit(slot, effects) {
             return;

@@ -119,7 +119,7 @@ impl<G: Game> Region<G> {
             return;
         }
         match &message.body {
-            Some(Body::Admit(_) | Body::Game(_) | Body::Moved(_)) => {
+            Some(Body::Admit(_) | Body::Game(_) | Body::Moved(_) | Body::Directive(_)) => {
                 if self.receive(message, effects) {
                     skipped.messages += 1;
                     self.set_aside(index, CAUSE_SKIPPED, What::Message(message.clone()));

@@ -41,6 +41,11 @@ impl<G: Game> Region<G> {
         self.note_crossing(Handler::Departing(entity), slot, Holder::Entity(entity), Holder::Nobody);
     }
 
+    /// A character is erased with what it holds.
+    pub(crate) fn note_destroyed(&mut self, slot: u32, entity: EntityId) {
+        self.note_crossing(Handler::Leaving(entity), slot, Holder::Entity(entity), Holder::Nobody);
+    }
+
     /// An entity came from another region with what it holds.
     pub(crate) fn note_came(&mut self, slot: u32, entity: EntityId) {
         self.note_crossing(Handler::Arrived(entity), slot, Holder::Nobody, Holder::Entity(entity));

@@ -263,19 +263,17 @@ impl<G: Game> Country<G> {
 
     /// A character enters a region, with a client.
     pub fn enter(&mut self, number: u32, character: u64, name: &str) {
+        self.enter_with(number, Admit { character, name: name.into(), account: name.into(), ..Admit::default() });
+    }
+
+    /// The same with options or a directive. This fills in the session.
+    pub fn enter_with(&mut self, number: u32, admit: Admit) {
+        let character = admit.character;
         let client = self.clients.entry(character).or_default();
         *client = Client { epoch: client.epoch + 1, seq: 0 };
         let epoch = client.epoch;
         let secret_hash = Bytes::copy_from_slice(&character.to_le_bytes());
-        let admit = Admit {
-            character,
-            epoch,
-            secret_hash: secret_hash.clone(),
-            name: name.into(),
-            account: name.into(),
-            move_number: 1,
-            ..Admit::default()
-        };
+        let admit = Admit { epoch, secret_hash: secret_hash.clone(), move_number: 1, ..admit };
         self.tell(number, channel_message::Body::Admit(admit));
         let order = AttachOrder { character, epoch, attach: 1, secret_hash, last_reply_seq: 0 };
         self.pending(number).attaches.push(order);

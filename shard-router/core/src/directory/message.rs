@@ -47,9 +47,10 @@ fn take(txn: &mut Txn<'_>, map: &RegionMap, message: &ChannelMessage) -> Result<
             | Body::DropStub(_)
             | Body::Game(_)
             | Body::Deposit(_)
-            | Body::Withdraw(_),
+            | Body::Withdraw(_)
+            | Body::Directive(_),
         )
         | None => false,
     };
-    Ok(if usable { Verdict::Used } else { Verdict::SetAside(message.clone()) })
+    Ok(if usable { Verdict::Used } else { Verdict::SetAside(message.clone().into()) })
 }

@@ -1,6 +1,8 @@
 //! The directory's transition function: one file a kind of entry.
 
 mod borders;
+mod characters;
+mod directive;
 mod genesis;
 mod message;
 mod node;
@@ -83,6 +85,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Step(step)) => operation::step(txn, step),
         Some(Body::Placed(update)) => operation::placement::update(txn, update),
         Some(Body::Services(order)) => operation::services::order(txn, order),
+        Some(Body::Characters(order)) => characters::handle(txn, order),
         Some(Body::Revival(revival)) => revival::handle(txn, revival),
         None => refuse(Code::Malformed, "no body"),
     }

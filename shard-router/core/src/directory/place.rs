@@ -15,11 +15,12 @@
 
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    Admit, DirectoryCharacter, DirectoryGenesis, DropStub, LocationUpdate, Moved, Withdraw,
+    Admit, Directive, DirectoryCharacter, DirectoryGenesis, DropStub, LocationUpdate, Moved, Withdraw,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId, level, planted};
 
+use super::directive;
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault};
 use crate::keys::Key;
@@ -128,6 +129,7 @@ pub(super) fn located(
     } else {
         drop_stub(txn, from, &character)?;
     }
+    directive::follow(txn, &mut character)?;
     if character != known {
         txn.put(&Key::Character(CharacterId(character.character)), &character);
     }
@@ -143,6 +145,7 @@ pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved:
     let returned = match returned {
         Some(Body::Admit(admit)) => admit,
         Some(Body::Withdraw(Withdraw { admit: Some(admit), .. })) => admit,
+        Some(Body::Directive(returned)) => return directive::returned(txn, from, returned),
         // Nothing is left there to expel or to drop.
         Some(Body::Expel(_) | Body::DropStub(_)) => return Ok(true),
         Some(
@@ -163,8 +166,10 @@ pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved:
     }
     let Some(mut character) = txn.character(CharacterId(returned.character))? else { return Ok(false) };
     if returned.epoch != character.epoch {
-        // A newer sign-in has sent its own.
-        return Ok(true);
+        // A newer sign-in has sent its own, or the session was ended. Only a move must not be lost with it.
+        let Some(move_to) = returned.directive.and_then(|directive| directive.move_to) else { return Ok(true) };
+        let moves = Directive { character: returned.character, move_to: Some(move_to), ..Directive::default() };
+        return directive::returned(txn, from, moves);
     }
     if character.group == from.0 {
         character.waiting = Some(returned);

@@ -2,23 +2,23 @@
 //!
 //! A free name makes a new character, a name of the account's own is signed in again, another's is refused. Each
 //! sign-in raises the character's session epoch and posts `Admit` to the region that has it, or `Withdraw` to its
-//! vault. The same order gives the same answer, for as long as the last [`REQUESTS_KEPT`] orders go back.
+//! vault. A banned account and a deleted character are refused. The same order gives the same answer, for as long
+//! as the last [`REQUESTS_KEPT`] orders go back.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    Admit, DirectoryAnswer, DirectoryCharacter, DirectoryRequest, Expel, SignInAnswer, SignInOrder,
+    Admit, CharacterName, DirectoryAnswer, DirectoryRequest, Expel, SignInAnswer, SignInOrder,
 };
-use marchland_types::limits::{CHANNEL_MESSAGES_MAX, NAME_MAX_BYTES};
+use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId};
 
-use super::place;
-use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account};
+use super::{characters, directive, place};
+use crate::accounts::{check_account, in_force};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::{Key, RequestDigest};
 use crate::map::RegionMap;
-use crate::names::FOLDED_NAME_MAX_BYTES;
 use crate::records::request_digest;
 use crate::txn::Txn;
 
@@ -99,33 +99,36 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
     let Some(map) = map else {
         return refuse(Code::Unavailable, "the world has not begun");
     };
+    let account = txn.account(&order.account)?;
+    if let Some(ban) = in_force(&account.ban, txn.counters.now_ms) {
+        return refuse(Code::Banned, &ban.notice);
+    }
+    let refused = |txn: &mut Txn<'_>, code: Code, reason| {
+        decided(txn, digest, SignInAnswer { code: code as u32, ..SignInAnswer::default() }, reason)
+    };
     let mut character = match txn.name_holder(&order.folded_name)? {
         Some(id) => {
-            let damaged = || Abort::Fault(ApplyFault::Damaged { key: Key::Character(id) });
-            let character = txn.character(id)?.ok_or_else(damaged)?;
+            let character = characters::listed(txn, id.0)?;
             if character.account != order.account {
                 let reason = format!("the name {:?} belongs to another account", character.name);
-                return decided(
-                    txn,
-                    digest,
-                    SignInAnswer { code: Code::NameTaken as u32, ..SignInAnswer::default() },
-                    reason,
-                );
+                return refused(txn, Code::NameTaken, reason);
+            }
+            if character.erase_at_ms != 0 {
+                return refuse(Code::NoCharacter, format!("{:?} is deleted: undelete it to play", character.name));
             }
             character
         }
-        None => match create(txn, &order, map)? {
-            Some(character) => character,
-            None => {
-                let reason = format!("the account has {CHARACTERS_PER_ACCOUNT_MAX} characters");
-                return decided(
-                    txn,
-                    digest,
-                    SignInAnswer { code: Code::Full as u32, ..SignInAnswer::default() },
-                    reason,
-                );
+        None if order.existing_only => {
+            return refuse(Code::NoCharacter, format!("the account has no character {:?}", order.character_name));
+        }
+        None => {
+            let (name, folded_name) = (order.character_name.clone(), order.folded_name.clone());
+            let name = CharacterName { name, folded_name, options: String::new() };
+            match characters::create(txn, map, (&order.account, order.slots), name) {
+                Err(Abort::Refused(_, reason)) => return refused(txn, Code::Full, reason),
+                created => created?,
             }
-        },
+        }
     };
 
     character.epoch += 1;
@@ -142,6 +145,8 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
         secret_hash: order.secret_hash,
         name: character.name.clone(),
         account: character.account.clone(),
+        directive: directive::for_new_session(&mut character, &account, txn.counters.now_ms),
+        options: if character.located_index == 0 { character.options.clone() } else { String::new() },
         ..Admit::default()
     };
     place::admit(txn, map, &mut character, admit, SIGN_IN_CHANNEL_MESSAGES_MAX)?;
@@ -162,10 +167,7 @@ fn check_order(order: &SignInOrder) -> Result<(), Abort> {
     if let Err(bad) = check_account(&order.account) {
         return refuse(Code::BadToken, bad.to_string());
     }
-    let (shown, folded) = (order.character_name.len(), order.folded_name.len());
-    if shown == 0 || shown > NAME_MAX_BYTES || folded == 0 || folded > FOLDED_NAME_MAX_BYTES {
-        return refuse(Code::BadName, format!("name of {shown} bytes, folded {folded}"));
-    }
+    characters::check_name(&order.character_name, &order.folded_name)?;
     if order.secret_hash.len() != SECRET_HASH_BYTES {
         return refuse(
             Code::Malformed,
@@ -175,34 +177,8 @@ fn check_order(order: &SignInOrder) -> Result<(), Abort> {
     Ok(())
 }
 
-/// A new character at its entrance to the world, not stored yet; `None` if the account has its share.
-fn create(txn: &mut Txn<'_>, order: &SignInOrder, map: &RegionMap) -> Result<Option<DirectoryCharacter>, Abort> {
-    let mut account = txn.account(&order.account)?;
-    if account.characters.len() >= CHARACTERS_PER_ACCOUNT_MAX {
-        return Ok(None);
-    }
-    let id = CharacterId(txn.counters.last_character).next();
-    txn.counters.last_character = id.0;
-    account.characters.push(id.0);
-    txn.put(&Key::Account(order.account.clone()), &account);
-    txn.put_bytes(&Key::Name(order.folded_name.clone()), bytes::Bytes::copy_from_slice(&id.0.to_be_bytes()));
-    let entrance = map.entrance_for(id);
-    Ok(Some(DirectoryCharacter {
-        character: id.0,
-        name: order.character_name.clone(),
-        folded_name: order.folded_name.clone(),
-        account: order.account.clone(),
-        move_number: 1,
-        group: entrance.group.0,
-        region: entrance.region.0,
-        created_ms: txn.counters.now_ms,
-        last_region: entrance.region.0,
-        ..DirectoryCharacter::default()
-    }))
-}
-
 /// Remembers the answer, forgets the oldest one beyond the bound, and gives it.
-fn decided(
+pub(super) fn decided(
     txn: &mut Txn<'_>,
     digest: RequestDigest,
     given: SignInAnswer,
@@ -225,6 +201,6 @@ fn decided(
     Ok(answer(given, reason))
 }
 
-fn answer(given: SignInAnswer, reason: String) -> DirectoryAnswer {
+pub(super) fn answer(given: SignInAnswer, reason: String) -> DirectoryAnswer {
     DirectoryAnswer { code: given.code, reason, sign_in: Some(given), ..DirectoryAnswer::default() }
 }

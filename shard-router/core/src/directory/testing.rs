@@ -74,6 +74,7 @@ pub(crate) fn sign_in(account: &str, name: &str, request_id: u64) -> SignInOrder
         folded_name: name.folded().into(),
         secret_hash: vec![request_id as u8; 32].into(),
         request_id,
+        ..SignInOrder::default()
     }
 }
 

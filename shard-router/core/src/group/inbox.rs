@@ -21,7 +21,7 @@ pub(crate) enum Verdict {
     /// It had its effect, or needs none.
     Used,
     /// This is to be kept under its number.
-    SetAside(ChannelMessage),
+    SetAside(Box<ChannelMessage>),
 }
 
 /// How far a delivery was taken, and what stopped it.

@@ -212,7 +212,7 @@ fn a_unity_token_must_be_of_the_project_and_of_the_environment() {
 fn a_token_of_the_site_proves_an_account() {
     let account = verify(&token(1, &claims(r#""aurora""#, NOW_S + 60)), &jwks(&[1, 2])).unwrap();
     assert_eq!(account, account_of(SITE, "anna"));
-    // What docs/accounts.md computes by sha256sum. Changing it would take every player's characters away.
+    // What docs/providers.md computes by sha256sum. Changing it would take every player's characters away.
     assert_eq!(account, "jwt:40890cf802eb12a05f006d8df3285066ff0087cfc86db56eb0db70088642");
     assert_eq!(check_account(&account), Ok(()));
     assert_ne!(account_of(SITE, "anna"), account_of("https://accounts.example.org", "anna"));

@@ -1,7 +1,8 @@
 //! The realm: what all worlds of a deployment have in common.
 //!
 //! It knows the worlds with the members of their directories, which are recorded before a directory is initialised, and
-//! it issues the incarnations of the nodes' data folders. Worlds go on without it; what needs it waits.
+//! it issues the incarnations of the nodes' data folders. It also stores the built-in accounts. Worlds go on without
+//! it; what needs it waits.
 //!
 //! ```text
 //! a world begins   ── World, with its plan ──▶ recorded: its directory may be initialised
@@ -9,6 +10,7 @@
 //! a known folder   ── Node, claims its own ──▶ bound, if it is above all that are known
 //! ```
 
+mod account;
 mod genesis;
 mod node;
 mod world;
@@ -55,6 +57,8 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<RealmAnswer, Abort> {
         Some(Body::World(world)) => world::handle(txn, world),
         Some(Body::Node(node)) => node::handle(txn, node),
         Some(Body::Cut(order)) => cut_ordered(txn, order),
+        Some(Body::EnableAccounts(_)) => account::enable(txn),
+        Some(Body::Account(stored)) => account::put(txn, stored),
         None => refuse(Code::Malformed, "no body"),
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn take(
     let kept = txn.kept(id)?;
     let older = kept.as_ref().is_some_and(|kept| deposit.move_number <= kept.move_number);
     if id.0 == 0 || size > CARRIED_MAX_BYTES || gone || older {
-        return Ok(Verdict::SetAside(message.clone()));
+        return Ok(Verdict::SetAside(message.clone().into()));
     }
     let new = VaultCharacter {
         epoch: deposit.epoch,
@@ -55,7 +55,7 @@ pub(super) fn take(
                 record: replaced.record,
                 items: replaced.items,
             };
-            Verdict::SetAside(ChannelMessage { body: Some(Body::Deposit(replaced)), ..message.clone() })
+            Verdict::SetAside(ChannelMessage { body: Some(Body::Deposit(replaced)), ..message.clone() }.into())
         }
     })
 }
@@ -69,12 +69,12 @@ pub(super) fn take_back(
     moved: &Moved,
 ) -> Result<Verdict, Abort> {
     let returned = moved.message.as_ref().and_then(|returned| returned.body.as_ref());
-    let Some(Body::Admit(admit)) = returned else { return Ok(Verdict::SetAside(message.clone())) };
+    let Some(Body::Admit(admit)) = returned else { return Ok(Verdict::SetAside(message.clone().into())) };
     let id = CharacterId(admit.character);
     let sent =
         txn.stub(id)?.is_some_and(|stub| stub.group == message.from_group && stub.move_number == admit.move_number);
     let Some(raised) = admit.move_number.checked_add(1).filter(|_| sent && !admit.carried.is_empty()) else {
-        return Ok(Verdict::SetAside(message.clone()));
+        return Ok(Verdict::SetAside(message.clone().into()));
     };
     let again = VaultCharacter {
         epoch: admit.epoch,

@@ -127,9 +127,10 @@ fn take_one(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage) -> Result
             | Message::Moved(_)
             | Message::Game(_)
             | Message::Deposit(_)
-            | Message::Withdraw(_),
+            | Message::Withdraw(_)
+            | Message::Directive(_),
         )
-        | None => Ok(Verdict::SetAside(message.clone())),
+        | None => Ok(Verdict::SetAside(message.clone().into())),
     }
 }
 
@@ -146,6 +147,7 @@ fn about(message: &ChannelMessage) -> Option<CharacterId> {
         | Message::Handoff(_)
         | Message::Location(_)
         | Message::Game(_)
+        | Message::Directive(_)
         | Message::Fin(_) => return None,
     };
     Some(CharacterId(character))

@@ -20,7 +20,7 @@ pub(super) fn take(
 ) -> Result<Verdict, Abort> {
     let to = GroupId(withdraw.to_group);
     let Some(admit) = withdraw.admit.as_ref().filter(|_| is_region_of(own, to)) else {
-        return Ok(Verdict::SetAside(message.clone()));
+        return Ok(Verdict::SetAside(message.clone().into()));
     };
     let id = CharacterId(admit.character);
     let Some(kept) = txn.kept(id)? else {
@@ -32,7 +32,9 @@ pub(super) fn take(
     if admit.epoch < kept.epoch {
         return Ok(Verdict::Used);
     }
-    let Some(move_number) = kept.move_number.checked_add(1) else { return Ok(Verdict::SetAside(message.clone())) };
+    let Some(move_number) = kept.move_number.checked_add(1) else {
+        return Ok(Verdict::SetAside(message.clone().into()));
+    };
     undo::character(txn, id)?;
     let carried = Admit { carried: kept.record, items: kept.items, move_number, ..admit.clone() };
     post(txn, to, CHANNEL_MESSAGES_MAX, Body::Admit(carried))?;

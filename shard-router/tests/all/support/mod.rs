@@ -92,6 +92,8 @@ pub fn genesis(regions: u32) -> DirectoryGenesis {
 pub fn sign_in_order(account: &str, name: &str, request_id: u64) -> Body {
     let name = Name::parse(name).expect("a name");
     Body::SignIn(SignInOrder {
+        slots: 0,
+        existing_only: false,
         account: account.into(),
         character_name: name.shown().into(),
         folded_name: name.folded().into(),

@@ -117,6 +117,8 @@ pub(super) fn drive(
             format!("{unacked:?} commands wait{operating} although it has long been quiet"),
         )
     })?;
+    let waiting = || Violation::new("commands-answered", "a patron waits although it has long been quiet".to_owned());
+    until(world, CONCLUDE_WITHIN_MS, || !stage.has_patrons.get(), waiting)?;
     if let Some(name) = &gone {
         for_good::bring_back(world, name)?;
     }

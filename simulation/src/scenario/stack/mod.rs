@@ -13,6 +13,7 @@ mod health;
 mod leaders;
 mod node;
 mod operator;
+mod patrons;
 mod placing;
 mod player;
 mod registers;
@@ -55,6 +56,8 @@ pub(super) struct Variation {
     pub(super) players: u64,
     /// Who try to get into the players' sessions without their secrets: machines `s1`, `s2`, …
     pub(super) strangers: u32,
+    /// People with built-in accounts: machine `patrons`.
+    pub(super) patrons: u64,
     /// Players also leave the world, and sign in again.
     pub(super) players_leave: bool,
     /// In this share of the seeds, players go from edge to edge without need, and in haste.
@@ -125,6 +128,7 @@ impl Variation {
         edges: 1,
         players: 4,
         strangers: 0,
+        patrons: 0,
         players_leave: false,
         players_wander: 0.0,
         players_rush: 0.0,
@@ -212,8 +216,18 @@ pub(super) fn run_game<S: Studio>(
         rollout::begin_with(seed.stream("edition").random_range(1..=3));
     }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
-    let plot =
-        move |number| node::Plot { number, seed: world_seed, weather, grid, doors, is_operated, awaits_rules, fleet };
+    let has_accounts = variation.patrons > 0;
+    let plot = move |number| node::Plot {
+        number,
+        seed: world_seed,
+        weather,
+        grid,
+        doors,
+        is_operated,
+        awaits_rules,
+        fleet,
+        has_accounts,
+    };
     let stage: Rc<Stage> = Rc::default();
     stage.is_placed.set(fleet.is_some());
     stage.may_be_odd.set(variation.one_goes_wrong);
@@ -245,6 +259,10 @@ pub(super) fn run_game<S: Studio>(
     for number in 1..=variation.strangers {
         let (notes, random) = (notes.clone(), seed.stream(&format!("stranger {number}")));
         world.add(&format!("s{number}"), move |boot| stranger::guess(boot, notes.clone(), doors, random.clone()));
+    }
+    if has_accounts {
+        let (stage, count, random) = (stage.clone(), variation.patrons, seed.stream("patrons"));
+        world.add("patrons", move |boot| patrons::visit(boot, stage.clone(), doors, count, random.clone()));
     }
     if variation.verified {
         let (stage, random) = (stage.clone(), seed.stream("operator"));

@@ -97,6 +97,8 @@ pub(super) struct Stage {
     pub(super) operator_rests: Cell<bool>,
     /// The operator waits for an answer.
     pub(super) operating: Cell<bool>,
+    /// Patrons have not made their last checks yet.
+    pub(super) has_patrons: Cell<bool>,
     /// Answers that the operator got.
     pub(super) verified: Cell<u64>,
     /// Attempts without an answer.
@@ -158,6 +160,7 @@ pub(super) struct Plot {
     /// As `--await-rules`.
     pub(super) awaits_rules: bool,
     pub(super) fleet: Option<Fleet>,
+    pub(super) has_accounts: bool,
 }
 
 pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
@@ -169,6 +172,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
     let member = |n: u32| {
         (NodeId(n), Member { grpc: format!("n{n}:7100"), ws: format!("n{n}:7300"), http: format!("n{n}:7200") })
     };
+    let (built_in, characters) = if plot.has_accounts { super::patrons::settings() } else { Default::default() };
     NodeSettings {
         cluster: CLUSTER.to_owned(),
         node,
@@ -221,6 +225,9 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         build: 1,
         token_key: signer().public_key(),
         accounts: None,
+        built_in,
+        refuses_token_key: false,
+        characters,
         admin_token: AdminToken::new(ADMIN_TOKEN),
     }
 }

@@ -136,7 +136,7 @@ struct Player<P> {
 }
 
 /// Whether an attempt says nothing of the player's session: nobody answered, or nobody could help.
-fn is_unanswered(error: &ClientError) -> bool {
+pub(super) fn is_unanswered(error: &ClientError) -> bool {
     matches!(error.code(), None | Some(Code::Unavailable | Code::GoingAway))
 }
 

@@ -1,0 +1,261 @@
+//! What a game master can ask for. The command line, the HTTP API and the nodes share these types.
+
+use std::fmt;
+use std::str::FromStr;
+
+use clap::{Args, Subcommand};
+use serde::{Deserialize, Serialize};
+
+/// A game master's request, as nodes pass it on.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Moderation {
+    /// Random. Repeating a request with its id changes nothing again.
+    pub id: u64,
+    /// What is to be done.
+    pub action: Action,
+}
+
+/// A character or an account. Exactly one field is set.
+#[derive(Clone, Debug, Default, Args, Serialize, Deserialize)]
+#[group(required = true, multiple = false)]
+#[serde(deny_unknown_fields)]
+pub struct Target {
+    /// The character's name.
+    pub character: Option<String>,
+    /// The character's id, instead of its name.
+    #[arg(long)]
+    pub id: Option<u64>,
+    /// The username of a built-in account.
+    #[arg(long, value_name = "USERNAME")]
+    pub user: Option<String>,
+    /// An account of any kind, as `find` shows it.
+    #[arg(long)]
+    pub account: Option<String>,
+}
+
+/// How long a ban or a mute lasts, such as `30m`, `7d` or `forever`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Period {
+    /// This many seconds.
+    Seconds(u32),
+    /// Until it is lifted.
+    Forever,
+}
+
+const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3600), ('m', 60), ('s', 1)];
+
+impl FromStr for Period {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
+        let period = UNITS.into_iter().find_map(with).map(Self::Seconds);
+        period
+            .or((text == "forever").then_some(Self::Forever))
+            .ok_or("expected a duration such as 30m or 7d, or forever")
+    }
+}
+
+impl fmt::Display for Period {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self::Seconds(all) = self else { return f.write_str("forever") };
+        let (unit, seconds) = UNITS.into_iter().find(|(_, seconds)| all % seconds == 0).unwrap_or(('s', 1));
+        write!(f, "{}{unit}", all / seconds)
+    }
+}
+
+impl TryFrom<String> for Period {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse()
+    }
+}
+
+impl From<Period> for String {
+    fn from(period: Period) -> Self {
+        period.to_string()
+    }
+}
+
+/// One action of a game master.
+#[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
+#[expect(missing_docs, reason = "the help of `Target` describes that field")]
+pub enum Action {
+    /// Find characters and accounts by the start of a character's name, a username or an account.
+    Find {
+        /// The start of the name.
+        text: String,
+    },
+    /// Show an account and its characters, online or not, with their place, components and items.
+    Show {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// End the session of a character, or those of an account. The player can sign in again.
+    Kick {
+        #[command(flatten)]
+        target: Target,
+        /// Shown to the player.
+        #[arg(long)]
+        reason: String,
+    },
+    /// Keep all characters of an account from chatting in this world.
+    Mute {
+        #[command(flatten)]
+        target: Target,
+        /// Such as 30m, 7d or forever.
+        #[arg(long = "for", value_name = "TIME")]
+        #[serde(rename = "for")]
+        period: Period,
+        /// Shown to the player.
+        #[arg(long)]
+        reason: String,
+    },
+    /// Lift a mute.
+    Unmute {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// End an account's sessions, and keep it out of this world.
+    Ban {
+        #[command(flatten)]
+        target: Target,
+        /// Such as 30m, 7d or forever.
+        #[arg(long = "for", value_name = "TIME")]
+        #[serde(rename = "for")]
+        period: Period,
+        /// Shown to the player.
+        #[arg(long)]
+        reason: String,
+    },
+    /// Lift a ban.
+    Unban {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Move a character to the nearest free place, at once or when it next enters.
+    Move {
+        #[command(flatten)]
+        target: Target,
+        /// Metres east.
+        #[arg(long, allow_negative_numbers = true)]
+        x: f32,
+        /// Metres south.
+        #[arg(long, allow_negative_numbers = true)]
+        z: f32,
+    },
+    /// Show a notice to every player in the world.
+    Announce {
+        /// One line.
+        text: String,
+    },
+    /// Rename a character. This ends its session.
+    Rename {
+        #[command(flatten)]
+        target: Target,
+        /// The new name.
+        #[arg(long, value_name = "NAME")]
+        to: String,
+    },
+    /// Bring back a deleted character before its grace period ends.
+    Undelete {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Set how many characters an account may have.
+    Slots {
+        #[command(flatten)]
+        target: Target,
+        /// 1 to 32, or 0 for the world's default.
+        #[arg(long, value_name = "NUMBER")]
+        to: u32,
+    },
+    /// Issue a code with which a player can set a new password once, within a day. Requires the admin role.
+    ResetCode {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Print an account's data and that of all its characters in this world, as JSON.
+    Export {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Erase an account and its characters in this world. This cannot be undone.
+    Erase {
+        #[command(flatten)]
+        target: Target,
+        /// The account, as `show` prints it. Without it, nothing is erased.
+        #[arg(long, value_name = "ACCOUNT", default_value = "", hide_default_value = true)]
+        #[serde(default)]
+        confirm: String,
+    },
+}
+
+impl Action {
+    /// Whom it is about.
+    #[must_use]
+    pub fn target(&self) -> Option<&Target> {
+        match self {
+            Self::Find { .. } | Self::Announce { .. } => None,
+            Self::Show { target }
+            | Self::Kick { target, .. }
+            | Self::Mute { target, .. }
+            | Self::Unmute { target }
+            | Self::Ban { target, .. }
+            | Self::Unban { target }
+            | Self::Move { target, .. }
+            | Self::Rename { target, .. }
+            | Self::Undelete { target }
+            | Self::Slots { target, .. }
+            | Self::ResetCode { target }
+            | Self::Export { target }
+            | Self::Erase { target, .. } => Some(target),
+        }
+    }
+
+    /// The reason that the game master gave, if the action takes one.
+    #[must_use]
+    pub fn reason(&self) -> &str {
+        if let Self::Kick { reason, .. } | Self::Mute { reason, .. } | Self::Ban { reason, .. } = self {
+            reason
+        } else {
+            ""
+        }
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.character.iter().try_for_each(|name| write!(f, "{name:?}"))?;
+        self.id.iter().try_for_each(|id| write!(f, "--id {id}"))?;
+        self.user.iter().try_for_each(|user| write!(f, "--user {user:?}"))?;
+        self.account.iter().try_for_each(|account| write!(f, "--account {account:?}"))
+    }
+}
+
+/// As it stands in the audit log.
+impl fmt::Display for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Find { text } => write!(f, "find {text:?}"),
+            Self::Show { target } => write!(f, "show {target}"),
+            Self::Kick { target, .. } => write!(f, "kick {target}"),
+            Self::Mute { target, period, .. } => write!(f, "mute {target} --for {period}"),
+            Self::Unmute { target } => write!(f, "unmute {target}"),
+            Self::Ban { target, period, .. } => write!(f, "ban {target} --for {period}"),
+            Self::Unban { target } => write!(f, "unban {target}"),
+            Self::Move { target, x, z } => write!(f, "move {target} --x {x} --z {z}"),
+            Self::Announce { text } => write!(f, "announce {text:?}"),
+            Self::Rename { target, to } => write!(f, "rename {target} --to {to:?}"),
+            Self::Undelete { target } => write!(f, "undelete {target}"),
+            Self::Slots { target, to } => write!(f, "slots {target} --to {to}"),
+            Self::ResetCode { target } => write!(f, "reset-code {target}"),
+            Self::Export { target } => write!(f, "export {target}"),
+            // The record must not keep a name that the action erases.
+            Self::Erase { confirm, .. } => write!(f, "erase --account {confirm:?}"),
+        }
+    }
+}

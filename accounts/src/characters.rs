@@ -1,0 +1,164 @@
+//! The routes of the character selection screen. They take any token that `Hello` takes.
+
+use futures::future::join_all;
+use marchland_proto::cluster::character_query::What as Query;
+use marchland_proto::storage::character_order::What;
+use marchland_proto::storage::{CharacterName, CharacterOrder, DirectoryCharacter, Sanction};
+use marchland_region_core::Dossier;
+use marchland_router_core::{Name, in_force, slots_of};
+use marchland_types::limits::CHARACTER_OPTIONS_MAX_BYTES;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::routes::Call;
+use crate::{Api, Problem, ProblemCode, millis};
+
+type Answer<T> = Result<T, Problem>;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewCharacter {
+    /// 1 to 32 bytes in any script, unique in the world.
+    name: String,
+    /// The game defines them, for example a class.
+    #[serde(default)]
+    options: Map<String, Value>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewName {
+    name: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Character {
+    id: u64,
+    name: String,
+    created_ms: u64,
+    /// Whether it is in the world.
+    online: bool,
+    /// As they were given when it was created.
+    options: Map<String, Value>,
+    /// The game defines it. `null` if the game has none, the character has never played, or it cannot be read now.
+    summary: Value,
+    /// When a deleted character is erased for good. `null` unless it is deleted.
+    erase_at_ms: Option<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Characters {
+    /// Oldest first.
+    characters: Vec<Character>,
+    /// Those that can still be undeleted.
+    deleted: Vec<Character>,
+    /// How many characters the account may have, without the deleted ones.
+    slots: usize,
+    ban: Option<SanctionView>,
+    mute: Option<SanctionView>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Sanction")]
+pub(crate) struct SanctionView {
+    reason: String,
+    /// `null` if it does not expire.
+    until_ms: Option<u64>,
+    /// Both as a sentence for the player.
+    notice: String,
+}
+
+impl SanctionView {
+    pub(crate) fn of(sanction: &Option<Sanction>, now_ms: u64) -> Option<Self> {
+        let Sanction { reason, until_ms, notice } = in_force(sanction, now_ms)?.clone();
+        Some(Self { reason, until_ms: (until_ms != u64::MAX).then_some(until_ms), notice })
+    }
+}
+
+impl Character {
+    pub(crate) fn of(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Self {
+        Self {
+            id: character.character,
+            name: character.name.clone(),
+            created_ms: character.created_ms,
+            online: character.present,
+            options: serde_json::from_str(&character.options).unwrap_or_default(),
+            summary: dossier.and_then(|it| serde_json::from_str(it.summary.as_ref()?).ok()).unwrap_or_default(),
+            erase_at_ms: (character.erase_at_ms != 0).then_some(character.erase_at_ms),
+        }
+    }
+}
+
+impl Api {
+    async fn view(&self, character: &DirectoryCharacter) -> Character {
+        Character::of(character, self.backend.dossier(character).await.as_ref())
+    }
+
+    /// One of an account's characters. Those of other accounts do not seem to exist.
+    async fn own(&self, account: &str, id: &str) -> Answer<DirectoryCharacter> {
+        let found = self.backend.find(Query::Character(id.parse().unwrap_or(0))).await?.0.pop();
+        found
+            .filter(|it| it.account == account)
+            .ok_or_else(|| ProblemCode::NotFound.because("the account has no such character"))
+    }
+
+    /// A name as it will be shown, once the game has accepted it.
+    pub(crate) async fn checked_name(&self, typed: &str, options: String) -> Answer<CharacterName> {
+        let name = Name::parse(typed).map_err(|bad| ProblemCode::BadName.because(bad))?.shown().to_owned();
+        self.backend.check_character(&name, &options).await.map_err(|why| ProblemCode::Refused.because(why))?;
+        Ok(CharacterName { name, options, folded_name: String::new() })
+    }
+
+    async fn order(&self, account: String, character: u64, what: What) -> Answer<Character> {
+        let (request_id, slots, what) = (self.backend.random(), self.rules.slots, Some(what));
+        let order = CharacterOrder { request_id, account: account.clone(), character, slots, by_player: true, what };
+        let id = self.backend.change(order).await?;
+        Ok(self.view(&self.own(&account, &id.to_string()).await?).await)
+    }
+
+    /// The caller's account, for a request that changes something.
+    async fn changing(&self, token: &str) -> Answer<String> {
+        let account = self.account_of(token).await?;
+        self.count_change(&account).map(|()| account)
+    }
+}
+
+pub(crate) async fn list(Call { api, token, .. }: Call, (): ()) -> Answer<Characters> {
+    let (all, account) = api.backend.find(Query::Account(api.account_of(&token).await?)).await?;
+    let views = join_all(all.iter().map(|character| api.view(character))).await;
+    let (characters, deleted) = views.into_iter().partition(|view| view.erase_at_ms.is_none());
+    let [ban, mute] = [&account.ban, &account.mute].map(|sanction| SanctionView::of(sanction, api.backend.now_ms()));
+    Ok(Characters { characters, deleted, slots: slots_of(&account, api.rules.slots), ban, mute })
+}
+
+pub(crate) async fn create(
+    Call { api, token, .. }: Call,
+    NewCharacter { name, options }: NewCharacter,
+) -> Answer<Character> {
+    let account = api.changing(&token).await?;
+    let options = if options.is_empty() { String::new() } else { Value::Object(options).to_string() };
+    if options.len() > CHARACTER_OPTIONS_MAX_BYTES {
+        return Err(ProblemCode::Refused.because(format!("the options exceed {CHARACTER_OPTIONS_MAX_BYTES} bytes")));
+    }
+    api.order(account, 0, What::Create(api.checked_name(&name, options).await?)).await
+}
+
+pub(crate) async fn show(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
+    Ok(api.view(&api.own(&api.account_of(&token).await?, &id).await?).await)
+}
+
+pub(crate) async fn rename(Call { api, token, id, .. }: Call, NewName { name }: NewName) -> Answer<Character> {
+    let old = api.own(&api.changing(&token).await?, &id).await?;
+    api.order(old.account, old.character, What::Rename(api.checked_name(&name, old.options).await?)).await
+}
+
+pub(crate) async fn delete(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
+    let old = api.own(&api.changing(&token).await?, &id).await?;
+    api.order(old.account, old.character, What::Delete(millis(api.rules.grace))).await
+}
+
+pub(crate) async fn undelete(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
+    let old = api.own(&api.changing(&token).await?, &id).await?;
+    api.order(old.account, old.character, What::Undelete(true)).await
+}

@@ -1,0 +1,173 @@
+#![doc = include_str!("../README.md")]
+
+mod action;
+mod characters;
+mod credential;
+mod identity;
+mod moderation;
+mod passwords;
+mod problem;
+mod routes;
+mod store;
+mod users;
+mod worlds;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use marchland_proto::cluster::{AccountReply, AccountRequest, WorldStatus, character_query};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
+use marchland_region_core::Dossier;
+use marchland_router_core::RateLimit;
+use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
+use tokio::sync::Semaphore;
+
+pub use crate::action::{Action, Moderation, Period, Target};
+pub use crate::credential::AccountsKey;
+pub use crate::passwords::PasswordCost;
+pub use crate::problem::{Problem, ProblemCode};
+
+/// A refusal with a code of the client protocol.
+pub type Refusal = (Code, String);
+
+/// What the API needs from a node. Every method returns in bounded time.
+#[async_trait::async_trait]
+pub trait Backend: Send + Sync + 'static {
+    /// Milliseconds since 1970.
+    fn now_ms(&self) -> u64;
+    /// A number that nobody can predict.
+    fn random(&self) -> u64;
+    /// Runs slow work on a thread that delays nothing else, one job after the other.
+    fn run_slowly(&self, job: Box<dyn FnOnce() + Send>);
+    /// Asks the realm's leader. The error says why there is no answer.
+    async fn accounts(&self, request: AccountRequest, within: Duration) -> Result<AccountReply, String>;
+    /// Has the directory carry out an order, and returns the character that it was about.
+    async fn change(&self, order: CharacterOrder) -> Result<u64, Refusal>;
+    /// The characters that a query finds, and their account.
+    async fn find(&self, query: character_query::What) -> Result<(Vec<DirectoryCharacter>, DirectoryAccount), Refusal>;
+    /// A character as its region or vault has it. `None` if it cannot be read now.
+    async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier>;
+    /// See `Game::check_character`.
+    async fn check_character(&self, name: &str, options: &str) -> Result<(), String>;
+    /// The account that a token of the studio's site or a development token proves.
+    async fn other_account(&self, token: &str) -> Result<String, Refusal>;
+    /// This node's world.
+    async fn world(&self) -> WorldStatus;
+}
+
+/// The settings of built-in accounts.
+#[derive(Clone, Debug)]
+pub struct BuiltIn {
+    /// Proves tokens. All worlds of a deployment share it.
+    pub key: AccountsKey,
+    /// Whether players may create accounts with a password.
+    pub sign_up: bool,
+    /// Whether players may create guest accounts.
+    pub guests: bool,
+    /// New accounts with a password that one address may create in a minute.
+    pub sign_ups_per_minute: u32,
+    /// The same for guests.
+    pub guests_per_minute: u32,
+    /// How long an access token is valid.
+    pub token_life: Duration,
+    /// How long a login lasts without being refreshed.
+    pub login_life: Duration,
+    /// Of new password hashes.
+    pub cost: PasswordCost,
+}
+
+impl BuiltIn {
+    /// The defaults.
+    #[must_use]
+    pub fn new(key: AccountsKey) -> Self {
+        Self {
+            key,
+            sign_up: true,
+            guests: true,
+            sign_ups_per_minute: 120,
+            guests_per_minute: 30,
+            token_life: Duration::from_mins(15),
+            login_life: Duration::from_hours(30 * 24),
+            cost: PasswordCost::default(),
+        }
+    }
+}
+
+/// A world's rules for characters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CharacterRules {
+    /// Live characters of one account, unless it was granted another number.
+    pub slots: u32,
+    /// Whether signing in with a free name creates a character.
+    pub create_at_sign_in: bool,
+    /// How long a deleted character can be undeleted.
+    pub grace: Duration,
+}
+
+impl Default for CharacterRules {
+    fn default() -> Self {
+        Self { slots: CHARACTERS_PER_ACCOUNT_MAX as u32, create_at_sign_in: true, grace: Duration::from_hours(7 * 24) }
+    }
+}
+
+/// The API on one node.
+pub struct Api {
+    backend: Box<dyn Backend>,
+    built_in: Option<BuiltIn>,
+    rules: CharacterRules,
+    limits: Mutex<Limits>,
+    /// Passwords that are being hashed or wait for it.
+    hashing: std::sync::Arc<Semaphore>,
+    worlds: tokio::sync::Mutex<Option<worlds::Listed>>,
+}
+
+/// Each is by client address, except `changes`, which is by account.
+struct Limits {
+    wrong_passwords: RateLimit,
+    sign_ups: RateLimit,
+    guests: RateLimit,
+    changes: RateLimit,
+    /// Until then, tokens are accepted without asking the realm, because it has just failed to answer.
+    realm_down_until_ms: u64,
+}
+
+impl Api {
+    /// Without `built_in`, it serves only characters and worlds, to the holders of other tokens.
+    pub fn new(backend: impl Backend, built_in: Option<BuiltIn>, rules: CharacterRules) -> Self {
+        let per_minute = |count: u32| RateLimit::new(count, 60_000 / u64::from(count.max(1)), backend.random());
+        let (sign_ups, guests) = built_in.as_ref().map_or((1, 1), |it| (it.sign_ups_per_minute, it.guests_per_minute));
+        let limits = Limits {
+            // An attempt counts while it runs, so the burst also bounds the sign-ins of one address at a time.
+            wrong_passwords: RateLimit::new(40, 2_000, backend.random()),
+            sign_ups: per_minute(sign_ups),
+            guests: per_minute(guests),
+            changes: per_minute(120),
+            realm_down_until_ms: 0,
+        };
+        let hashing = Semaphore::new(passwords::WAITING_MAX).into();
+        Self { backend: Box::new(backend), built_in, rules, limits: limits.into(), hashing, worlds: None.into() }
+    }
+
+    fn limits(&self) -> MutexGuard<'_, Limits> {
+        self.limits.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn built_in(&self) -> Result<&BuiltIn, Problem> {
+        self.built_in.as_ref().ok_or_else(|| ProblemCode::Disabled.because("this world has no built-in accounts"))
+    }
+
+    /// Bounds what one account can make the cluster write.
+    fn count_change(&self, account: &str) -> Result<(), Problem> {
+        let taken = self.limits().changes.take(account, self.backend.now_ms());
+        taken.map_err(|wait_ms| Problem::too_many("this account has made too many changes", wait_ms))
+    }
+}
+
+fn millis(duration: Duration) -> u64 {
+    duration.as_millis() as u64
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}

@@ -1,0 +1,264 @@
+//! Carries out the actions of game masters. The caller has checked the role, and writes the audit record.
+
+use futures::future::join_all;
+use marchland_proto::cluster::account_request::What as Ask;
+use marchland_proto::cluster::character_query::What as Query;
+use marchland_proto::storage::character_order::What;
+use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Point, Sanction};
+use marchland_region_core::{Dossier, Item};
+use marchland_router_core::slots_of;
+use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
+use serde_json::{Value, json};
+
+use crate::characters::{Character, SanctionView};
+use crate::store::{ACCOUNT_PREFIX, User, username_handle};
+use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, hex};
+
+type Answer<T> = Result<T, Problem>;
+
+/// The account that a target names.
+struct Subject {
+    account: String,
+    record: DirectoryAccount,
+    /// Also the deleted ones.
+    characters: Vec<DirectoryCharacter>,
+    /// The one that was named.
+    named: Option<DirectoryCharacter>,
+}
+
+impl Subject {
+    fn named(&self) -> Answer<&DirectoryCharacter> {
+        self.named
+            .as_ref()
+            .ok_or_else(|| ProblemCode::Malformed.because("this action needs a character, not an account"))
+    }
+}
+
+fn one_line<'a>(what: &str, text: &'a str, max_bytes: usize) -> Answer<&'a str> {
+    match text.trim() {
+        text if (1..=max_bytes).contains(&text.len()) && !text.contains(char::is_control) => Ok(text),
+        _ => Err(ProblemCode::Malformed.because(format!("the {what} must be one line of 1 to {max_bytes} bytes"))),
+    }
+}
+
+fn sanction(state: &str, period: Period, reason: &str, now_ms: u64) -> Answer<Sanction> {
+    let reason = one_line("reason", reason, ORDER_TEXT_MAX_BYTES)?.to_owned();
+    let (until_ms, until) = match period {
+        Period::Forever => (u64::MAX, "permanently".to_owned()),
+        Period::Seconds(0) => return Err(ProblemCode::Malformed.because("the duration must not be 0")),
+        Period::Seconds(seconds) => {
+            let until_ms = now_ms + u64::from(seconds) * 1000;
+            let at = time::UtcDateTime::UNIX_EPOCH.saturating_add(time::Duration::milliseconds(until_ms as i64));
+            (until_ms, format!("until {} {:02}:{:02} UTC", at.date(), at.hour(), at.minute()))
+        }
+    };
+    Ok(Sanction { until_ms, notice: format!("You are {state} {until}: {reason}"), reason })
+}
+
+fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value {
+    let mut json = json!(Character::of(character, dossier));
+    json["region"] = json!(character.present.then_some(character.region));
+    json["moves_to"] = json!(character.pending.as_ref().and_then(|pending| pending.move_to).map(|to| [to.x, to.z]));
+    if let Some(Dossier { position, components, items, .. }) = dossier {
+        let component = |(name, bytes, value): &(String, _, Option<String>)| {
+            let value = value.as_ref().and_then(|value| serde_json::from_str(value).ok());
+            (name.clone(), value.unwrap_or_else(|| json!({ "hex": hex(AsRef::as_ref(bytes)) })))
+        };
+        json["position"] = json!(position);
+        json["components"] = Value::Object(components.iter().map(component).collect());
+        // As text, because JavaScript would round the ids.
+        let item = |it: &Item| json!({ "id": it.item.0.to_string(), "kind": it.kind, "hex": hex(&it.data) });
+        json["items"] = items.iter().map(item).collect();
+    }
+    json
+}
+
+impl Api {
+    /// Carries out an action, and returns its result as JSON.
+    pub async fn moderate(&self, Moderation { id, action }: Moderation) -> Result<Value, Problem> {
+        let subject = match (&action, action.target()) {
+            (Action::Find { text }, _) => return self.search(text).await,
+            (Action::Erase { target, confirm }, _) => match self.subject(target).await {
+                // An earlier attempt may have erased the username, but not the characters yet.
+                Err(gone) if gone.code == ProblemCode::NotFound && target.user.is_some() => {
+                    let by_account =
+                        self.subject(&Target { account: Some(confirm.clone()), ..Target::default() }).await;
+                    match self.user_named(confirm).await? {
+                        None if confirm.starts_with(ACCOUNT_PREFIX) => by_account.map_err(|_| gone)?,
+                        _ => return Err(gone),
+                    }
+                }
+                subject => subject?,
+            },
+            (_, Some(target)) => self.subject(target).await?,
+            (_, None) => {
+                Subject { account: String::new(), record: Default::default(), characters: vec![], named: None }
+            }
+        };
+        let change = async |character: u64, what: What| {
+            let (account, slots, what) = (subject.account.clone(), self.rules.slots, Some(what));
+            let order =
+                CharacterOrder { request_id: id ^ character, account, character, slots, by_player: false, what };
+            self.backend.change(order).await
+        };
+        let (now_ms, mut result) = (self.backend.now_ms(), json!({ "account": subject.account }));
+        match action {
+            Action::Find { .. } => 0,
+            Action::Show { .. } => return self.dossiers(&subject, false).await,
+            Action::Export { .. } => return self.dossiers(&subject, true).await,
+            Action::Kick { reason, .. } => {
+                let notice =
+                    format!("A game master has removed you: {}", one_line("reason", &reason, ORDER_TEXT_MAX_BYTES)?);
+                let kicked = subject.named.as_ref().map_or(&subject.characters[..], std::slice::from_ref);
+                for character in kicked {
+                    change(character.character, What::Kick(notice.clone())).await?;
+                }
+                result["was_online"] = json!(kicked.iter().any(|character| character.present));
+                0
+            }
+            Action::Ban { period, reason, .. } => {
+                let ban = sanction("banned", period, &reason, now_ms)?;
+                result["ban"] = json!(SanctionView::of(&Some(ban.clone()), now_ms));
+                change(0, What::Ban(ban)).await?
+            }
+            Action::Mute { period, reason, .. } => {
+                let mute = sanction("muted", period, &reason, now_ms)?;
+                result["mute"] = json!(SanctionView::of(&Some(mute.clone()), now_ms));
+                change(0, What::Mute(mute)).await?
+            }
+            Action::Unban { .. } => change(0, What::Ban(Sanction::default())).await?,
+            Action::Unmute { .. } => {
+                let notice = subject.record.mute.as_ref().map_or("", |_| "You are no longer muted.").to_owned();
+                change(0, What::Mute(Sanction { notice, ..Sanction::default() })).await?
+            }
+            Action::Move { x, z, .. } => {
+                result["was_online"] = json!(subject.named()?.present);
+                change(subject.named()?.character, What::MoveTo(Point { x, z })).await?
+            }
+            Action::Announce { text } => {
+                result = json!({});
+                change(0, What::Announce(one_line("text", &text, NOTICE_MAX_BYTES)?.to_owned())).await?
+            }
+            Action::Rename { to, .. } => {
+                let name = self.checked_name(&to, subject.named()?.options.clone()).await?;
+                change(subject.named()?.character, What::Rename(name)).await?
+            }
+            Action::Undelete { .. } => change(subject.named()?.character, What::Undelete(true)).await?,
+            Action::Slots { to, .. } if to as usize > CHARACTERS_PER_ACCOUNT_MAX => {
+                return Err(ProblemCode::Malformed
+                    .because(format!("an account has at most {CHARACTERS_PER_ACCOUNT_MAX} slots")));
+            }
+            Action::Slots { to, .. } => change(0, What::GrantSlots(to)).await?,
+            Action::ResetCode { .. } => {
+                let user = self.user_named(&subject.account).await?;
+                let user = user.ok_or_else(|| ProblemCode::Refused.because("this is not a built-in account"))?;
+                result["username"] = json!(user.username());
+                let (code, until_ms) = self.issue_reset_code(user).await?;
+                (result["code"], result["until_ms"]) = (json!(code), json!(until_ms));
+                0
+            }
+            Action::Erase { confirm, .. } if confirm != subject.account => {
+                let names: Vec<_> = subject.characters.iter().map(|character| &character.name).collect();
+                return Err(ProblemCode::Refused.because(format!(
+                    "nothing was erased. This would erase the account and its characters {names:?} for good: confirm \
+                     with its name, {}",
+                    subject.account
+                )));
+            }
+            Action::Erase { .. } => {
+                // The account first, so that it creates no character afterwards. A retry finds it by `confirm`.
+                if let Some(user) = self.user_named(&subject.account).await? {
+                    let erase = |user: &mut User| {
+                        (user.handles, user.body) = Default::default();
+                        Ok(())
+                    };
+                    // It has been erased if it is gone when the change is tried again.
+                    let erased = self.update(user, "", erase).await;
+                    erased
+                        .map(drop)
+                        .or_else(|problem| (problem.code == ProblemCode::BadToken).then_some(()).ok_or(problem))?;
+                }
+                result["characters"] = json!(subject.characters.len());
+                change(0, What::EraseAll(true)).await?
+            }
+        };
+        Ok(result)
+    }
+
+    async fn subject(&self, target: &Target) -> Answer<Subject> {
+        let missing = || ProblemCode::NotFound.because(format!("there is no such character or account: {target}"));
+        let named = async |query| self.backend.find(query).await?.0.pop().ok_or_else(missing);
+        let (named, account) = match target.clone() {
+            Target { character: Some(name), id: None, user: None, account: None } => {
+                (Some(named(Query::Name(name)).await?), None)
+            }
+            Target { character: None, id: Some(id), user: None, account: None } => {
+                (Some(named(Query::Character(id)).await?), None)
+            }
+            Target { character: None, id: None, user: Some(name), account: None } => {
+                (None, Some(self.user(Ask::Find(username_handle(&name))).await?.ok_or_else(missing)?.account()))
+            }
+            Target { character: None, id: None, user: None, account: Some(account) } => (None, Some(account)),
+            _ => {
+                return Err(
+                    ProblemCode::Malformed.because("a target has exactly one of character, id, user and account")
+                );
+            }
+        };
+        let account = account.or_else(|| named.as_ref().map(|named| named.account.clone())).unwrap_or_default();
+        let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
+        if record == DirectoryAccount::default() && self.user_named(&account).await?.is_none() {
+            return Err(missing());
+        }
+        Ok(Subject { account, record, characters, named })
+    }
+
+    async fn search(&self, text: &str) -> Answer<Value> {
+        let text = one_line("text", text, ORDER_TEXT_MAX_BYTES)?;
+        let found = |it: &DirectoryCharacter| {
+            let (id, online, deleted) = (it.character, it.present, it.erase_at_ms != 0);
+            json!({ "id": id, "name": it.name, "account": it.account, "online": online, "deleted": deleted })
+        };
+        let characters: Vec<_> = self.backend.find(Query::Search(text.to_owned())).await?.0.iter().map(found).collect();
+        let users =
+            if self.built_in.is_some() { self.users(Ask::Search(username_handle(text))).await } else { Ok(Vec::new()) };
+        let user = |user: &User| json!({ "username": user.username(), "account": user.account() });
+        // Characters must be found while the account store is down.
+        let (users, warning) = users.map_or_else(|down| (Vec::new(), Some(down.error)), |users| (users, None));
+        Ok(json!({ "characters": characters, "users": Value::from_iter(users.iter().map(user)), "warning": warning }))
+    }
+
+    /// An export is complete or fails. Otherwise only the named character is read in detail.
+    async fn dossiers(&self, subject: &Subject, is_export: bool) -> Answer<Value> {
+        let (now_ms, named) = (self.backend.now_ms(), subject.named.as_ref().filter(|_| !is_export));
+        let read = async |character: &DirectoryCharacter| {
+            let is_wanted = named.is_none_or(|named| named.character == character.character);
+            let dossier = if is_wanted { self.backend.dossier(character).await } else { None };
+            let is_missing = is_wanted && dossier.is_none() && character.located_index != 0;
+            (
+                describe(character, dossier.as_ref()),
+                is_missing.then(|| format!("{:?} cannot be read now", character.name)),
+            )
+        };
+        let (characters, missing): (Vec<_>, Vec<_>) =
+            join_all(subject.characters.iter().map(read)).await.into_iter().unzip();
+        let user = self.user_named(&subject.account).await;
+        let warning = missing.into_iter().flatten().next().or(user.as_ref().err().map(ToString::to_string));
+        if let Some(why) = warning.as_ref().filter(|_| is_export) {
+            return Err(ProblemCode::Unavailable.because(why));
+        }
+        let built_in = |user: User| {
+            let logins = user.logins(0, now_ms).logins;
+            json!({ "username": user.username(), "created_ms": user.body.created_ms, "logins": logins })
+        };
+        Ok(json!({
+            "account": subject.account,
+            "built_in": user.ok().flatten().map(built_in),
+            "slots": slots_of(&subject.record, self.rules.slots),
+            "ban": SanctionView::of(&subject.record.ban, now_ms),
+            "mute": SanctionView::of(&subject.record.mute, now_ms),
+            "characters": characters,
+            "warning": warning,
+        }))
+    }
+}

@@ -1,0 +1,83 @@
+//! `marchland admin player`: sends a game master's action, and prints its result.
+
+use std::io::Write;
+use std::time::Duration;
+
+use marchland_accounts::{Action, Moderation};
+use marchland_proto::cluster::operate_request::What;
+use marchland_types::text::printable;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use super::CommandError;
+use super::operations::{Ended, Terminal};
+use super::output::table;
+use crate::operations::{OperateError, ask_until, random_id};
+use crate::status::timestamp;
+
+const TRY_FOR: Duration = Duration::from_secs(20);
+
+impl<W: Write> Terminal<'_, W> {
+    pub(super) async fn player(&mut self, action: &Action) -> Ended {
+        let request = Moderation { id: random_id().ok_or(CommandError::NoEntropy)?, action: action.clone() };
+        let request = What::Moderate(serde_json::to_string(&request).map_err(std::io::Error::from)?);
+        let reply = ask_until(self.cluster, request, Instant::now() + TRY_FOR).await?;
+        let too_old = |_| OperateError::Refused("the node runs a version without this command: update it first".into());
+        let result: Value = serde_json::from_str(&reply.moderated).map_err(too_old)?;
+        self.print(
+            &result,
+            match action {
+                Action::Find { .. } => found,
+                Action::Show { .. } => shown,
+                Action::Export { .. } => |all| format!("{all:#}\n"),
+                _ => |result| format!("done\n{}", fields(result, "  ")),
+            },
+        )
+    }
+}
+
+fn text(value: &Value) -> String {
+    printable(&value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+}
+
+fn each(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// One line for each field that has a value, with nested objects and lists of them indented.
+fn fields(object: &Value, indent: &str) -> String {
+    let deeper = format!("{indent}  ");
+    let line = |(name, value): (&String, &Value)| match (value, name.strip_suffix("_ms").zip(value.as_u64())) {
+        (Value::Null, _) => String::new(),
+        (_, Some((name, at_ms))) => format!("{indent}{}: {}\n", printable(name), timestamp(at_ms)),
+        (Value::Object(_), _) if indent.len() < 4 => {
+            format!("{indent}{}:\n{}", printable(name), fields(value, &deeper))
+        }
+        (Value::Array(all), _) if all.iter().any(Value::is_object) => {
+            let lines: String = all.iter().map(|one| format!("{deeper}{}\n", text(one))).collect();
+            format!("{indent}{}:\n{lines}", printable(name))
+        }
+        _ => format!("{indent}{}: {}\n", printable(name), text(value)),
+    };
+    object.as_object().into_iter().flatten().map(line).collect()
+}
+
+fn shown(result: &Value) -> String {
+    let mut account = result.clone();
+    let characters = account["characters"].take();
+    let character = |it: &Value| format!("character {}\n{}", text(&it["name"]), fields(it, "  "));
+    fields(&account, "") + &each(&characters).map(character).collect::<String>()
+}
+
+fn found(result: &Value) -> String {
+    let mut rows = table(&["character", "id", "state", "username", "account"]);
+    for it in each(&result["characters"]) {
+        let state = ["deleted", "online"].into_iter().find(|state| it[state] == true).unwrap_or("offline");
+        rows.add_row([&text(&it["name"]), &text(&it["id"]), state, "", &text(&it["account"])]);
+    }
+    for it in each(&result["users"]) {
+        rows.add_row(["", "", "", &text(&it["username"]), &text(&it["account"])]);
+    }
+    let rows = if rows.is_empty() { "nothing found".to_owned() } else { rows.to_string() };
+    format!("{rows}\n{}", result["warning"].as_str().map_or_else(String::new, |why| printable(why) + "\n"))
+}

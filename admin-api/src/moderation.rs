@@ -1,0 +1,71 @@
+//! A node's side of a game master's action: checks the role, has the action carried out, and writes the audit record.
+
+use std::sync::Arc;
+
+use marchland_accounts::{Action, Moderation, Problem, ProblemCode};
+use marchland_proto::cluster::OperateReply;
+use marchland_proto::codes::Code;
+use marchland_proto::storage::OperationOrder;
+use marchland_proto::storage::direct_change::What;
+use serde_json::Value;
+
+use crate::AdminBackend;
+use crate::audit::{Audit, record_of, recordable};
+use crate::operator::Operator;
+
+/// Runs on a task of its own: a caller that hangs up must not separate an action from its record.
+pub(crate) async fn moderate(
+    backend: Arc<dyn AdminBackend>,
+    audit: Audit,
+    operator: Operator,
+    request: Moderation,
+) -> Result<Value, Problem> {
+    let (id, why) = (request.id, recordable(request.action.reason()));
+    let command = recordable(&format!("player {}", request.action));
+    // Whoever has a reset code can play as the account.
+    let refusal = match request.action {
+        _ if !operator.moderates => {
+            Some(format!("{} is a viewer: this requires the game-master role", operator.name()))
+        }
+        Action::ResetCode { .. } if !operator.gives_orders => Some(operator.lacks_admin("a reset code requires")),
+        _ => None,
+    };
+    if let Some(refusal) = refusal {
+        tracing::warn!(%operator, command, "audit: refused, the role does not allow it");
+        return Err(ProblemCode::Disabled.because(refusal));
+    }
+    let unavailable = |why: &dyn ToString| ProblemCode::Unavailable.because(why.to_string());
+    let api = backend.accounts().ok_or_else(|| unavailable(&"this node has no open replicas: use a node that does"))?;
+    let work = tokio::spawn(async move {
+        let result = api.moderate(request).await;
+        let refusal = result.as_ref().err();
+        tracing::warn!(%operator, command, why, said = refusal.map(|refusal| &refusal.error), "audit: game master");
+        // What is unavailable may still take effect.
+        if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
+            let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
+            audit.record(&backend, &operator, 0, format!("player {id:016x}"), record).await;
+        }
+        result
+    });
+    work.await.map_err(|error| unavailable(&error))?
+}
+
+/// The same for a request over gRPC.
+pub(crate) async fn reply(
+    backend: Arc<dyn AdminBackend>,
+    audit: Audit,
+    operator: Operator,
+    json: &str,
+) -> OperateReply {
+    let result = match serde_json::from_str(json) {
+        Ok(request) => moderate(backend, audit, operator, request).await,
+        Err(error) => Err(ProblemCode::Malformed.because(error)),
+    };
+    match result {
+        Ok(result) => OperateReply { moderated: result.to_string(), ..OperateReply::default() },
+        Err(Problem { code, error, .. }) => {
+            let code = if code == ProblemCode::Unavailable { Code::Unavailable } else { Code::Refused };
+            OperateReply { code: code as u32, reason: error, ..OperateReply::default() }
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Accounts and characters on a node with replicas. `docs/design/accounts.md` explains the design.
+
+mod backend;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use marchland_accounts::{Api, Backend, CharacterRules};
+use marchland_admin::Pieces;
+use marchland_proto::cluster::SignInRequest;
+use marchland_proto::cluster::cut_piece::Piece;
+use marchland_proto::storage::AccountPage;
+use marchland_router::Terms;
+use marchland_router_core::fold;
+use prost::Message;
+use tokio::time::sleep;
+use tonic::Status;
+
+pub(crate) use self::backend::NodeBackend;
+use crate::operations::Operations;
+use crate::seams::Seams;
+use crate::settings::NodeSettings;
+
+/// Also how late a deleted character may be erased.
+const UPKEEP_EVERY: Duration = Duration::from_secs(5);
+/// While the orders that the configuration needs are not enabled yet.
+const ENABLE_EVERY: Duration = Duration::from_millis(250);
+
+/// The players' API of one node, and what the directory's leader does for it.
+pub(crate) struct Players<S: Seams> {
+    pub(crate) api: Arc<Api>,
+    backend: NodeBackend<S>,
+    rules: CharacterRules,
+    has_built_in: bool,
+}
+
+/// [`Players`] without its type parameter.
+#[tonic::async_trait]
+pub(crate) trait ServePlayers: Send + Sync {
+    fn api(&self) -> Arc<Api>;
+
+    /// Whose token it is, and whether the sign-in may create a character.
+    async fn terms(&self, request: &SignInRequest) -> Terms;
+}
+
+impl<S: Seams> Players<S> {
+    pub(crate) fn new(backend: NodeBackend<S>, settings: &NodeSettings) -> Self {
+        let (built_in, rules) = (settings.built_in.clone(), settings.characters.clone());
+        Self {
+            has_built_in: built_in.is_some(),
+            api: Api::new(backend.clone(), built_in, rules.clone()).into(),
+            backend,
+            rules,
+        }
+    }
+
+    /// Runs until it is dropped. Only the directory's leader does anything.
+    pub(crate) async fn keep_up(self: Arc<Self>) {
+        let Self { api, backend, rules, has_built_in } = &*self;
+        // An unconfigured world enables nothing before it has to, so that it can still go back to an earlier release.
+        let mut lacks_orders = *has_built_in || *rules != CharacterRules::default();
+        let mut lacks_accounts = *has_built_in;
+        let enable = async {
+            while lacks_orders || lacks_accounts {
+                lacks_orders &= !backend.operations.has_character_orders().await;
+                if !backend.operations.leads() {
+                    // The next leader, or the first sign-up, tries again if this one has failed.
+                    lacks_accounts &= lacks_orders;
+                } else {
+                    lacks_accounts = lacks_accounts && backend.enable_accounts().await.is_err();
+                    lacks_orders = lacks_orders && backend.change(Operations::<S>::enabling()).await.is_err();
+                }
+                sleep(ENABLE_EVERY).await;
+            }
+        };
+        let upkeep = async {
+            loop {
+                let leads = backend.operations.leads();
+                if leads {
+                    api.report_world().await;
+                    while self.erase_due().await {}
+                }
+                sleep(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
+            }
+        };
+        tokio::join!(enable, upkeep);
+    }
+
+    /// Erases a few characters whose grace period is over. Returns whether there may be more.
+    async fn erase_due(&self) -> bool {
+        let due = self.backend.operations.directory.due_erasures().await.unwrap_or_default();
+        let mut all_erased = !due.is_empty();
+        for order in due {
+            let character = order.character;
+            if let Err((code, reason)) = self.backend.change(order).await {
+                tracing::info!(character, ?code, reason, "cannot erase a deleted character yet");
+                all_erased = false;
+            }
+        }
+        all_erased
+    }
+}
+
+#[tonic::async_trait]
+impl<S: Seams> ServePlayers for Players<S> {
+    fn api(&self) -> Arc<Api> {
+        self.api.clone()
+    }
+
+    async fn terms(&self, request: &SignInRequest) -> Terms {
+        let (account, operations) = (self.api.account_of(&request.token).await, &self.backend.operations);
+        let holder = operations.directory.view().character_named(&fold(&request.character_name)).await;
+        // A name may become free before the sign-in is applied, which matters only if creation is turned off.
+        let no_creation = match account.is_ok() && !(self.rules.create_at_sign_in && matches!(holder, Ok(Some(_)))) {
+            true => self.api.objection_to(&request.character_name).await,
+            false => None,
+        };
+        let slots = operations.has_character_orders().await.then_some(self.rules.slots);
+        Terms { account: Some(account), no_creation, slots }
+    }
+}
+
+/// All built-in accounts for a backup, and then their number in place of a hash.
+pub(crate) fn export(api: Arc<Api>) -> Pieces {
+    let next = async |state: Option<(Arc<Api>, u64, u64)>| {
+        let Some((api, first, count)) = state else { return Ok(None) };
+        let accounts = api.page(first).await.map_err(|problem| Status::unavailable(problem.error))?;
+        let Some(last) = accounts.last().map(|last| last.number) else {
+            return Ok(Some((Piece::StateHash(count), None)));
+        };
+        let count = count + accounts.iter().filter(|account| !account.handles.is_empty()).count() as u64;
+        Ok(Some((Piece::Chunk(AccountPage { accounts }.encode_to_vec().into()), Some((api, last + 1, count)))))
+    };
+    stream::try_unfold(Some((api, 1, 0)), next).boxed()
+}

@@ -1,0 +1,81 @@
+//! Characters, as the players' API and game masters reach them: in the directory, and in a region or a vault.
+
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{OperateReply, OperateRequest, RecordQuery};
+use marchland_proto::storage::{CharacterOrder, DirectoryCharacter, character_order};
+use marchland_router::Records;
+use marchland_router_core::operation::CHARACTERS_VERSION;
+use marchland_storage::keyed::KeyedNode;
+use marchland_types::{CharacterId, GroupId, GroupKind};
+use tokio::time::timeout;
+
+use super::{ANSWER_WITHIN, Operate, Operations, Unanswered};
+use crate::seams::Seams;
+
+impl<S: Seams> Operations<S> {
+    /// Whether every replica of the directory applies orders about characters.
+    pub(crate) async fn has_character_orders(&self) -> bool {
+        if !self.has_character_orders.load(Ordering::Relaxed)
+            && self.directory.view().operations().await.is_ok_and(|all| all.version >= CHARACTERS_VERSION)
+        {
+            self.has_character_orders.store(true, Ordering::Relaxed);
+        }
+        self.has_character_orders.load(Ordering::Relaxed)
+    }
+
+    /// The reply has the directory's own code, and the id of the character that the order was about.
+    pub(super) async fn change_characters(&self, order: CharacterOrder) -> Result<OperateReply, Unanswered> {
+        if !self.has_character_orders().await {
+            // To a player, an update that is under way is a reason to wait.
+            let checked = self.check_versions(CHARACTERS_VERSION).await;
+            checked.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
+            self.directory.change_characters(Self::enabling()).await?;
+        }
+        let answer = self.directory.change_characters(order).await?;
+        let changed = |character| DirectoryCharacter { character, ..DirectoryCharacter::default() };
+        let characters = Vec::from_iter(answer.sign_in.map(|answer| changed(answer.character)));
+        Ok(OperateReply { code: answer.code, reason: answer.reason, characters, ..OperateReply::default() })
+    }
+
+    /// The order that only records that all replicas know such orders.
+    pub(crate) fn enabling() -> CharacterOrder {
+        CharacterOrder { what: Some(character_order::What::Enable(true)), ..CharacterOrder::default() }
+    }
+
+    pub(super) async fn own_record(&self, query: RecordQuery) -> Result<Option<Bytes>, Unanswered> {
+        let (group, character) = (GroupId(query.group), CharacterId(query.character));
+        if let Some(region) = self.regions.region(group) {
+            // Its worker may hang in a rule.
+            return Ok(timeout(ANSWER_WITHIN, region.record_of(character)).await.ok().flatten());
+        }
+        if group.kind() != Some(GroupKind::Vault) || self.raft.group(group).is_none() {
+            return Ok(None);
+        }
+        Ok(Records::new(self.keyed.namespace(group)).kept(character).await?.map(|kept| kept.record))
+    }
+
+    /// A character's record from the group that holds it. The leader is asked first, because it has the newest.
+    pub(crate) async fn record(&self, group: GroupId, character: u64) -> Option<Bytes> {
+        let leader = self.raft.group(group).and_then(|group| group.status().leader).map(|leader| leader.node());
+        let others = self.members.hosts(group).into_iter().filter(|node| Some(*node) != leader);
+        for node in leader.into_iter().chain(others).filter(|node| !self.is_gone(node.0)).collect::<Vec<_>>() {
+            let request = OperateRequest { what: Some(What::Record(RecordQuery { group: group.0, character })) };
+            let reply = match node == self.members.own() {
+                true => Ok(self.answer_here(request).await),
+                false => self.ask(node, request).await,
+            };
+            if let Some(reply) = reply.ok().filter(|reply| !reply.record.is_empty()) {
+                return Some(reply.record);
+            }
+        }
+        None
+    }
+
+    /// Characters that are in the world.
+    pub(crate) async fn population(&self) -> u32 {
+        self.recent_reports(false).await.values().map(|report| report.players).sum()
+    }
+}

@@ -1,0 +1,48 @@
+//! Turns the built-in accounts of a backup into the records of a new realm.
+
+use anyhow::Context;
+use marchland_admin::backup::{Manifest, Shelf};
+use marchland_proto::storage::{AccountCounters, AccountPage, DirectoryCounters, RecordPage, StoredAccount};
+use marchland_raft::Applied;
+use marchland_router::restore_records;
+use marchland_router_core::Key;
+use marchland_storage::keyed::KeyedStore;
+use prost::Message;
+
+/// Each page, the newest accounts first.
+pub(super) fn pages(shelf: &Shelf, backup: &Manifest) -> impl Iterator<Item = anyhow::Result<AccountPage>> {
+    let page = |name: &String| AccountPage::decode(shelf.chunk(name)?).context("the backup's accounts are damaged");
+    backup.account_chunks.iter().rev().map(page)
+}
+
+pub(super) async fn install(
+    store: &impl KeyedStore,
+    pages: impl Iterator<Item = anyhow::Result<AccountPage>>,
+    applied: &Applied,
+) -> anyhow::Result<()> {
+    let put = async |records: Vec<(Key, Vec<u8>)>| {
+        let (keys, values) = records.into_iter().map(|(key, value)| (key.encode(), value.into())).unzip();
+        restore_records(store, RecordPage { keys, values }.encode_to_vec().into(), applied).await
+    };
+    let (mut state_hash, mut last_number) = (0_u64, 0);
+    for page in pages {
+        let mut records = Vec::new();
+        for mut account in page?.accounts {
+            // Pages are read one after the other. If a newer account has its name, this one was erased in between.
+            for handle in account.handles.clone() {
+                if store.get(&Key::Handle(handle).encode()).await?.is_some() {
+                    account = StoredAccount { number: account.number, revision: 1, ..StoredAccount::default() };
+                }
+            }
+            last_number = last_number.max(account.number);
+            records.extend(account.handles.iter().map(|it| (Key::Handle(it.clone()), account.number.encode_to_vec())));
+            records.push((Key::User(account.number), account.encode_to_vec()));
+        }
+        state_hash = state_hash.wrapping_add(put(records).await?);
+    }
+    let counters = (Key::Users, AccountCounters { last_number }.encode_to_vec());
+    state_hash = state_hash.wrapping_add(put(vec![counters]).await?);
+    put(vec![(Key::Counters, DirectoryCounters { state_hash, ..DirectoryCounters::default() }.encode_to_vec())])
+        .await?;
+    Ok(store.persist().await?)
+}

@@ -1,0 +1,126 @@
+//! The realm's leader as the store of built-in accounts, and as the place where worlds see each other's status.
+
+use std::collections::BTreeMap;
+use std::sync::{MutexGuard, PoisonError};
+
+use marchland_proto::cluster::account_request::What;
+use marchland_proto::cluster::{AccountReply, AccountRequest, WorldStatus};
+use marchland_proto::codes::Code;
+use marchland_proto::net::{PeerIdentity, Role};
+use marchland_proto::storage::realm_entry::Body;
+use marchland_proto::storage::{AccountCounters, RealmWorld, StoredAccount};
+use marchland_router_core::{Key, RateLimit};
+use marchland_storage::keyed::KeyedStore;
+use marchland_types::WorldId;
+use marchland_types::seam::Clock;
+use prost::Message;
+
+use super::service::RealmService;
+use crate::directory::characters::SEARCH_MAX;
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::orders::OrderError;
+
+/// Wrong passwords for one username, from all addresses together: ten at once, and then two a minute.
+const GUESSES: (u32, u64) = (10, 30_000);
+/// A world that has not reported for this long is shown as offline.
+const REPORT_KEPT_MS: u64 = 15_000;
+/// Accounts in one reply. With all their logins, they still fit a message.
+const PAGE: u64 = 256;
+
+/// What the leader keeps in memory only. The next leader starts without it.
+pub(super) struct Volatile {
+    guesses: RateLimit,
+    worlds: BTreeMap<u32, (u64, WorldStatus)>,
+}
+
+impl Volatile {
+    pub(super) fn new(salt: u64) -> Self {
+        Self { guesses: RateLimit::new(GUESSES.0, GUESSES.1, salt), worlds: BTreeMap::new() }
+    }
+}
+
+fn refusal(code: Code, reason: impl Into<String>) -> AccountReply {
+    AccountReply { code: code as u32, reason: reason.into(), ..AccountReply::default() }
+}
+
+impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
+    /// Reads or changes accounts, for a node of any world.
+    pub async fn accounts(&self, peer: &PeerIdentity, request: AccountRequest) -> AccountReply {
+        if !peer.roles.contains(&Role::Shard) {
+            return refusal(Code::Forbidden, format!("{peer} may not read accounts"));
+        }
+        self.serve_accounts(peer, request).await.unwrap_or_else(|error| {
+            let (code, leader) = error.reply();
+            AccountReply { leader, ..refusal(code, error.to_string()) }
+        })
+    }
+
+    fn volatile(&self) -> MutexGuard<'_, Volatile> {
+        self.volatile.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn serve_accounts(&self, peer: &PeerIdentity, request: AccountRequest) -> Result<AccountReply, OrderError> {
+        let Some(what) = request.what else { return Ok(AccountReply::default()) };
+        self.orders.leading()?;
+        let (records, now_ms) = (self.view().records(), self.orders.clock.monotonic().as_millis() as u64);
+        if let What::Guess(handle) = &what
+            && let Err(wait_ms) = self.volatile().guesses.take(handle, now_ms)
+        {
+            let reason = "too many wrong passwords for this username";
+            return Ok(AccountReply { retry_after_ms: wait_ms as u32, ..refusal(Code::TooMany, reason) });
+        }
+        let Some(_call) = self.orders.call().await else { return Err(OrderError::Busy("too many calls".into())) };
+        // It also keeps a leader without a majority from proposing what it would commit much later. Reports of worlds
+        // need none, and must not keep an idle realm awake.
+        if !matches!(what, What::Worlds(_)) {
+            self.group().read_barrier().await.map_err(OrderError::of_read)?;
+        }
+        let numbers: Vec<u64> = match what {
+            What::Worlds(own) => return self.worlds(peer, own, now_ms).await,
+            What::Enable(_) | What::Put(_) => return self.store(what, &request.forgive).await,
+            What::Get(number) => vec![number],
+            What::Page(first) => (first..first.saturating_add(PAGE)).collect(),
+            What::Find(handle) | What::Guess(handle) => Vec::from_iter(records.read(Key::Handle(handle)).await?),
+            What::Search(prefix) => {
+                let numbers = records.search(&Key::Handle(prefix), SEARCH_MAX).await?;
+                numbers.into_iter().filter_map(|number| u64::decode(number).ok()).collect()
+            }
+        };
+        let mut accounts = Vec::new();
+        for number in numbers {
+            accounts.extend(records.read::<StoredAccount>(Key::User(number)).await?);
+        }
+        Ok(AccountReply { accounts, ..AccountReply::default() })
+    }
+
+    async fn store(&self, what: What, forgive: &str) -> Result<AccountReply, OrderError> {
+        let is_enabled = self.view().records().read::<AccountCounters>(Key::Users).await?.is_some();
+        let (entry, stored) = match (what, is_enabled) {
+            (What::Put(account), true) => (Body::Account(account.clone()), Some(account)),
+            // A replica of an earlier release would stop at the entry.
+            (What::Put(_), false) => return Ok(refusal(Code::Unborn, "accounts are not enabled")),
+            (_, true) => return Ok(AccountReply::default()),
+            (_, false) => (Body::EnableAccounts(true), None),
+        };
+        let answer = self.order(entry).await?;
+        if answer.code == 0 && !forgive.is_empty() {
+            self.volatile().guesses.refund(forgive);
+        }
+        let accounts = Vec::from_iter(stored.map(|stored| StoredAccount { number: answer.account, ..stored }));
+        Ok(AccountReply { code: answer.code, reason: answer.reason, accounts, ..AccountReply::default() })
+    }
+
+    async fn worlds(&self, peer: &PeerIdentity, own: WorldStatus, now_ms: u64) -> Result<AccountReply, OrderError> {
+        let mut recorded = Vec::new();
+        self.view().records().each(&Key::RealmWorld(WorldId(0)), |_, world: RealmWorld| recorded.push(world)).await?;
+        let reports = &mut self.volatile().worlds;
+        if peer.may(Role::Shard, WorldId(own.world)) && recorded.iter().any(|world| world.world == own.world) {
+            reports.insert(own.world, (now_ms, own));
+        }
+        let status = |RealmWorld { world, name, .. }| match reports.get(&world) {
+            Some((at_ms, status)) if now_ms < at_ms + REPORT_KEPT_MS => status.clone(),
+            _ => WorldStatus { world, name, ..WorldStatus::default() },
+        };
+        Ok(AccountReply { worlds: recorded.into_iter().map(status).collect(), ..AccountReply::default() })
+    }
+}
