@@ -2,6 +2,7 @@
 // The high-level client: ties the session, the entities in view, movement and the game's schema together.
 // `index.d.ts` documents its members. Generated classes extend it, so the generator must know every public name.
 
+import { AccountError } from './accounts.js';
 import { Calls, deadline } from './calls.js';
 import { Code, CodecError } from './codec.js';
 import { Entity, radians, sameBytes } from './entities.js';
@@ -17,6 +18,8 @@ import { World, metres } from './world.js';
 
 /** The event that carries changes of the player's own components. */
 const OWN_COMPONENTS = 1_000_000;
+/** The event that carries a game master's notice, in UTF-8. */
+const NOTICE = 1_000_002;
 /** @type {Ground} */
 const NO_OBSTACLES = { walk: ([x, y], [east, south]) => [x + east, y + south] };
 
@@ -267,8 +270,10 @@ export class Client {
     } catch (error) {
       if (session.state === 'stopped') return {};
       // The session retries later sign-ins. A failure of the first one is most likely a wrong address.
-      if (!this.#entering) throw error;
-      session.stop(`cannot sign in: ${/** @type {Error} */ (error).message}`, Code.Unavailable);
+      // No retry brings back a login that has ended.
+      if (error instanceof AccountError && error.code === 'bad_token') session.stop(error.message, Code.BadToken);
+      else if (!this.#entering) throw error;
+      else session.stop(`cannot sign in: ${/** @type {Error} */ (error).message}`, Code.Unavailable);
       return {};
     }
   }
@@ -379,6 +384,7 @@ export class Client {
    * @param {Vec2|undefined} at
    */
   #onEvent(code, body, at) {
+    if (code === NOTICE && !at) return this.#emit('notice', new TextDecoder().decode(body));
     const known = this.schema?.events.find((event) => event.code === code);
     const value = known && this.#decode(known.type, body);
     /** @type {GameEvent} */

@@ -120,11 +120,11 @@ export class DemoWorld {
   }
 
   /**
-   * A client is not sent its own look. The rules derive it from the character's id.
-   * @param {{ characterId: bigint }} own
+   * A client is not sent its own look. Unless the player chose one, the rules derive it from the character's id.
+   * @param {{ characterId: bigint, look?: number }} own
    */
-  ownSprite({ characterId }) {
-    return variantOf('player', Number(characterId % CHARACTER_LOOKS));
+  ownSprite({ characterId, look }) {
+    return variantOf('player', look ?? Number(characterId % CHARACTER_LOOKS));
   }
 
   /** @param {'gather'|'pickUp'} name */

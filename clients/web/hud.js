@@ -18,7 +18,7 @@ export class Hud {
     element('view').inert = !playing;
   }
 
-  /** @param {string} text - what happened during a pause; it stays in the log */
+  /** @param {string} text - what happened during a pause, or a game master's notice; it stays in the log */
   outage(text) {
     element('outage').textContent = text;
     this.line('', text);

@@ -25,7 +25,7 @@ export interface ClientOptions {
   name: string;
   /** A node's HTTP address, such as `http://127.0.0.1:7201`. It supplies a development token and the map. */
   url?: string;
-  /** Gets a token from your own site. It is called again whenever the session cannot be resumed. */
+  /** Gets a token: `accounts.credentials`, or your own. It is called again whenever the session cannot be resumed. */
   signIn?: () => Promise<{ token: string; edges: string[] }>;
   /** Predicts collisions. The default is the map at `url`, or else a ground without obstacles. */
   ground?: Ground;
@@ -86,6 +86,8 @@ export interface Listeners<Components = Untyped['components']> {
   /** The player's own components changed. */
   own(own: Readonly<Components>): void;
   event(event: GameEvent): void;
+  /** A game master's announcement, or news of a mute. Show it to the player. */
+  notice(text: string): void;
   /** Pushed events have begun to arrive, or some may have been missed. Fetch the state that they describe. */
   resync(): void;
   /** A notify route failed, or a message did not match the schema. */
@@ -173,6 +175,121 @@ export class Client<G extends GameTypes = Untyped> {
   onOwn<C extends keyof G['components'] & string>(name: C, listener: (value: G['components'][C]) => void): () => void;
 }
 
+export interface AccountsOptions {
+  /** Addresses of a world's edges, such as `wss://play.example.com`. The next one is used if one cannot be reached. */
+  edges: string[];
+  /** Names this device in the list of logins. */
+  label?: string;
+  /** Called with each new refresh token, and with undefined when the login ends. Store it for `resume`. */
+  onRefreshToken?: (refreshToken: string | undefined) => void;
+  /** Supplies tokens of your own site, in place of a built-in account. Only characters and worlds are then usable. */
+  token?: () => Promise<string>;
+}
+
+export interface Account {
+  /** The account's name in the worlds. It never changes. */
+  account: string;
+  /** Null for a guest. */
+  username: string | null;
+  created_ms: number;
+}
+
+export interface Login {
+  id: string;
+  label: string;
+  created_ms: number;
+  refreshed_ms: number;
+  current: boolean;
+}
+
+export interface World {
+  id: number;
+  name: string;
+  status: 'online' | 'offline';
+  players: number;
+  edges: string[];
+  /** Whether this is the world that was asked. */
+  here: boolean;
+}
+
+export interface Character {
+  id: number;
+  name: string;
+  created_ms: number;
+  online: boolean;
+  options: { [name: string]: any };
+  /** The game defines it. Null before the character has played. */
+  summary: any;
+  /** When a deleted character is erased for good. Null unless it is deleted. */
+  erase_at_ms: number | null;
+}
+
+/** A ban or a mute. */
+export interface Sanction {
+  reason: string;
+  /** Null if it does not expire. */
+  until_ms: number | null;
+  /** Both as a sentence for the player. */
+  notice: string;
+}
+
+export interface CharacterList {
+  characters: Character[];
+  /** Those that can still be undeleted. */
+  deleted: Character[];
+  slots: number;
+  ban: Sanction | null;
+  mute: Sanction | null;
+}
+
+/** A player's account and characters. It refreshes tokens by itself. Every call rejects with an `AccountError`. */
+export class Accounts {
+  constructor(options: AccountsOptions);
+  /** Assign the edges of another world to use the characters there. */
+  edges: string[];
+  readonly isSignedIn: boolean;
+  /** Null for a guest. */
+  readonly username: string | null;
+  signUp(username: string, password: string): Promise<void>;
+  signIn(username: string, password: string): Promise<void>;
+  /** `device` is a random secret of at least 16 bytes that this device keeps, such as `crypto.randomUUID()`. */
+  guest(device: string): Promise<void>;
+  /** Continues a login with its newest refresh token, or begins one with a launcher's ticket. */
+  resume(refreshToken: string): Promise<void>;
+  /** Sets the password with a code from an operator, and signs in. */
+  reset(username: string, code: string, newPassword: string): Promise<void>;
+  /** Gives a guest a username and a password. */
+  upgrade(username: string, password: string): Promise<void>;
+  /** Also ends all other logins. */
+  changePassword(password: string, newPassword: string): Promise<void>;
+  signOut(): Promise<void>;
+  account(): Promise<Account>;
+  logins(): Promise<Login[]>;
+  revoke(id: string): Promise<void>;
+  /** A ticket with which another program can `resume` once, within a minute. */
+  ticket(): Promise<string>;
+  worlds(): Promise<World[]>;
+  characters(): Promise<CharacterList>;
+  character(id: number): Promise<Character>;
+  createCharacter(name: string, options?: object): Promise<Character>;
+  renameCharacter(id: number, name: string): Promise<Character>;
+  deleteCharacter(id: number): Promise<Character>;
+  undeleteCharacter(id: number): Promise<Character>;
+  /** A valid access token. */
+  token(): Promise<string>;
+  /** For the option `signIn` of a client. */
+  credentials: () => Promise<{ token: string; edges: string[] }>;
+}
+
+/** A refusal of the accounts API. The message is for the player. */
+export class AccountError extends Error {
+  constructor(code: string, message: string, retryAfterS?: number);
+  /** Such as `name_taken` or `wrong_password`. With `unavailable`, a change may still take effect. */
+  readonly code: string;
+  /** With `too_many`: how long to wait. */
+  readonly retryAfterS: number;
+}
+
 /** A call had no effect. */
 export class RefusedError extends Error {
   constructor(code: number, reason: string);
@@ -207,7 +324,7 @@ export const Code: Readonly<{
   Superseded: 9; BadResume: 10; Full: 11; GoingAway: 12; IdleTimeout: 13; SequenceGap: 14; UnknownAction: 15;
   Refused: 16; Internal: 17; Unavailable: 18; NotAdmitted: 19; NotLeader: 20; Gap: 21; Forbidden: 22; Goodbye: 23;
   Unborn: 24; Moved: 25; TooManyCharacters: 26; TokenExpired: 27; TokenNotYetValid: 28; TokenAudience: 29;
-  TokenIssuer: 30; TokenKey: 31; TokenSignature: 32;
+  TokenIssuer: 30; TokenKey: 31; TokenSignature: 32; Banned: 33; Kicked: 34; NoCharacter: 35;
 }>;
 
 /** The server's collision rule: where a character ends up if it tries to move by `way`. Both are `[east, south]`. */

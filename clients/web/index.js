@@ -1,5 +1,6 @@
 // The public API of the npm package. `index.d.ts` declares and documents it.
 
+export { AccountError, Accounts } from './accounts.js';
 export { Client } from './client.js';
 export { Code, CodecError } from './codec.js';
 export { RefusedError, SessionError, UnknownOutcomeError } from './errors.js';

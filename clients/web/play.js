@@ -1,7 +1,7 @@
 // The page at /play: connects the client, the controls, the canvas and the panels.
 //
-// It gets a token from a development node, or from `?token=` and `?ws=` in its own address. `window.marchland` exposes
-// its state to tests.
+// It gets a token from a development node, from an account, or from `?token=` and `?ws=` in its own address.
+// `window.marchland` exposes its state to tests.
 
 import { AnyGame } from './any.js';
 import { Controls } from './controls.js';
@@ -11,6 +11,7 @@ import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
 import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
+import { Lobby } from './lobby.js';
 import { Servers } from './servers.js';
 import { fetchPage } from './sign-in.js';
 import { Social } from './social.js';
@@ -69,6 +70,8 @@ const state = {
   moves: new WeakMap(), // where and when each entity last moved
   servers: undefined,
   characterId: 0n,
+  look: undefined, // the demo's option, if the player chose one
+  usesAccount: false,
   signIns: 0,
   showsBorders: false,
   counted: { at: performance.now(), pictures: 0, frames: 0, bytes: 0 },
@@ -80,9 +83,19 @@ const state = {
 
 const controls = new Controls(canvas, { toWorld: (x, y) => drawing.toWorld(x, y), act, client: () => state.client });
 
+const lobby = new Lobby(({ name, options }, accounts) => enter(name, accounts.credentials, options.look));
+
 // ---- entering and leaving ----
 
-async function enter(name) {
+function showProblem(text) {
+  hud.busy(false);
+  if (state.usesAccount) lobby.return(text);
+  else hud.signInError(text);
+}
+
+async function enter(name, credentials, look) {
+  if (document.getElementById('enter').disabled) return;
+  Object.assign(state, { look, usesAccount: credentials !== undefined });
   hud.busy(true);
   hud.signInError('');
   try {
@@ -91,20 +104,20 @@ async function enter(name) {
     state.ground = ground;
     state.servers = new Servers(location.origin);
     const token = parameters.get('token');
+    const given = token === null ? undefined : async () => ({ token, edges: [parameters.get('ws') ?? '/'] });
     state.client = new Client({
       name,
       url: location.href,
-      signIn: token === null ? undefined : async () => ({ token, edges: [parameters.get('ws') ?? '/'] }),
+      signIn: credentials ?? given,
       ground,
       enterTimeoutMs: Infinity,
       reconnectTimeoutMs: Infinity,
       callTimeoutMs: Infinity,
     });
     describe(await fetchPage(location.href, 'game.json'));
-    localStorage.setItem('marchland-name', name);
+    if (!credentials) localStorage.setItem('marchland-name', name);
   } catch (error) {
-    hud.busy(false);
-    hud.signInError(`The world cannot be reached: ${error.message}`);
+    showProblem(`The world cannot be reached: ${error.message}`);
     return;
   }
   const { client } = state;
@@ -115,6 +128,7 @@ async function enter(name) {
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
   client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
+  client.on('notice', (text) => hud.outage(text));
   client.on('error', (error) => hud.line('', error.message));
   // `ended` reports a failure.
   client.enter().catch(() => {});
@@ -147,10 +161,9 @@ function ended({ code, tokenCode, message }) {
   controls.enabled = false;
   controls.release();
   state.playing = false;
-  hud.busy(false);
   hud.show(false);
   showBackdrop();
-  hud.signInError(code === Code.Unavailable ? message : (WORDS[tokenCode] ?? WORDS[code] ?? message));
+  showProblem(code === Code.Unavailable ? message : (WORDS[tokenCode] ?? WORDS[code] ?? message));
   document.getElementById('name').focus();
 }
 
@@ -268,7 +281,7 @@ function scene(now) {
     ...game.look(entity),
     ...game.sprite(entity),
   }));
-  const sprite = game.ownSprite({ id: client.id, characterId: state.characterId });
+  const sprite = game.ownSprite({ id: client.id, characterId: state.characterId, look: state.look });
   const self = { ...figure(client, now), name: state.name, own: true, sprite };
   const target = client.destination && [client.destination.x, client.destination.y];
   const regions = state.showsBorders ? state.servers.latest.regions : undefined;

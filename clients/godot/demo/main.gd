@@ -21,6 +21,7 @@ var _social: DemoSocial
 @onready var ground: DemoGround = $World/Ground
 @onready var player: DemoCharacter = $World/Player
 @onready var sign_in: DemoSignIn = $Interface/SignIn
+@onready var lobby: DemoLobby = $Interface/Lobby
 @onready var hud: DemoHud = $Interface/Hud
 @onready var overlay: MarchlandDebugOverlay = $Interface/Overlay
 
@@ -32,14 +33,20 @@ func _ready() -> void:
 	client.area_event.connect(_on_area_event)
 	_social = DemoSocial.new(client, hud)
 	_social.said_nearby.connect(_on_said_nearby)
+	client.notice_received.connect(_announce)
 	sign_in.chosen.connect(enter)
+	sign_in.account_wanted.connect(_open_lobby)
+	lobby.chosen.connect(_enter_as)
+	lobby.cancelled.connect(_ask.bind(""))
 	hud.gather_pressed.connect(gather)
 	hud.pick_up_pressed.connect(pick_up)
 	hud.drop_pressed.connect(drop)
 	hud.said.connect(say)
 	hud.show_regions_of(servers)
-	servers.explained.connect(_on_outage_explained)
+	servers.explained.connect(_announce)
 	_show_backdrop()
+	if MarchlandAccounts.is_launched():
+		_enter_as_launched()
 
 
 func _process(_delta: float) -> void:
@@ -76,15 +83,20 @@ func _unhandled_input(event: InputEvent) -> void:
 		overlay.visible = not overlay.visible
 
 
-func enter(address: String, character_name: String) -> void:
+## Enters with the lobby's account if it is signed in, and otherwise with a development token.
+func enter(address: String, character_name: String, sprite := "") -> void:
 	pages.address = address
 	var map := await pages.fetch_map()
 	if map == null:
-		sign_in.ask(pages.problem)
+		_ask(pages.problem)
 		return
 	var terrain := DemoTerrain.new(map)
 	client.units_per_metre = terrain.pixels_per_metre
-	var result := await client.enter(_ask_for_token.bind(character_name.to_lower()), character_name)
+	var credentials := _ask_for_token.bind(character_name.to_lower())
+	if lobby.accounts.is_signed_in():
+		client.edges = lobby.accounts.edges
+		credentials = lobby.accounts.token
+	var result := await client.enter(credentials, character_name)
 	if result == ERR_ALREADY_EXISTS and character_name != character_name.to_lower():
 		# The page /play keeps the capitals in the account's name.
 		result = await client.enter(_ask_for_token.bind(character_name), character_name)
@@ -93,12 +105,14 @@ func enter(address: String, character_name: String) -> void:
 	ground.terrain = terrain
 	servers.watch(address)
 	player.title = character_name
-	# A client is not sent its own look. The rules derive it from the character's id.
-	player.sprite = DemoSprites.variant_of("player", client.welcome.character_id)
+	# A client is not sent its own look. By default, the rules derive it from the character's id.
+	var by_id := DemoSprites.variant_of("player", client.welcome.character_id)
+	player.sprite = sprite if sprite else by_id
 	sign_in.hide()
 	hud.show()
 	player.show()
 	hud.add_line("Welcome to %s, %s." % [client.welcome.world, character_name])
+	print("Entered as %s." % character_name)
 	refresh_items()
 
 
@@ -161,12 +175,47 @@ func _ask_for_token(account: String) -> String:
 	return page["token"]
 
 
+func _open_lobby() -> void:
+	pages.address = sign_in.address()
+	var page := await pages.fetch("/play/regions.json")
+	if page.is_empty():
+		_ask(pages.problem)
+		return
+	lobby.accounts.edges = page.get("edges", [])
+	sign_in.hide()
+	lobby.open()
+
+
+func _enter_as(character: MarchlandAnswer.Character) -> void:
+	lobby.hide()
+	enter(sign_in.address(), character.name, DemoLobby.sprite_of(character))
+
+
+func _enter_as_launched() -> void:
+	sign_in.hide()
+	var answer := await lobby.accounts.sign_in_from_launcher()
+	for character in (await lobby.accounts.list_characters()).characters():
+		if character.name == lobby.accounts.launched_character:
+			_enter_as(character)
+			return
+	lobby.open(answer.error)
+
+
+## Returns to the screen that the player came from.
+func _ask(problem: String) -> void:
+	if lobby.accounts.is_signed_in():
+		lobby.open(problem)
+	else:
+		lobby.hide()
+		sign_in.ask(problem)
+
+
 func _show_backdrop() -> void:
 	ground.terrain = DemoTerrain.new(DemoMap.village())
 	player.position = ground.terrain.size * DemoTerrain.CELL_PIXELS / 2.0
 
 
-func _on_outage_explained(note: String) -> void:
+func _announce(note: String) -> void:
 	hud.add_line(note)
 	if client.is_connected_to_world():
 		hud.banner(note, OUTAGE_S)
@@ -177,7 +226,7 @@ func _on_session_ended(_code: int, reason: String) -> void:
 	hud.hide()
 	player.hide()
 	_show_backdrop()
-	sign_in.ask(reason if pages.problem.is_empty() else pages.problem)
+	_ask(reason if pages.problem.is_empty() else pages.problem)
 
 
 func _on_area_event(kind: int, _where: Vector2, body: PackedByteArray) -> void:

@@ -3,6 +3,7 @@ extends PanelContainer
 ## Asks for a character's name and a server's address.
 
 signal chosen(address: String, character_name: String)
+signal account_wanted
 
 ## A number is added to the offered name, so that two windows get two characters.
 const NAMES: Array[String] = ["Wren", "Finch", "Rowan", "Hazel", "Robin", "Sage", "Linden", "Fern"]
@@ -22,6 +23,10 @@ func _ready() -> void:
 		%Cast.add_child(picture)
 	_name.text = "%s%d" % [NAMES.pick_random(), randi_range(1000, 9999)]
 	_enter.pressed.connect(_on_chosen)
+	%UseAccount.connect("pressed", account_wanted.emit)
+	for argument in OS.get_cmdline_user_args():
+		if argument.begins_with("--server="):
+			_server.text = argument.trim_prefix("--server=")
 	_name.text_submitted.connect(func(_text: String) -> void: _on_chosen())
 	if OS.has_feature("web"):
 		# The export is expected on the same origin as the server's pages.
@@ -45,9 +50,14 @@ func ask(problem := "") -> void:
 	_name.grab_focus()
 
 
+## The HTTP address of a node.
+func address() -> String:
+	return _server.text.strip_edges().trim_suffix("/")
+
+
 func _on_chosen() -> void:
 	if _enter.disabled:
 		return
 	_problem.text = ""
 	_enter.disabled = true
-	chosen.emit(_server.text.strip_edges().trim_suffix("/"), _name.text.strip_edges())
+	chosen.emit(address(), _name.text.strip_edges())

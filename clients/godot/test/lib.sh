@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # Helpers for `run` and its parts. They use its variables $godot, $marchland, $port and $work.
-up=
+up='' web_server=''
 finish() {
   local code=$?
+  [ -z "$web_server" ] || kill "$web_server" 2>/dev/null || true
   if [ -n "$up" ]; then
     [ $code = 0 ] || tail -n 15 "$work/up.log" "$work"/data/node-*/node.log || true
     kill -TERM "$up" 2>/dev/null && wait "$up" || true

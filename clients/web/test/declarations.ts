@@ -1,5 +1,6 @@
 // Compiles only if the implementation matches `index.d.ts`.
 
+import { AccountError, Accounts } from '../accounts.js';
 import { Client } from '../client.js';
 import { Code, CodecError } from '../codec.js';
 import { RefusedError, SessionError, UnknownOutcomeError } from '../errors.js';
@@ -12,6 +13,6 @@ type Api = Omit<typeof declared, 'Client'> & {
 };
 
 export const api: Api = {
-  Client, Code, Codec, CodecError, RefusedError, SessionError, UnknownOutcomeError, groundFrom,
+  AccountError, Accounts, Client, Code, Codec, CodecError, RefusedError, SessionError, UnknownOutcomeError, groundFrom,
 };
 export const codes: typeof Code = api.Code;

@@ -40,6 +40,10 @@ signal area_event(kind: int, where: Vector2, body: PackedByteArray)
 ## Pushed events have begun to arrive, or some may have been missed. Fetch the state that they
 ## describe. Only a game with services emits it.
 signal resync
+## A game master's announcement, or news of a mute. Show it to the player.
+signal notice_received(text: String)
+
+const _NOTICE_EVENT := 1000002
 
 ## WebSocket addresses of the world's edges, like [code]wss://play.example.org:7301[/code]. One is
 ## enough, because the server advertises the others.
@@ -149,6 +153,7 @@ func _init() -> void:
 	_session.frame_received.connect(_on_frame)
 	_session.event_received.connect(own.take_event)
 	_session.event_received.connect(event.emit)
+	_session.event_received.connect(_take_notice)
 	# Deferred, because there may be no main loop yet.
 	_watch_frames.call_deferred()
 
@@ -332,6 +337,11 @@ func _on_ended(code: int, reason: String) -> void:
 	session_ended.emit(code, reason)
 
 
+func _take_notice(code: int, body: PackedByteArray) -> void:
+	if code == _NOTICE_EVENT:
+		notice_received.emit(body.get_string_from_utf8())
+
+
 func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 	if not world.apply(frame, _now_ms()):
 		_session.drop()
@@ -367,7 +377,7 @@ static func _error_of(code: int) -> Error:
 	match code:
 		MarchlandCode.OK:
 			return OK
-		MarchlandCode.BAD_TOKEN:
+		MarchlandCode.BAD_TOKEN, MarchlandCode.BANNED:
 			return ERR_UNAUTHORIZED
 		MarchlandCode.BAD_NAME:
 			return ERR_INVALID_PARAMETER

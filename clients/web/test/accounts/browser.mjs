@@ -1,4 +1,4 @@
-// The player's side of docs/accounts.md: a browser that fills in forms, and a game that enters the world.
+// The player's side of docs/providers.md: a browser that fills in forms, and a game that enters the world.
 //
 // browser.mjs sign-in ADDRESS NAME     signs in at the site as NAME; prints the token with which the game is opened
 // browser.mjs enter EDGE TOKEN NAME    enters the world as the character NAME; prints what came of it

@@ -1,0 +1,143 @@
+// @ts-check
+// The page's screens for signing in with an account and choosing a character.
+
+import { Accounts } from './index.js';
+import { fetchPage, reachable } from './sign-in.js';
+import { icon, variantOf } from './sprites.js';
+
+/** @import { Character } from './index.js' */
+
+// In the tab's own storage, because two tabs that share a refresh token would revoke its login.
+const LOGIN_KEY = 'marchland-login';
+const DEVICE_KEY = 'marchland-device';
+const SCREENS = ['sign-in', 'account', 'characters'];
+const DEMO_LOOKS = 8;
+
+const element = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
+const figure = (/** @type {number} */ look) => icon(variantOf('player', look) ?? 'player0', 3);
+
+/** @type {<K extends keyof HTMLElementTagNameMap>(tag: K, ...content: (Node|string)[]) => HTMLElementTagNameMap[K]} */
+function make(tag, ...content) {
+  const made = document.createElement(tag);
+  made.append(...content);
+  return made;
+}
+
+function device() {
+  const fresh = [...crypto.getRandomValues(new Uint32Array(8))].map((part) => part.toString(36)).join('');
+  localStorage.setItem(DEVICE_KEY, localStorage.getItem(DEVICE_KEY) ?? fresh);
+  return String(localStorage.getItem(DEVICE_KEY));
+}
+
+export class Lobby {
+  /** @type {Accounts|undefined} */
+  #accounts;
+  #play;
+  /** The look of the next new character. Only the demo has looks. */
+  #look = /** @type {number|undefined} */ (undefined);
+
+  /** @param {(character: Character, accounts: Accounts) => Promise<void>} play */
+  constructor(play) {
+    this.#play = play;
+    const credentials = () => /** @type {const} */ ([element('username').value, element('password').value]);
+    this.#on('use-account', 'click', async () => {});
+    this.#on('account', 'submit', (accounts) => accounts.signIn(...credentials()));
+    this.#on('sign-up', 'click', (accounts) => accounts.signUp(...credentials()));
+    this.#on('guest', 'click', (accounts) => accounts.guest(device()));
+    this.#on('sign-out', 'click', (accounts) => accounts.signOut());
+    this.#on('characters', 'submit', async (accounts) => {
+      await accounts.createCharacter(element('new-name').value.trim(), { look: this.#look });
+      element('new-name').value = '';
+    });
+    element('back').addEventListener('click', () => this.#show('sign-in'));
+    element('look').addEventListener('click', () => this.#showLook(((this.#look ?? 0) + 1) % DEMO_LOOKS));
+    const kept = sessionStorage.getItem(LOGIN_KEY);
+    sessionStorage.removeItem(LOGIN_KEY);
+    if (kept) this.#run((accounts) => accounts.resume(kept));
+  }
+
+  /** @param {string} problem - why the session has ended */
+  return(problem) {
+    return this.#run(() => Promise.reject(new Error(problem)));
+  }
+
+  /** @type {(id: string, event: string, action: (accounts: Accounts) => Promise<unknown>) => void} */
+  #on(id, event, action) {
+    element(id).addEventListener(event, (happened) => {
+      happened.preventDefault();
+      this.#run(action);
+    });
+  }
+
+  async #connect() {
+    const { edges } = await fetchPage(location.href, 'regions.json');
+    if (!(await fetchPage(location.href, 'game.json'))) this.#showLook(0);
+    return new Accounts({
+      edges: edges.map((/** @type {string} */ edge) => reachable(edge, location.href)),
+      label: 'a browser',
+      onRefreshToken: (token) => sessionStorage.setItem(LOGIN_KEY, token ?? ''),
+    });
+  }
+
+  /**
+   * Does what the player asked for, and then shows the screen that fits.
+   * @param {(accounts: Accounts) => Promise<unknown>} action
+   */
+  async #run(action) {
+    let problem = '';
+    const note = (/** @type {Error} */ error) => void (problem ||= error.message);
+    element('welcome').inert = true;
+    this.#accounts ??= await this.#connect().catch(note);
+    const accounts = this.#accounts;
+    if (accounts) await action(accounts).catch(note);
+    const ban = accounts?.isSignedIn ? await this.#list(accounts).catch(note) : undefined;
+    element('welcome').inert = false;
+    this.#show(accounts?.isSignedIn ? 'characters' : 'account');
+    const text = problem || (ban ?? '');
+    for (const id of ['account-error', 'characters-error']) {
+      element(id).textContent = text.charAt(0).toUpperCase() + text.slice(1);
+    }
+  }
+
+  /** @param {string} screen */
+  #show(screen) {
+    for (const id of SCREENS) element(id).hidden = id !== screen;
+    if (screen === 'characters') element('password').value = '';
+    element(screen).querySelector('input')?.focus();
+  }
+
+  /** @param {number} look */
+  #showLook(look) {
+    this.#look = look;
+    element('look').hidden = false;
+    element('look').replaceChildren(figure(look));
+  }
+
+  /**
+   * Returns the notice of a ban.
+   * @param {Accounts} accounts
+   */
+  async #list(accounts) {
+    const { characters, deleted, slots, ban } = await accounts.characters();
+    element('characters-about').textContent = `${accounts.username ?? 'Guest'} · ${characters.length} of ${slots}`;
+    element('character-rows').replaceChildren(...[...characters, ...deleted].map((one) => this.#row(one, accounts)));
+    return ban?.notice;
+  }
+
+  /** @type {(character: Character, accounts: Accounts) => HTMLElement} */
+  #row(character, accounts) {
+    const { id, name, summary, options, erase_at_ms: eraseAt } = character;
+    /** @type {(text: string, action: () => unknown) => HTMLElement} */
+    const button = (text, action) =>
+      Object.assign(make('button', text), { type: 'button', ariaLabel: `${text} ${name}`, onclick: action });
+    const { look = options.look ?? id, ...facts } = summary ?? {};
+    const described = Object.entries(facts).map(([key, value]) => `${key}: ${JSON.stringify(value).replace(/"/g, '')}`);
+    const about = eraseAt ? `Deleted, kept until ${new Date(eraseAt).toLocaleDateString()}` : described.join(' · ');
+    const buttons = eraseAt ? [button('Undelete', () => this.#run(() => accounts.undeleteCharacter(id)))] : [
+      button('Play', () => this.#play(character, accounts)),
+      button('Delete', () => this.#run(() => accounts.deleteCharacter(id))),
+    ];
+    const text = make('span', make('b', name), make('small', about || 'New'));
+    return make('li', figure(Number.isInteger(look) ? Math.abs(look) : id), text, ...buttons);
+  }
+}
