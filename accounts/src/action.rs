@@ -53,7 +53,7 @@ impl FromStr for Period {
         let period = UNITS.into_iter().find_map(with).map(Self::Seconds);
         period
             .or((text == "forever").then_some(Self::Forever))
-            .ok_or("expected a duration such as 30m or 7d, or forever")
+            .ok_or("expected forever, or a duration such as 30m or 7d of at most 100 years")
     }
 }
 
@@ -77,6 +77,11 @@ impl From<Period> for String {
     fn from(period: Period) -> Self {
         period.to_string()
     }
+}
+
+/// JSON has no other numbers.
+fn metres(text: &str) -> Result<f32, &'static str> {
+    text.parse().ok().filter(|metres: &f32| metres.is_finite()).ok_or("expected a number of metres")
 }
 
 /// One action of a game master.
@@ -141,10 +146,10 @@ pub enum Action {
         #[command(flatten)]
         target: Target,
         /// Metres east.
-        #[arg(long, allow_negative_numbers = true)]
+        #[arg(long, allow_negative_numbers = true, value_parser = metres)]
         x: f32,
         /// Metres south.
-        #[arg(long, allow_negative_numbers = true)]
+        #[arg(long, allow_negative_numbers = true, value_parser = metres)]
         z: f32,
     },
     /// Show a notice to every player in the world.
@@ -174,6 +179,7 @@ pub enum Action {
         to: u32,
     },
     /// Issue a code with which a player can set a new password once, within a day. Requires the admin role.
+    #[serde(alias = "reset-code")]
     ResetCode {
         #[command(flatten)]
         target: Target,

@@ -150,6 +150,9 @@ pub(crate) async fn show(Call { api, token, id, .. }: Call, (): ()) -> Answer<Ch
 
 pub(crate) async fn rename(Call { api, token, id, .. }: Call, NewName { name }: NewName) -> Answer<Character> {
     let old = api.own(&api.changing(&token).await?, &id).await?;
+    if old.erase_at_ms != 0 {
+        return Err(ProblemCode::Refused.because("the character is deleted: undelete it first"));
+    }
     api.order(old.account, old.character, What::Rename(api.checked_name(&name, old.options).await?)).await
 }
 

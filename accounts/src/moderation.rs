@@ -160,8 +160,8 @@ impl Api {
             Action::Erase { confirm, .. } if confirm != subject.account => {
                 let names: Vec<_> = subject.characters.iter().map(|character| &character.name).collect();
                 return Err(ProblemCode::Refused.because(format!(
-                    "nothing was erased. This would erase the account and its characters {names:?} for good: confirm \
-                     with its name, {}",
+                    "nothing was erased. This would erase the account and its characters {names:?} for good: repeat \
+                     it with --confirm {}",
                     subject.account
                 )));
             }
@@ -186,7 +186,9 @@ impl Api {
     }
 
     async fn subject(&self, target: &Target) -> Answer<Subject> {
-        let missing = || ProblemCode::NotFound.because(format!("there is no such character or account: {target}"));
+        let hint = "`find` searches characters, usernames and accounts";
+        let missing =
+            || ProblemCode::NotFound.because(format!("there is no such character or account: {target}; {hint}"));
         let named = async |query| self.backend.find(query).await?.0.pop().ok_or_else(missing);
         let (named, account) = match target.clone() {
             Target { character: Some(name), id: None, user: None, account: None } => {

@@ -93,7 +93,7 @@ impl From<Refusal> for Problem {
             code if code.outer() == Code::BadToken => ProblemCode::BadToken,
             Code::BadName => ProblemCode::BadName,
             Code::NameTaken => ProblemCode::NameTaken,
-            Code::TooManyCharacters => ProblemCode::NoSlot,
+            Code::TooManyCharacters => return ProblemCode::NoSlot.because(format!("there is no free slot: {reason}")),
             Code::NoCharacter => ProblemCode::NotFound,
             Code::Banned => ProblemCode::Banned,
             Code::Refused | Code::Malformed => ProblemCode::Refused,

@@ -283,7 +283,9 @@ pub(crate) async fn guest(Call { api, address, .. }: Call, Guest { device, label
     api.count_change(&user.account())?;
     let add = |user: &mut User| {
         user.add_login(&login);
-        if user.handles.contains(&handle) { Ok(()) } else { Err(revoked().into()) }
+        // The device's secret would otherwise outlast every change of the password.
+        let upgraded = "this device's account has a username now: sign in with its password";
+        user.username().map_or(Ok(()), |_| Err(ProblemCode::Refused.because(upgraded)))
     };
     api.tokens(&api.update(user, "", add).await?.0, &login)
 }
@@ -296,8 +298,9 @@ pub(crate) async fn upgrade(Call { api, address, token, .. }: Call, request: Cre
         if user.username().is_some() && user.body.password_hash != hash {
             return Err(ProblemCode::Refused.because("the account has a username already"));
         }
-        // The device's secret would otherwise outlast every change of the password.
-        (user.handles, user.body.username) = (vec![username_handle(name.shown())], name.shown().to_owned());
+        // The device keeps its handle, or its next start would silently create an empty account.
+        user.handles.extend(user.username().is_none().then(|| username_handle(name.shown())));
+        name.shown().clone_into(&mut user.body.username);
         user.set_password(&hash, credential.login);
         Ok(())
     };

@@ -29,7 +29,7 @@ export class Accounts {
 
   /** @param {AccountsOptions} options */
   constructor(options) {
-    if (!options?.edges?.length) throw new TypeError('the option edges needs at least one address');
+    if (!Array.isArray(options?.edges) || !options.edges[0]) throw new TypeError('edges must be a list of addresses');
     this.#options = options;
     this.edges = options.edges;
   }

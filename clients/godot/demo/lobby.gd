@@ -10,7 +10,7 @@ var _look := Button.new()
 func _ready() -> void:
 	super()
 	portrait = _portrait_of
-	_look.custom_minimum_size.x = 44
+	_look.custom_minimum_size.x = 64
 	_look.expand_icon = true
 	_look.icon_alignment = HORIZONTAL_ALIGNMENT_CENTER
 	_look.texture_filter = CanvasItem.TEXTURE_FILTER_NEAREST

@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::web;
 use marchland_server::config::{ListenConfig, NodeConfig};
-use marchland_types::{Incarnation, NodeId, ReplicaId};
+use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, WorldId};
 
 use crate::desk::{Desk, WITHIN};
 use crate::scene::{Outcome, Scene};
@@ -78,6 +78,14 @@ async fn number_in_use(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result
     cluster.kill_node(6).await?;
     ensure!(!cluster.node_data(6).exists(), "a refused node has created its data folder");
     let replica = |incarnation| ReplicaId::new(NodeId(3), Incarnation(incarnation));
+    // The new machine cannot reach the old one, so it is hardest when that leads the directory.
+    let (directory, admin) = (GroupId::directory(WorldId(1)), cluster.admin()?);
+    let leads = async || {
+        let leader = cluster.leader(directory).await?;
+        admin.nodes[leader as usize - 1].move_owner(directory, Some(NodeId(3))).await?;
+        Ok(leader == 3)
+    };
+    cluster.until("node 3 leads the directory", leads).await?;
     for (new, old, incarnation) in [(6, 3, 2), (3, 6, 3)] {
         cluster.launch(new, &[], &["--replace"])?;
         cluster.node_ended(old, WITHIN).await?;

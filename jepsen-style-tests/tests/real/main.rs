@@ -152,6 +152,9 @@ const TESTS: &[Test] = &[
         Box::pin(stored::placed(scene))
     }),
     alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
+    shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
+        Box::pin(stored::accounts(scene))
+    }),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))
     }),

@@ -98,9 +98,10 @@ async fn guests(nobody: &Patron) -> anyhow::Result<()> {
     let device = json!({ "device": "the secret of a device" });
     let guest = nobody.by("POST /guest", device.clone()).await?;
     let account = &guest.tokens["account"];
-    ensure!(nobody.does("POST /guest", device).await?["account"] == *account, "a device has two accounts");
+    ensure!(nobody.does("POST /guest", device.clone()).await?["account"] == *account, "a device has two accounts");
     guest.cannot("POST /upgrade", credentials("zoë", PASSWORD), "name_taken").await?;
     guest.does("POST /upgrade", credentials("upgraded", PASSWORD)).await?;
+    nobody.cannot("POST /guest", device, "refused").await?;
     ensure!(nobody.does("POST /sign-in", credentials("upgraded", PASSWORD)).await?["account"] == *account, "lost");
     Ok(())
 }
@@ -150,6 +151,7 @@ async fn characters(desk: &Desk<'_>, ada: &Patron, nobody: &Patron) -> anyhow::R
     ada.does(&format!("DELETE {path}"), NO).await?;
     is_thrown_out(&mut online, Code::Kicked, "deleted").await?;
     ada.is_kept_out("Bo", Code::NoCharacter).await?;
+    ada.cannot(&format!("PATCH {path}"), json!({ "name": "Ghost" }), "refused").await?;
     stranger.cannot("POST /characters", json!({ "name": "bo" }), "name_taken").await?;
     desk.admin("player slots Ada --to 1").await?;
     ada.cannot(&format!("POST {path}/undelete"), NO, "no_slot").await?;

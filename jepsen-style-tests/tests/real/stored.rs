@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Binary, Cluster};
+use marchland_proto::codes::Code;
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::{Value, json};
 
@@ -15,6 +16,7 @@ use crate::accounts::serve_site;
 use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
 use crate::moving_borders::judge;
+use crate::patron::{PASSWORD, Patron, credentials};
 use crate::placement::until_even;
 use crate::scene::{Outcome, Scene};
 
@@ -48,6 +50,33 @@ pub async fn services(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.refuses(r#"service call shop.grant {"ore":1} --character bot-0 --once stored"#, "a different call").await?;
     cluster.stop().await?;
     Ok(Outcome::Shown("a guild, a profile, the event log and a queued grant".into()))
+}
+
+/// The data folders, and then their backup.
+pub async fn accounts(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    let desk = Desk::of(scene, &cluster);
+    ACCOUNTS.unpack(&scene.binary, &cluster.data()).await?;
+    unpack("backup-accounts.tar.zst", &scene.folder.join("backups"))?;
+    for is_restored in [false, true] {
+        if is_restored {
+            std::fs::remove_dir_all(cluster.data())?;
+            desk.run("restore --from ~/backups --data ~/cluster").await?;
+        }
+        cluster.start().await?;
+        desk.until_well(&cluster, 3).await?;
+        ACCOUNTS.is_in(scene, &cluster).await?;
+        let nobody = Patron::at(&cluster, 1)?;
+        let zoe = nobody.by("POST /sign-in", credentials("zoë", PASSWORD)).await?;
+        let list = zoe.get("/characters").await?;
+        ensure!(list["characters"][0]["summary"]["look"] == 5 && list["mute"]["reason"] == "spam", "{list}");
+        zoe.enter("Ida").await??;
+        let guest = nobody.by("POST /guest", json!({ "device": "the secret of a device" })).await?;
+        guest.is_kept_out("Bo", Code::Banned).await?;
+        nobody.cannot("POST /sign-in", credentials("leaver", PASSWORD), "wrong_password").await?;
+        cluster.stop().await?;
+    }
+    Ok(Outcome::Shown("a password, a guest, a renamed character, a ban, a mute and an erased account".into()))
 }
 
 /// The stored world's own token key is gone, so the players get their tokens from a site.
@@ -210,6 +239,17 @@ const SERVICES: Stored = Stored {
     characters: 12,
     items: 5,
     operations: 0,
+};
+
+/// Made by commit `31c2b6b`: a world with built-in accounts.
+const ACCOUNTS: Stored = Stored {
+    file: "cluster-accounts.tar.zst",
+    cluster: "CLUSTERNAME",
+    nodes: 3,
+    regions: 1,
+    characters: 2,
+    items: 0,
+    operations: 4,
 };
 
 impl Stored {

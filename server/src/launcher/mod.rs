@@ -28,10 +28,10 @@ const LABEL: &str = "marchland launcher";
     It asks for whatever no option gives. The password is read from the terminal or from standard input.")]
 pub(crate) struct LauncherArgs {
     /// Address of an edge of any world. Without it, the game is only updated.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = |text: &str| url_of(text, ["ws://", "wss://"]))]
     edge: Option<String>,
     /// Address of the `manifest.json` that `marchland manifest` wrote. Use https outside of tests.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = |text: &str| url_of(text, ["http://", "https://"]))]
     manifest: String,
     /// Folder to install the game in.
     #[arg(long)]
@@ -126,7 +126,8 @@ fn choose_world(session: &mut Session, wanted: Option<String>) -> anyhow::Result
     let world = world.with_context(|| format!("there is no world {wanted:?}"))?;
     // The way to the given edge is known to be open.
     session.edges.truncate(usize::from(world.here));
-    session.edges.extend(world.edges);
+    let others: Vec<_> = world.edges.into_iter().filter(|edge| !session.edges.contains(edge)).collect();
+    session.edges.extend(others);
     Ok(())
 }
 
@@ -144,11 +145,22 @@ fn choose_character(session: &Session, wanted: Option<String>) -> anyhow::Result
         );
         names.push(name);
     }
-    let wanted = given_or(wanted, "Character to play or create")?;
-    match names.iter().find(|name| name.to_lowercase() == wanted.trim().to_lowercase()) {
-        Some(name) => Ok((*name).to_owned()),
-        None => session.ask("characters", Some(json!({ "name": wanted.trim() })), "name"),
+    let (is_typed, wanted) = (wanted.is_none(), given_or(wanted, "Name of the character to play or create")?);
+    let is_wanted = |name: &str| name.to_lowercase() == wanted.trim().to_lowercase();
+    if let Some(name) = names.into_iter().find(|name| is_wanted(name)) {
+        return Ok(name.to_owned());
     }
+    let mut deleted = list["deleted"].as_array().into_iter().flatten().filter_map(|it| it["name"].as_str());
+    ensure!(!deleted.any(is_wanted), "the character {wanted:?} is deleted: undelete it to play");
+    let answer = given_or((!is_typed).then(|| "y".into()), &format!("Create the character {wanted:?}? (y/n)"))?;
+    ensure!(answer.trim().to_lowercase().starts_with('y'), "no character was created");
+    session.ask("characters", Some(json!({ "name": wanted.trim() })), "name")
+}
+
+/// Accepts an address that starts with one of two schemes, of which the second has TLS.
+fn url_of(text: &str, [plain, tls]: [&str; 2]) -> Result<String, String> {
+    let is_url = text.starts_with(plain) || text.starts_with(tls);
+    is_url.then(|| text.to_owned()).ok_or_else(|| format!("expected an address that starts with {plain} or {tls}"))
 }
 
 pub(crate) fn run(args: &LauncherArgs) -> anyhow::Result<()> {

@@ -59,7 +59,7 @@ pub(super) fn update(agent: &Agent, url: &str, dir: &Path) -> anyhow::Result<(Ma
             let (size, hash) = found.with_context(|| format!("cannot fetch {}; nothing was changed", file.path))?;
             ensure!(
                 (size, &hash) == (file.size, &file.sha256),
-                "{} does not match the manifest; nothing was changed",
+                "the server's copy of {} does not match the manifest; nothing was changed",
                 file.path
             );
             copy.set_permissions(Permissions::from_mode(if file.executable { 0o755 } else { 0o644 }))?;
