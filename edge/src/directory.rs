@@ -113,7 +113,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let _turn = place.take_turn();
         let Ok(reply) = self.ask_for(character).await else { return Whereabouts::Unknown };
         let (group, region) = (GroupId(reply.group), RegionId(reply.region));
-        // A character that left the world is in a vault.
+        if reply.code == Code::Ok as u32 && group.kind() == Some(GroupKind::Vault) {
+            return Whereabouts::Stored(reply.move_number);
+        }
         if reply.code != Code::Ok as u32 || group.kind() != Some(GroupKind::Region) {
             return Whereabouts::Nowhere;
         }

@@ -52,6 +52,8 @@ pub struct Located {
 pub enum Whereabouts {
     /// In a region.
     At(Located),
+    /// In a vault, with this move number.
+    Stored(u64),
     /// In none that the directory knows of.
     Nowhere,
     /// It does not answer.
@@ -293,6 +295,10 @@ impl Session {
     pub fn handle_located(&mut self, now: Duration, found: Whereabouts, out: &mut Vec<Effect>) {
         let joining = match &mut self.state {
             State::Joining { joining, .. } => joining,
+            // It was removed from the world while this edge was still following it to another region.
+            State::Playing(playing) if matches!(found, Whereabouts::Stored(number) if number > playing.move_number) => {
+                return self.refuse(Refusal::new(Code::BadResume, "the character left the world"), out);
+            }
             State::Playing(playing) | State::Leaving { playing, .. } => return playing.located(now, found, out),
             State::Fresh { .. } | State::Closed => return,
         };
@@ -305,11 +311,13 @@ impl Session {
             }
             (Whereabouts::At(at), _) => at,
             // Its admission is on its way there.
-            (Whereabouts::Nowhere | Whereabouts::Unknown, Some(known)) if !joining.resumes => known,
+            (_, Some(known)) if !joining.resumes => known,
             (Whereabouts::Unknown, None) if joining.missed_since.is_none() => {
                 return self.refuse(Refusal::new(Code::Unavailable, "no region is responding for this character"), out);
             }
-            (Whereabouts::Nowhere | Whereabouts::Unknown, known) => return self.missed(now, who, known, out),
+            (Whereabouts::Stored(_) | Whereabouts::Nowhere | Whereabouts::Unknown, known) => {
+                return self.missed(now, who, known, out);
+            }
         };
         joining.stage = Stage::Attaching { who, at, again_at: now };
         joining.attach_again(now, out);

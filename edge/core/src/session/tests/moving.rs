@@ -169,6 +169,16 @@ fn a_character_that_left_the_world_is_signed_in_anew() {
 }
 
 #[test]
+fn a_character_that_is_removed_on_its_way_ends_the_session_at_once() {
+    let mut driven = playing();
+    driven.moved(2, 5);
+    let mut stored = |number| driven.effects(|s, now, _, out| s.handle_located(now, Whereabouts::Stored(number), out));
+    // The directory may not have heard yet that the character left its vault.
+    assert_eq!(closed_with(&stored(3)), None);
+    assert_eq!(closed_with(&stored(6)), Some(Code::BadResume));
+}
+
+#[test]
 fn goodbye_is_said_where_the_character_is() {
     let mut driven = playing();
     driven.say(commands([1]));
