@@ -241,10 +241,10 @@ const SERVICES: Stored = Stored {
     operations: 0,
 };
 
-/// Made by commit `31c2b6b`: a world with built-in accounts.
+/// Made by commit `587aa1d`: a world with built-in accounts.
 const ACCOUNTS: Stored = Stored {
     file: "cluster-accounts.tar.zst",
-    cluster: "CLUSTERNAME",
+    cluster: "dev-6c52b03d",
     nodes: 3,
     regions: 1,
     characters: 2,
