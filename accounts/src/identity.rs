@@ -1,4 +1,4 @@
-//! Which account a token proves, whoever issued it, and whether a sign-in may create a character.
+//! Which account a token of any issuer proves, and whether a sign-in may create a character.
 
 use std::time::Duration;
 

@@ -455,7 +455,7 @@ mod tests {
         assert_eq!((shelf.numbers().unwrap(), shelf.check(&second).unwrap()), ([2, 3].into(), 7));
         assert!(matches!(shelf.check(&first), Err(ShelfError::Io(..))));
         assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("not a valid chunk name"));
-        fs::write(shelf.manifest_path(4), r#"{"format": 2}"#).unwrap();
-        assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 2))));
+        fs::write(shelf.manifest_path(4), r#"{"format": 3}"#).unwrap();
+        assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 3))));
     }
 }

@@ -31,7 +31,7 @@ pub struct BuiltInConfig {
     pub login_life_s: Option<u64>,
 }
 
-/// The world's rules for characters, whoever issues the tokens.
+/// The world's rules for characters, for all kinds of account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct CharactersConfig {

@@ -55,7 +55,7 @@ impl SavedCharacter<'_> {
 }
 
 fn parse<O: Message + Default>(options: &str) -> Result<O> {
-    if options.is_empty() {
+    if matches!(options, "" | "{}") {
         return Ok(O::default());
     }
     let invalid = |error: &dyn ToString| Error::Refused(format!("invalid options: {}", error.to_string()).into());

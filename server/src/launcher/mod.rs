@@ -24,7 +24,8 @@ const LABEL: &str = "marchland launcher";
 /// Arguments of `marchland launcher`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example:\n  \
-    marchland launcher --edge ws://127.0.0.1:7301 --manifest http://127.0.0.1:8000/manifest.json --dir game\n\n\
+    marchland launcher --edge ws://127.0.0.1:7301 --dir game \\\n    \
+    --manifest http://127.0.0.1:8000/manifest.json\n\n\
     It asks for whatever no option gives. The password is read from the terminal or from standard input.")]
 pub(crate) struct LauncherArgs {
     /// Address of an edge of any world. Without it, the game is only updated.

@@ -187,7 +187,7 @@ fn check_refuses_what_cannot_start() {
     let folder = tempfile::tempdir().expect("a folder");
     let (_layout, config) = made(folder.path());
     let text = std::fs::read_to_string(&config).expect("a configuration");
-    let development = &text[text.find("[development]").expect("the last section")..];
+    let sign_ins = &text[text.find("[built_in_accounts]").expect("the first of the last sections")..];
     for (from, to, says) in [
         ("columns = 1", "columns = 86", "86"),
         // Reserved for documentation, so no machine has it.
@@ -197,7 +197,8 @@ fn check_refuses_what_cannot_start() {
         ("data = \"data\"", "data = \"..\"", "neither empty nor"),
         ("data = \"data\"", "data = \"node.pem\"", "node.pem"),
         ("data = \"data\"", "data = \"~/data\"", "does not expand"),
-        (development, "", "[accounts] or a [development]"),
+        (sign_ins, "", "[accounts] or a [development]"),
+        ("../accounts.key", "node.pem", "built_in_accounts.key_file"),
     ] {
         let (code, text) = check_with(&config, from, to);
         assert!(code == Some(1) && text.contains(says), "{to}: {code:?} {text}");
