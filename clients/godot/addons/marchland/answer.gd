@@ -1,8 +1,14 @@
+# gdlint: disable=constant-name
 @warning_ignore_start("inferred_declaration", "return_value_discarded")
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandAnswer
 extends RefCounted
 ## The answer to a call of [MarchlandAccounts].
+
+# Unlike an inner class, a constant may have the name of one of the project's classes.
+const Character := _Character
+const World := _World
+const Login := _Login
 
 ## Empty, or why the call was refused, such as [code]name_taken[/code]. With
 ## [code]unavailable[/code], a change may still take effect.
@@ -29,15 +35,15 @@ func is_ok() -> bool:
 
 
 ## The character that was shown, created or changed.
-func character() -> Character:
-	return Character.new(data) if is_ok() else null
+func character() -> _Character:
+	return _Character.new(data) if is_ok() else null
 
 
 ## The characters of a list, oldest first, or else those that can still be undeleted.
-func characters(deleted := false) -> Array[Character]:
-	var all: Array[Character] = []
+func characters(deleted := false) -> Array[_Character]:
+	var all: Array[_Character] = []
 	for json: Dictionary in data.get("deleted" if deleted else "characters", []):
-		all.append(Character.new(json))
+		all.append(_Character.new(json))
 	return all
 
 
@@ -51,17 +57,17 @@ func ban() -> String:
 	return data["ban"]["notice"] if data.get("ban") != null else ""
 
 
-func worlds() -> Array[World]:
-	var all: Array[World] = []
+func worlds() -> Array[_World]:
+	var all: Array[_World] = []
 	for json: Dictionary in data.get("worlds", []):
-		all.append(World.new(json))
+		all.append(_World.new(json))
 	return all
 
 
-func logins() -> Array[Login]:
-	var all: Array[Login] = []
+func logins() -> Array[_Login]:
+	var all: Array[_Login] = []
 	for json: Dictionary in data.get("logins", []):
-		all.append(Login.new(json))
+		all.append(_Login.new(json))
 	return all
 
 
@@ -70,7 +76,7 @@ func ticket() -> String:
 	return data.get("ticket", "")
 
 
-class Character:
+class _Character:
 	var id: int
 	var name: String
 	var is_online: bool
@@ -90,7 +96,7 @@ class Character:
 		erase_at_ms = json["erase_at_ms"] if json["erase_at_ms"] != null else 0
 
 
-class World:
+class _World:
 	var name: String
 	var is_online: bool
 	var players: int
@@ -106,7 +112,7 @@ class World:
 		is_here = json["here"]
 
 
-class Login:
+class _Login:
 	var id: String
 	var label: String
 	var refreshed_ms: int

@@ -26,7 +26,7 @@ func _ready() -> void:
 	lobby.accounts.edges = edges
 	lobby.chosen.connect(_on_chosen)
 	updater.progressed.connect(_progress.set_value)
-	lobby.open()
+	await lobby.open()
 
 
 func _on_chosen(character: MarchlandAnswer.Character) -> void:
@@ -35,7 +35,7 @@ func _on_chosen(character: MarchlandAnswer.Character) -> void:
 	var problem := await _start(character.name)
 	_progress.hide()
 	if problem or stays_open:
-		lobby.open(problem)
+		await lobby.open(problem)
 	else:
 		# The game has a login of its own.
 		await lobby.accounts.sign_out()

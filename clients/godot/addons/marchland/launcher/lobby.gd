@@ -45,8 +45,8 @@ func _ready() -> void:
 	}
 	for button in actions:
 		get_node("%" + button).connect("pressed", _run.bind(actions[button]))
-	_password.text_submitted.connect(func(_text: String) -> void: _run(actions["SignIn"]))
-	_new_name.text_submitted.connect(func(_text: String) -> void: _run(_create))
+	_password.text_submitted.connect(_run.bind(actions["SignIn"]).unbind(1))
+	_new_name.text_submitted.connect(_run.bind(_create).unbind(1))
 	_world.item_selected.connect(_on_world_selected)
 	var back: Button = %Back
 	back.visible = can_cancel
@@ -73,7 +73,7 @@ func _create() -> MarchlandAnswer:
 func _on_world_selected(index: int) -> void:
 	if not _is_busy:
 		accounts.edges = _worlds[index].edges
-		open()
+		await open()
 
 
 func _run(action: Callable) -> void:
