@@ -379,7 +379,7 @@ pub(crate) async fn reconcile(store: &LogStore, applied: Position) -> io::Result
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::api::Applied;
     use crate::machine::MachineState;
@@ -396,7 +396,7 @@ mod tests {
         Position { term: Term(term), index: LogIndex(index) }
     }
 
-    fn open() -> (LogStore, LogWriter<SimDisk>) {
+    pub(crate) fn open() -> (LogStore, LogWriter<SimDisk>) {
         let options = LogOptions { reserve_bytes: 0, segment_bytes: 1 << 16, ..LogOptions::default() };
         let (log, writer) = SharedLog::open(SimDisk::new(1), std::path::Path::new("/log"), options).unwrap();
         (LogStore::new(GROUP, Arc::new(log), Arc::new(FatalCell::new(None))), writer)

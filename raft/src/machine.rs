@@ -255,6 +255,10 @@ impl MachineState {
     {
         let _exclusive = self.persisting.lock().await;
         let _gate = self.gate.lock().await;
+        // Peers take a replica that no longer waits for a source. Two that asked each other would hold their gates.
+        if !self.look_at_fit() {
+            return Err("this replica has found the state in its own log".into());
+        }
         let passed = self.passed.lock().or(self.applied().map(|applied| applied.index)).unwrap_or_default();
         let snapshot = tokio::select! {
             biased;
@@ -619,5 +623,26 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
             return Ok(None);
         }
         Ok(Some(RaftSnapshot { meta: meta_of(&snapshot.applied)?, snapshot }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testkit::Tally;
+
+    #[tokio::test]
+    async fn a_replica_that_stops_waiting_while_it_queues_for_the_gate_asks_no_peer() {
+        let (group, (store, _writer)) = (GroupId(1), crate::log_store::tests::open());
+        let machine = Arc::new(Tally::new(group, Arc::default()));
+        machine.wants.store(true, Ordering::Relaxed);
+        let state = MachineState::new(group, machine.clone(), Applied::default(), &store).unwrap();
+        let applying = state.gate.lock().await;
+        let asked = state.take_wanted(async |_| panic!("it asked a peer, which may be asking it in turn"));
+        let applied = async {
+            machine.wants.store(false, Ordering::Relaxed);
+            drop(applying);
+        };
+        assert!(tokio::join!(biased; asked, applied).0.is_err());
     }
 }
