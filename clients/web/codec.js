@@ -1152,7 +1152,7 @@ function write_client_Waiting(w, m) {
 }
 
 /**
- * The tiles that block movement. Sent before Welcome, and again when an upgrade changes the world's content.
+ * The tiles that block movement. Sent before Welcome, when an upgrade changes the world's content, and before the first frame in an instance or back in the world.
  * @typedef {object} client_Walls
  * @property {number|bigint} content_hash - the content that they belong to
  * @property {number} width - tiles of one copy of the map, eastward; 0 if this edge cannot describe the walls
@@ -1385,12 +1385,13 @@ function write_client_Welcome(w, m) {
  * @property {number} frame_seq - counts the frames of this connection: 1, 2, 3, … without gaps
  * @property {client_Push[]} pushes - events from services; at most once
  * @property {boolean} resync - pushes may be missing before this frame: fetch the state that they describe
+ * @property {client_Instance|undefined} instance - only in a full frame: the instance that the character is in; absent in the world
  */
 function new_client_Frame() {
-  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false };
+  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false, instance: undefined };
 }
 
-const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]);
+const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
 
 function read_client_Frame(r, m) {
   while (r.pos < r.limit) {
@@ -1467,6 +1468,13 @@ function read_client_Frame(r, m) {
         break;
       case 128:
         m.resync = r.bool();
+        break;
+      case 138:
+        {
+          const outer = r.enter();
+          m.instance = read_client_Instance(r, m.instance ?? new_client_Instance());
+          r.leave(outer);
+        }
         break;
       default:
         r.skip(tag, known_client_Frame);
@@ -1551,6 +1559,52 @@ function write_client_Frame(w, m) {
   if (m.resync) {
     w.tag(128);
     w.bool(m.resync);
+  }
+  if (m.instance !== undefined) {
+    w.tag(138);
+    const start = w.begin();
+    write_client_Instance(w, m.instance);
+    w.end(start);
+  }
+}
+
+/**
+ * A dungeon, a room or a match. It has its own map and its own coordinates.
+ * @typedef {object} client_Instance
+ * @property {number|bigint} serial - differs between any two instances of a world
+ * @property {string} template - the game's name for it, by which a client chooses the map to load
+ */
+function new_client_Instance() {
+  return { serial: 0, template: '' };
+}
+
+const known_client_Instance = new Set([1, 2]);
+
+function read_client_Instance(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.serial = r.uint64();
+        break;
+      case 18:
+        m.template = r.string();
+        break;
+      default:
+        r.skip(tag, known_client_Instance);
+    }
+  }
+  return m;
+}
+
+function write_client_Instance(w, m) {
+  if (m.serial !== undefined && m.serial !== 0 && m.serial !== 0n) {
+    w.tag(8);
+    w.uint64(m.serial);
+  }
+  if (m.template !== undefined && m.template !== '') {
+    w.tag(18);
+    w.string(m.template);
   }
 }
 
@@ -2078,6 +2132,7 @@ export const client = Object.freeze({
   Walls: codec(new_client_Walls, read_client_Walls, write_client_Walls),
   Welcome: codec(new_client_Welcome, read_client_Welcome, write_client_Welcome),
   Frame: codec(new_client_Frame, read_client_Frame, write_client_Frame),
+  Instance: codec(new_client_Instance, read_client_Instance, write_client_Instance),
   Push: codec(new_client_Push, read_client_Push, write_client_Push),
   SelfState: codec(new_client_SelfState, read_client_SelfState, write_client_SelfState),
   Enter: codec(new_client_Enter, read_client_Enter, write_client_Enter),

@@ -3,24 +3,33 @@
 /** @type {import('./index.js').Schema} */
 export const schema = {
   "components": [
+    {"code": 145337644, "name": "Boss", "seen_by": "server"},
+    {"code": 179956514, "name": "Fighter", "seen_by": "server"},
     {"code": 63409060, "name": "Prospector", "seen_by": "server"},
     {"code": 71986211, "name": "RateLimits", "seen_by": "server"},
+    {"code": 148671088, "name": "Rating", "seen_by": "server"},
     {"code": 229297535, "name": "SocialMemberships", "seen_by": "server"},
     {"code": 47958949, "name": "SocialMuted", "seen_by": "server"},
   ],
   "events": [
     {"code": 258165729, "name": "ChatLine", "type": "ChatLine"},
     {"code": 70030531, "name": "Contact", "type": "Contact"},
+    {"code": 93469657, "name": "EntryRefused", "type": "EntryRefused"},
+    {"code": 89317706, "name": "FightState", "type": "FightState"},
     {"code": 202648328, "name": "GroupChanged", "type": "GroupChanged"},
     {"code": 195346691, "name": "GroupInvitation", "type": "GroupInvitation"},
+    {"code": 114675794, "name": "MatchChanged", "type": "MatchChanged"},
   ],
   "format": 1,
   "name": "frontier",
   "routes": [
+    {"code": 258735572, "name": "cave.enter", "notify": false, "reply": "Empty", "request": "CaveEnter"},
     {"code": 117201153, "name": "chat.history", "notify": false, "reply": "ChatHistory", "request": "ChatRecall"},
     {"code": 175101503, "name": "chat.join", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 108202634, "name": "chat.leave", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 32296242, "name": "chat.say", "notify": false, "reply": "Empty", "request": "ChatSay"},
+    {"code": 266774044, "name": "fight.show", "notify": false, "reply": "FightState", "request": "Empty"},
+    {"code": 61307439, "name": "fight.strike", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 9113159, "name": "friends.add", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 53602133, "name": "friends.block", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 145195460, "name": "friends.list", "notify": false, "reply": "ContactList", "request": "Empty"},
@@ -34,8 +43,13 @@ export const schema = {
     {"code": 84559425, "name": "guild.leave", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 93361582, "name": "guild.promote", "notify": false, "reply": "Empty", "request": "GroupPromote"},
     {"code": 58392715, "name": "guild.set_motd", "notify": false, "reply": "Empty", "request": "GuildMotd"},
+    {"code": 80824251, "name": "house.enter", "notify": false, "reply": "Empty", "request": "Empty"},
+    {"code": 55554939, "name": "instance.leave", "notify": false, "reply": "Empty", "request": "Empty"},
+    {"code": 22325731, "name": "instance.ready", "notify": false, "reply": "Empty", "request": "InstanceReady"},
     {"code": 155485243, "name": "leaderboard.around", "notify": false, "reply": "LeaderboardPage", "request": "LeaderboardQuery"},
     {"code": 9934929, "name": "leaderboard.top", "notify": false, "reply": "LeaderboardPage", "request": "LeaderboardQuery"},
+    {"code": 208355170, "name": "match.cancel", "notify": false, "reply": "Empty", "request": "Empty"},
+    {"code": 142610968, "name": "match.join", "notify": false, "reply": "Empty", "request": "MatchJoin"},
     {"code": 176853855, "name": "party.accept", "notify": false, "reply": "Empty", "request": "GroupAccept"},
     {"code": 73692799, "name": "party.info", "notify": false, "reply": "GroupInfo", "request": "Empty"},
     {"code": 120919590, "name": "party.invite", "notify": false, "reply": "Empty", "request": "ByName"},
@@ -48,6 +62,12 @@ export const schema = {
     "ByName": {
       "fields": [
         {"name": "name", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "CaveEnter": {
+      "fields": [
+        {"name": "level", "number": 1, "type": "u32"},
       ],
       "kind": "struct",
     },
@@ -114,6 +134,28 @@ export const schema = {
     },
     "Empty": {
       "fields": [],
+      "kind": "struct",
+    },
+    "EntryRefused": {
+      "fields": [
+        {"name": "reason", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "FightState": {
+      "fields": [
+        {"name": "fighters", "number": 1, "type": {"list": {"named": "FighterState"}}},
+        {"name": "outcome", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "FighterState": {
+      "fields": [
+        {"name": "entity", "number": 1, "type": "entity"},
+        {"name": "name", "number": 2, "type": "string"},
+        {"name": "health", "number": 3, "type": "u32"},
+        {"name": "health_max", "number": 4, "type": "u32"},
+      ],
       "kind": "struct",
     },
     "GroupAccept": {
@@ -193,6 +235,12 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "InstanceReady": {
+      "fields": [
+        {"name": "serial", "number": 1, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
     "LeaderboardEntry": {
       "fields": [
         {"name": "rank", "number": 1, "type": "u32"},
@@ -218,6 +266,27 @@ export const schema = {
         {"name": "previous", "number": 4, "type": "bool"},
       ],
       "kind": "struct",
+    },
+    "MatchChanged": {
+      "fields": [
+        {"name": "queue", "number": 1, "type": "string"},
+        {"name": "state", "number": 2, "type": {"named": "MatchState"}},
+      ],
+      "kind": "struct",
+    },
+    "MatchJoin": {
+      "fields": [
+        {"name": "queue", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MatchState": {
+      "fields": [
+        {"name": "Queued", "number": 0, "type": "unit"},
+        {"name": "Cancelled", "number": 1, "type": "unit"},
+        {"name": "Found", "number": 2, "type": "unit"},
+      ],
+      "kind": "enum",
     },
     "Relation": {
       "fields": [

@@ -6,6 +6,12 @@ export interface ByName {
   name: string;
 }
 
+/** The request of `cave.enter`. */
+export interface CaveEnter {
+  /** See [`Cave::level`]. */
+  level: number;
+}
+
 /** Where a line is said. */
 export type ChatChannel =
   /** To the characters nearby. It has no history. */
@@ -86,6 +92,32 @@ export interface ContactList {
 }
 
 export interface Empty {}
+
+/** The event that tells a player who was to be led into an instance why that has failed. */
+export interface EntryRefused {
+  /** One line of English. */
+  reason: string;
+}
+
+/** The reply of `fight.show`, and the event that everyone in an instance gets when it changes. */
+export interface FightState {
+  /** Ordered by entity. */
+  fighters: FighterState[];
+  /** Empty until the fight is over. */
+  outcome: string;
+}
+
+/** One fighter, for its health bar. */
+export interface FighterState {
+  /** By which clients know it. */
+  entity: bigint;
+  /** For its label. */
+  name: string;
+  /** At 0 it has lost. */
+  health: number;
+  /** What it began with. */
+  health_max: number;
+}
 
 /** The request of `party.accept` and `guild.accept`. */
 export interface GroupAccept {
@@ -178,6 +210,12 @@ export interface GuildMotd {
   text: string;
 }
 
+/** The request of the route `instance.ready`, with which a client says that it has loaded the map. */
+export interface InstanceReady {
+  /** As the client was told it. */
+  serial: bigint;
+}
+
 /** One character's place. */
 export interface LeaderboardEntry {
   /** From 1. Of two equal scores, the one that was reached first ranks higher. */
@@ -211,6 +249,29 @@ export interface LeaderboardQuery {
   /** Reads the previous season. */
   previous: boolean;
 }
+
+/** The event that tells the members of a ticket what has become of it. */
+export interface MatchChanged {
+  /** The queue's name. */
+  queue: string;
+  /** What has happened. */
+  state: MatchState;
+}
+
+/** The request of `match.join`. */
+export interface MatchJoin {
+  /** The queue's name. */
+  queue: string;
+}
+
+/** What has become of a ticket. */
+export type MatchState =
+  /** It waits. */
+  | 'Queued'
+  /** A member has cancelled it or signed out. */
+  | 'Cancelled'
+  /** Its players are being led into their instance. */
+  | 'Found';
 
 /** What another character is to this one. */
 export type Relation =
@@ -248,8 +309,11 @@ export interface Components {
 /** Values of an entity's `kind`: the first component that it was spawned with. */
 export const EntityKind = {
   Character: 1,
+  Boss: 145337644,
+  Fighter: 179956514,
   Prospector: 63409060,
   RateLimits: 71986211,
+  Rating: 148671088,
   SocialMemberships: 229297535,
   SocialMuted: 47958949,
 } as const;
@@ -257,10 +321,13 @@ export const EntityKind = {
 export interface GameTypes {
   components: Components;
   routes: {
+    'cave.enter': { request: CaveEnter; reply: Empty };
     'chat.history': { request: ChatRecall; reply: ChatHistory };
     'chat.join': { request: ByName; reply: Empty };
     'chat.leave': { request: ByName; reply: Empty };
     'chat.say': { request: ChatSay; reply: Empty };
+    'fight.show': { request: Empty; reply: FightState };
+    'fight.strike': { request: Empty; reply: Empty };
     'friends.add': { request: ByName; reply: Empty };
     'friends.block': { request: ByName; reply: Empty };
     'friends.list': { request: Empty; reply: ContactList };
@@ -274,8 +341,13 @@ export interface GameTypes {
     'guild.leave': { request: Empty; reply: Empty };
     'guild.promote': { request: GroupPromote; reply: Empty };
     'guild.set_motd': { request: GuildMotd; reply: Empty };
+    'house.enter': { request: Empty; reply: Empty };
+    'instance.leave': { request: Empty; reply: Empty };
+    'instance.ready': { request: InstanceReady; reply: Empty };
     'leaderboard.around': { request: LeaderboardQuery; reply: LeaderboardPage };
     'leaderboard.top': { request: LeaderboardQuery; reply: LeaderboardPage };
+    'match.cancel': { request: Empty; reply: Empty };
+    'match.join': { request: MatchJoin; reply: Empty };
     'party.accept': { request: GroupAccept; reply: Empty };
     'party.info': { request: Empty; reply: GroupInfo };
     'party.invite': { request: ByName; reply: Empty };
@@ -287,7 +359,10 @@ export interface GameTypes {
   events: {
     ChatLine: ChatLine;
     Contact: Contact;
+    EntryRefused: EntryRefused;
+    FightState: FightState;
     GroupChanged: GroupChanged;
     GroupInvitation: GroupInvitation;
+    MatchChanged: MatchChanged;
   };
 }

@@ -4,8 +4,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use marchland_edge_core::session::SessionKey;
+use marchland_edge_core::session::{SessionConfig, SessionKey};
 use marchland_edge_core::{Applied, Effect, InterestConfig, RegionMap};
+use marchland_proto::client::server_message::Body;
 use marchland_proto::cluster::{NodeToEdge, RegionBatch, SessionEnd};
 use marchland_proto::net::Transport;
 use marchland_proto::records::OwnState;
@@ -105,7 +106,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let mut pending = Pending::new();
         {
             let state = &mut *self.state.borrow_mut();
-            let flushed = flush(state, group, &self.map.borrow(), &self.shared.options.interest, &mut pending);
+            let settings = (&self.shared.options.interest, &*self.session.borrow());
+            let flushed = flush(state, group, &self.map.borrow(), settings, &mut pending);
             self.shared.counters.flushed(flushed, self.clock.monotonic().saturating_sub(arrived));
             // Viewers may have begun to see other regions, and want or let go of their cells.
             self.add_seen(state);
@@ -219,12 +221,12 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
     state: &mut State<S>,
     group: GroupId,
     map: &RegionMap,
-    interest: &InterestConfig,
+    (interest, config): (&InterestConfig, &SessionConfig),
     pending: &mut Pending<S>,
 ) -> Flushed {
     let mut flushed = Flushed::default();
     let State { regions, views, writer, out, .. } = state;
-    let Some(Region { players, .. }) = regions.get(&group) else { return flushed };
+    let Some(Region { players, view, .. }) = regions.get(&group) else { return flushed };
     let mut players = players.values().peekable();
     let mut written = Vec::with_capacity(FRAMES_AT_ONCE);
     while players.peek().is_some() {
@@ -236,6 +238,20 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
             }
             match conn_mut.is_writable() {
                 Ok(true) => {
+                    if let Some(viewer) = conn_mut.viewer.as_mut().filter(|viewer| viewer.is_on_other_map(views)) {
+                        // A client whose character has left must not see the region's next instance.
+                        if !conn_mut.session.is_at(group) {
+                            continue;
+                        }
+                        viewer.change_map(views);
+                        let template = views[*view].instance().map(|instance| instance.template.as_str());
+                        if let Some(walls) = conn_mut.session.handle_instance(template, config)
+                            && let Err(error) = conn_mut.send_message(Body::Walls(walls))
+                        {
+                            pending.push((conn.clone(), lose(conn_mut, &error)));
+                            continue;
+                        }
+                    }
                     let (Some(viewer), Some(replies)) = (&mut conn_mut.viewer, conn_mut.session.replies_mut()) else {
                         continue;
                     };

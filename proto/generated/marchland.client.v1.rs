@@ -171,7 +171,8 @@ pub struct Waiting {
     #[prost(uint32, tag = "2")]
     pub wait_ms: u32,
 }
-/// The tiles that block movement. Sent before Welcome, and again when an upgrade changes the world's content.
+/// The tiles that block movement. Sent before Welcome, when an upgrade changes the world's content, and before the first
+/// frame in an instance or back in the world.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Walls {
     /// the content that they belong to
@@ -281,6 +282,19 @@ pub struct Frame {
     /// pushes may be missing before this frame: fetch the state that they describe
     #[prost(bool, tag = "16")]
     pub resync: bool,
+    /// only in a full frame: the instance that the character is in; absent in the world
+    #[prost(message, optional, tag = "17")]
+    pub instance: ::core::option::Option<Instance>,
+}
+/// A dungeon, a room or a match. It has its own map and its own coordinates.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Instance {
+    /// differs between any two instances of a world
+    #[prost(uint64, tag = "1")]
+    pub serial: u64,
+    /// the game's name for it, by which a client chooses the map to load
+    #[prost(string, tag = "2")]
+    pub template: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Push {

@@ -446,6 +446,9 @@ pub struct RegionBatch {
     /// of the region map that the region goes by
     #[prost(uint64, tag = "15")]
     pub map_epoch: u64,
+    /// that the region hosts
+    #[prost(message, optional, tag = "16")]
+    pub instance: ::core::option::Option<super::super::storage::v1::Instance>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CellPart {
@@ -983,7 +986,7 @@ pub struct RegisterNodeRequest {
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1035,6 +1038,9 @@ pub mod operate_request {
         /// between nodes: if this node leads the directory, it hands that over
         #[prost(uint32, tag = "16")]
         MakeWay(u32),
+        /// between nodes: creates regions for instances until there are this many
+        #[prost(uint32, tag = "17")]
+        Pool(u32),
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1230,6 +1236,9 @@ pub struct WorldLook {
     /// wanted for each region; 0: one on every node
     #[prost(uint32, tag = "8")]
     pub replicas: u32,
+    /// the regions of the instances that are awake
+    #[prost(uint32, repeated, tag = "9")]
+    pub occupied: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RegionLook {

@@ -52,6 +52,21 @@ pub struct Genesis {
     /// where characters go that leave the world; 0: the region keeps them
     #[prost(uint32, tag = "9")]
     pub vaults: u32,
+    /// the region is never on the map, and hosts one instance at a time
+    #[prost(bool, tag = "10")]
+    pub pooled: bool,
+    /// only in a region's state: the instance that it hosts now
+    #[prost(message, optional, tag = "11")]
+    pub instance: ::core::option::Option<Instance>,
+}
+/// One use of a pooled region.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Instance {
+    /// from 1 in a world, and never reused
+    #[prost(uint64, tag = "1")]
+    pub serial: u64,
+    #[prost(string, tag = "2")]
+    pub template: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, ::prost::Message)]
 pub struct Neighbour {
@@ -457,6 +472,9 @@ pub struct LocationUpdate {
     pub group: u64,
     #[prost(bool, tag = "4")]
     pub present: bool,
+    /// the group is a pooled region, to which a character never signs in from its vault
+    #[prost(bool, tag = "5")]
+    pub pooled: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DropStub {
@@ -502,7 +520,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -544,7 +562,18 @@ pub mod directory_entry {
         Services(super::ServiceOrder),
         #[prost(message, tag = "19")]
         Characters(super::CharacterOrder),
+        #[prost(message, tag = "20")]
+        Pool(super::PoolOrder),
     }
+}
+/// Creates regions for instances. Needs orders of version 6.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct PoolOrder {
+    /// of the pool before this entry; with any other size, the entry changes nothing
+    #[prost(uint32, tag = "1")]
+    pub size: u32,
+    #[prost(message, repeated, tag = "2")]
+    pub regions: ::prost::alloc::vec::Vec<NewRegion>,
 }
 /// A change to an account or one of its characters. Needs orders of version 5. Answered like a sign-in.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1304,6 +1333,9 @@ pub struct DirectoryOperations {
     /// absent until the world's rules have services
     #[prost(message, optional, tag = "14")]
     pub services: ::core::option::Option<ServiceSetup>,
+    /// the regions that host instances, ascending
+    #[prost(uint32, repeated, tag = "15")]
+    pub pool: ::prost::alloc::vec::Vec<u32>,
 }
 /// A world's service groups, and the rules that run their handlers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

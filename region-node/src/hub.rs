@@ -94,7 +94,7 @@ pub trait ViewSource {
 }
 
 /// When and at what rate a batch was made.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Stamp {
     /// The tick.
     pub tick: Tick,
@@ -108,6 +108,8 @@ pub struct Stamp {
     pub next_in: Option<Duration>,
     /// The region map that the region goes by.
     pub map_epoch: MapEpoch,
+    /// The instance that the region hosts.
+    pub instance: Option<marchland_proto::storage::Instance>,
 }
 
 struct Link {
@@ -379,7 +381,7 @@ impl Hub {
         (self.hidden, self.guests) = (Hidden::new(hidden), Guests::default());
         let edges: Vec<_> = self.links.keys().copied().collect();
         for edge in edges {
-            self.announce_to(edge, stamp);
+            self.announce_to(edge, stamp.clone());
         }
     }
 
@@ -392,7 +394,7 @@ impl Hub {
         if self.links.get(&edge).is_some_and(|link| link.missed_gone) {
             return;
         }
-        let batch = empty_batch(self.group, self.region, stamp);
+        let batch = empty_batch(self.group, self.region, &stamp);
         if let Some(link) = self.links.get(&edge)
             && link.out.try_send(NodeToEdge { regions: vec![batch] }).is_err()
         {
@@ -413,7 +415,7 @@ impl Hub {
             if link.cells.is_empty() && link.sessions.is_empty() {
                 continue;
             }
-            let mut batch = empty_batch(self.group, self.region, stamp);
+            let mut batch = empty_batch(self.group, self.region, &stamp);
             batch.own = own.remove(edge).map_or_else(Bytes::new, BytesMut::freeze);
             batch.cells = match link.cells.len() <= parts.len() {
                 true => link.cells.iter().filter_map(|c| parts.get(c)).cloned().collect(),
@@ -461,7 +463,7 @@ fn forget(watchers: &mut BTreeMap<CharacterId, Vec<EdgeId>>, character: Characte
     }
 }
 
-fn empty_batch(group: GroupId, region: RegionId, stamp: Stamp) -> RegionBatch {
+fn empty_batch(group: GroupId, region: RegionId, stamp: &Stamp) -> RegionBatch {
     RegionBatch {
         group: group.0,
         region: region.0,
@@ -473,6 +475,7 @@ fn empty_batch(group: GroupId, region: RegionId, stamp: Stamp) -> RegionBatch {
             .next_in
             .map_or(0, |next_in| u32::try_from(next_in.as_millis()).unwrap_or(u32::MAX).saturating_add(1)),
         map_epoch: stamp.map_epoch.0,
+        instance: stamp.instance.clone(),
         ..RegionBatch::default()
     }
 }

@@ -184,6 +184,7 @@ impl<G: Game> Replica<G> {
 
     fn stamp(&self) -> Stamp {
         Stamp {
+            instance: self.region.world().instance().cloned(),
             tick: self.region.world().tick(),
             index: self.applied.position.map_or(LogIndex(0), |p| p.index),
             server_ms: self.time.told_ms(self.region.now_ms()),

@@ -9,6 +9,7 @@
 //! | `ctx` | what a handler can do, and the transaction around it |
 //! | `rules` | dispatches the engine's calls to handlers |
 //! | `service` | world-wide services, and what their handlers can do |
+//! | [`instances`] | dungeons, rooms and matches |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`testing`] | a world for tests of rules |
 
@@ -21,6 +22,7 @@ mod ctx;
 mod data;
 mod error;
 pub mod filters;
+pub mod instances;
 pub mod limits;
 mod map;
 mod rules;
@@ -66,6 +68,7 @@ pub mod prelude {
     pub use tracing::{debug, error, info, warn};
 
     pub use crate::filters::{cooldown, rate_limit};
+    pub use crate::instances::{self, Template};
     pub use crate::testing::TestWorld;
     pub use crate::{
         App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,

@@ -70,6 +70,25 @@ pub const IDEMPOTENCY_KEY_MAX_BYTES: usize = 255;
 /// How long an idempotency key is remembered after its call has run. Payment providers retry for up to three days.
 pub const IDEMPOTENCY_KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// See [`App::instance_limits`](crate::App::instance_limits). A world also has at most 4,096 regions of all kinds.
+pub const INSTANCES_DEFAULT: u32 = 2048;
+/// The same for each character.
+pub const INSTANCES_PER_CHARACTER_DEFAULT: u32 = 16;
+/// See [`App::standbys`](crate::App::standbys).
+pub const STANDBYS_DEFAULT: u32 = 2;
+/// The most that [`Template::players_max`](crate::instances::Template::players_max) can be.
+pub const INSTANCE_PLAYERS_MAX: u32 = 1000;
+/// The parameters of an instance.
+pub const PARAMETERS_MAX_BYTES: usize = 512;
+/// The properties of an instance.
+pub const PROPERTIES_MAX: usize = 16;
+/// The name and the value of one property.
+pub const PROPERTY_MAX_BYTES: usize = 96;
+/// How long an instance waits for a region before its requests are refused.
+pub const INSTANCE_WAIT: Duration = Duration::from_secs(10);
+/// How long an instance keeps the seat of a character that is on its way.
+pub const SEAT_KEPT: Duration = Duration::from_secs(15);
+
 // A character that reaches every limit must still fit into a vault, and so into the larger handoff.
 const _: () = assert!(
     ENTITY_MAX_BYTES + PUBLIC_MAX_BYTES + ENTITY_TIMERS_MAX * 32 + INVENTORY_MAX_ITEMS * (ITEM_DATA_MAX_BYTES + 16)

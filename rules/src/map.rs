@@ -7,9 +7,9 @@ use std::str::FromStr;
 
 use glam::Vec2;
 use marchland_maps::{Loaded, MapError, Places, Reader, Report, TiledMap};
-use marchland_region_core::{hash, mix};
+use marchland_region_core::{OpenGround, hash, mix};
 
-use crate::{Content, Result, refuse};
+use crate::{AnyGround, Content, Result, refuse};
 
 /// The layer whose objects are the places where new characters appear.
 pub(crate) const SPAWN_LAYER: &str = "spawn";
@@ -52,6 +52,35 @@ impl MapObject {
     /// A custom property, or `default` if the object does not have it. A value that does not parse is an error.
     pub fn property_or<T: FromStr<Err: Display>>(&self, name: &str, default: T) -> Result<T> {
         if self.drawn.properties.contains_key(name) { self.property(name) } else { Ok(default) }
+    }
+}
+
+/// The ground of the world or of a template: a map, or else an open square.
+pub(crate) struct Land {
+    pub(crate) map: Option<Map>,
+    /// At least one.
+    pub(crate) spawn_points: Vec<Vec2>,
+    open_side_m: f32,
+}
+
+impl Land {
+    pub(crate) fn open(side_m: f32) -> Self {
+        Self { map: None, spawn_points: vec![Vec2::splat(side_m / 2.0)], open_side_m: side_m }
+    }
+
+    pub(crate) fn drawn(map: Map) -> Self {
+        Self { spawn_points: map.drawn.places(SPAWN_LAYER).map(Vec2::from).collect(), map: Some(map), open_side_m: 0.0 }
+    }
+
+    pub(crate) fn ground(&self) -> AnyGround {
+        match &self.map {
+            Some(map) => AnyGround::new(map.drawn.ground.clone()),
+            None => AnyGround::new(OpenGround::new(self.open_side_m)),
+        }
+    }
+
+    pub(crate) fn hash(&self) -> u64 {
+        self.map.as_ref().map_or(self.open_side_m.to_bits().into(), Map::hash)
     }
 }
 

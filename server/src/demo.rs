@@ -43,6 +43,9 @@ pub fn check(world: &WorldConfig) -> Result<(), String> {
     if world.animals > ANIMALS_MAX {
         return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
     }
+    if world.instances && !world.social {
+        return Err("world.instances needs world.social".into());
+    }
     Ok(())
 }
 
@@ -66,14 +69,18 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
 }
 
-/// The same with chat, friends, parties, guilds and a leaderboard.
+/// The same with chat, friends, parties, guilds and a leaderboard, and with instances if the world has them.
 ///
 /// # Errors
 /// See [`serve`].
 pub fn serve_social(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
     let Served { game, parameters, map_json } = serve(world)?;
     let game = Arc::into_inner(game).context("the game is shared")?;
-    let rules = frontier::social::app(game, parameters.clone()).build()?;
+    let mut app = frontier::social::app(game, parameters.clone());
+    if world.instances {
+        app.plugin(frontier::instances::plugin);
+    }
+    let rules = app.build()?;
     Ok(Served { map_json, ..Served::new(rules, parameters) })
 }
 

@@ -175,6 +175,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         animals: Some(world.animals),
         edition: Some(world.edition),
         social: Some(world.social),
+        instances: Some(world.instances),
         ..Asked::default()
     };
     Ok(Layout::open(asked, &SystemEntropy)?)

@@ -1,5 +1,9 @@
 #![doc = include_str!("../README.md")]
 
+// The derives refer to `::marchland`.
+#[cfg(feature = "demo")]
+extern crate marchland_rules as marchland;
+
 pub mod director;
 pub mod disk;
 pub mod executor;

@@ -226,6 +226,21 @@ pub fn guilds(app: &mut App) {
     );
 }
 
+/// Lets parties enter the template whose parameters are `P`. See [`lead_party`].
+pub fn party_instances<P: Message>(app: &mut App) {
+    app.serve(rosters::lead::<P>).requires(parties);
+}
+
+/// Leads a character into its party's instance, or into one of its own if it has no party. The leader brings all
+/// members along, and any other member enters alone. It needs the plugin [`party_instances`].
+pub fn lead_party<P: Message>(ctx: &Ctx<'_>, who: Entity, parameters: P) -> Result<Forward<()>> {
+    let id = ctx.character(who)?.id;
+    Ok(match Memberships::need(ctx, who, GroupKind::Party) {
+        Ok(seat) => forward(rosters::lead::<P>, seat.key, parameters),
+        Err(_) => instances::lead([id], format!("character {id}"), parameters),
+    })
+}
+
 /// Has one stateless key for each name as an operator typed it.
 #[derive(Message, Default)]
 #[message(name = "SocialGuildNames")]

@@ -1,5 +1,5 @@
-//! Plugins for chat, friends, parties, guilds and leaderboards. They use only the public API, so a game can copy one
-//! and change it. `docs/social.md` lists their routes and limits.
+//! Plugins for chat, friends, parties, guilds, leaderboards and matchmaking. They use only the public API, so a game
+//! can copy one and change it. `docs/social.md` lists their routes and limits.
 //!
 //! ```
 //! # extern crate marchland_rules as marchland;
@@ -19,6 +19,7 @@ pub mod chat;
 pub mod contacts;
 pub mod groups;
 pub mod leaderboards;
+pub mod matchmaking;
 mod ranking;
 mod rosters;
 
@@ -28,6 +29,7 @@ pub use crate::chat::Chat;
 pub use crate::contacts::friends;
 pub use crate::groups::{guilds, parties};
 pub use crate::leaderboards::{Keep, Leaderboards, Reset};
+pub use crate::matchmaking::{Matchmaking, Queue};
 
 /// The request of a route that takes only a name.
 #[derive(Message, Clone, Debug)]

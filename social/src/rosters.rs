@@ -94,6 +94,12 @@ impl Roster {
         self.members.iter().position(|member| member.character.id == id)
     }
 
+    /// All members, if this character is their leader.
+    pub(crate) fn led_by(&self, id: CharacterId) -> Option<Vec<CharacterId>> {
+        let leads = self.members[self.position(id)?].rank == GroupRank::Leader;
+        leads.then(|| self.members.iter().map(|member| member.character.id).collect())
+    }
+
     fn named(&self, cx: &ServiceCtx<'_>, name: &str) -> Result<usize> {
         self.position(find(cx, name)?.id).or_refuse(format!("this character is not in the {}", self.kind().word()))
     }
@@ -205,6 +211,12 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         }
     }
     Ok(Forward::reply(()))
+}
+
+pub(crate) fn lead<P: Message>(cx: &mut ServiceCtx<'_>, roster: &mut Roster, parameters: P) -> Result<Forward<()>> {
+    let caller = cx.caller()?.id;
+    roster.position(caller).or_refuse("you are not in the party")?;
+    Ok(instances::lead(roster.led_by(caller).unwrap_or_else(|| vec![caller]), cx.key(), parameters))
 }
 
 /// An operator has no caller, and sees any group.

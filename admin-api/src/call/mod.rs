@@ -12,7 +12,7 @@ mod tests;
 use bytes::Bytes;
 use futures::StreamExt;
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{CallAnswer, CallState, LookRequest, OperateReply, RegionCall};
+use marchland_proto::cluster::{CallAnswer, CallState, LookRequest, OperateReply, RegionCall, WorldLook};
 use marchland_proto::storage::AdminOrder;
 use serde_json::{Value, json};
 
@@ -125,7 +125,7 @@ impl Call {
             return Ok(vec![region]);
         }
         let reply = ask(What::Look(LookRequest::default())).await.map_err(CallGameError::Regions)?;
-        let mut regions = reply.world.unwrap_or_default().regions;
+        let WorldLook { mut regions, occupied, .. } = reply.world.unwrap_or_default();
         let count = match self.kind {
             Kind::Regions => regions.len(),
             Kind::List => 1,
@@ -135,7 +135,13 @@ impl Call {
         if !matches!(self.kind, Kind::Regions) {
             regions.sort_by_key(|region| (region.asleep, std::cmp::Reverse(region.players)));
         }
-        Ok(regions.iter().take(count).filter_map(|region| Some(region.ground.as_ref()?.region)).collect())
+        let instances = occupied.into_iter().filter(|_| matches!(self.kind, Kind::Character(_)));
+        Ok(regions
+            .iter()
+            .take(count)
+            .filter_map(|region| Some(region.ground.as_ref()?.region))
+            .chain(instances)
+            .collect())
     }
 
     async fn search<F>(&self, ask: &impl Fn(What) -> F, regions: &[u32], id: u64) -> Option<RegionResult>

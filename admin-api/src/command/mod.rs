@@ -6,6 +6,7 @@
 mod backups;
 mod call;
 mod direct;
+mod instances;
 mod nodes;
 mod operations;
 mod output;
@@ -153,6 +154,9 @@ enum AdminCommand {
     /// Call the game's services, and characters wherever they are.
     #[command(subcommand)]
     Service(ServiceCommand),
+    /// Spawn, list, show and despawn instances: dungeons, rooms and matches.
+    #[command(subcommand)]
+    Instance(instances::InstanceCommand),
     /// Read the world's event log.
     #[command(subcommand)]
     Events(EventsCommand),
@@ -404,6 +408,7 @@ impl AdminArgs {
             | AdminCommand::Call(_)
             | AdminCommand::Player(_)
             | AdminCommand::Service(_)
+            | AdminCommand::Instance(_)
             | AdminCommand::Events(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
@@ -417,6 +422,7 @@ impl AdminArgs {
             AdminCommand::Call(args) => terminal.call(args).await,
             AdminCommand::Player(action) => terminal.player(action).await,
             AdminCommand::Service(command) => terminal.service(command).await,
+            AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,

@@ -104,7 +104,7 @@ struct Page {
 }
 
 impl<W: Write> Terminal<'_, W> {
-    async fn ask_service(&self, what: &What) -> Result<ServiceReply, OperateError> {
+    pub(super) async fn ask_service(&self, what: &What) -> Result<ServiceReply, OperateError> {
         let end = Instant::now() + ASK_FOR;
         loop {
             let request = operate_request::What::Service(ServiceRequest { what: Some(what.clone()) });

@@ -55,7 +55,9 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
 
 /// The routes and events that the demo has besides those in its `.proto` file.
 fn demo_schema() -> Result<Schema> {
-    let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0)).build()?;
+    let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0))
+        .plugin(frontier::instances::plugin)
+        .build()?;
     Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
 }
 

@@ -13,17 +13,26 @@ extends RefCounted
 signal chat_line(event: _ChatLine)
 ## An entry of a character's list. It is also the event that is pushed when the entry changes.
 signal contact(event: _Contact)
+## The event that tells a player who was to be led into an instance why that has failed.
+signal entry_refused(event: _EntryRefused)
+## The reply of `fight.show`, and the event that everyone in an instance gets when it changes.
+signal fight_state(event: _FightState)
 ## The event that is pushed to a group's members, and to one that has just left. A client then
 ## calls `info`.
 signal group_changed(event: _GroupChanged)
 ## The event that invites a character. It waits while the character is offline.
 signal group_invitation(event: _GroupInvitation)
+## The event that tells the members of a ticket what has become of it.
+signal match_changed(event: _MatchChanged)
 
 ## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.
 enum EntityKind {
 	CHARACTER = 1,
+	BOSS = 145337644,
+	FIGHTER = 179956514,
 	PROSPECTOR = 63409060,
 	RATE_LIMITS = 71986211,
+	RATING = 148671088,
 	SOCIAL_MEMBERSHIPS = 229297535,
 	SOCIAL_MUTED = 47958949,
 }
@@ -76,6 +85,16 @@ enum GroupRank {
 	LEADER = 2,
 }
 
+## What has become of a ticket.
+enum MatchState {
+	## It waits.
+	QUEUED = 0,
+	## A member has cancelled it or signed out.
+	CANCELLED = 1,
+	## Its players are being led into their instance.
+	FOUND = 2,
+}
+
 ## What another character is to this one.
 enum Relation {
 	## Nothing. It appears only in an event, when a contact is removed.
@@ -92,6 +111,7 @@ enum Relation {
 
 # Unlike an inner class, a constant may have the name of one of the project's classes.
 const ByName := _ByName
+const CaveEnter := _CaveEnter
 const ChatHistory := _ChatHistory
 const ChatLine := _ChatLine
 const ChatRecall := _ChatRecall
@@ -99,6 +119,9 @@ const ChatSay := _ChatSay
 const Contact := _Contact
 const ContactList := _ContactList
 const Empty := _Empty
+const EntryRefused := _EntryRefused
+const FightState := _FightState
+const FighterState := _FighterState
 const GroupAccept := _GroupAccept
 const GroupChanged := _GroupChanged
 const GroupInfo := _GroupInfo
@@ -106,14 +129,18 @@ const GroupInvitation := _GroupInvitation
 const GroupMember := _GroupMember
 const GroupPromote := _GroupPromote
 const GuildMotd := _GuildMotd
+const InstanceReady := _InstanceReady
 const LeaderboardEntry := _LeaderboardEntry
 const LeaderboardPage := _LeaderboardPage
 const LeaderboardQuery := _LeaderboardQuery
+const MatchChanged := _MatchChanged
+const MatchJoin := _MatchJoin
 const Tally := _Tally
 const TallyAdd := _TallyAdd
 const Components := _Components
 const ChatHistoryReply := _ChatHistoryReply
 const ContactListReply := _ContactListReply
+const FightStateReply := _FightStateReply
 const GroupInfoReply := _GroupInfoReply
 const LeaderboardPageReply := _LeaderboardPageReply
 const TallyReply := _TallyReply
@@ -145,6 +172,14 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _Contact.decode(body)
 		if event != null:
 			contact.emit(event)
+	if code == 93469657:
+		var event := _EntryRefused.decode(body)
+		if event != null:
+			entry_refused.emit(event)
+	if code == 89317706:
+		var event := _FightState.decode(body)
+		if event != null:
+			fight_state.emit(event)
 	if code == 202648328:
 		var event := _GroupChanged.decode(body)
 		if event != null:
@@ -153,6 +188,10 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _GroupInvitation.decode(body)
 		if event != null:
 			group_invitation.emit(event)
+	if code == 114675794:
+		var event := _MatchChanged.decode(body)
+		if event != null:
+			match_changed.emit(event)
 
 
 func _on_own_changed(_codes: Array[int]) -> void:
@@ -169,6 +208,13 @@ static func components_of(entity: MarchlandEntity) -> _Components:
 	if entity.decoded_look == null:
 		entity.decoded_look = _decode(entity.look)
 	return entity.decoded_look as _Components
+
+
+## Calls [code]cave.enter[/code]. The request of `cave.enter`.
+static func cave_enter(client: MarchlandClient, level: int) -> MarchlandReply:
+	var message := _CaveEnter.new()
+	message.level = level
+	return await client.act(258735572, message.encode())
 
 
 ## Calls [code]chat.history[/code]. The request of `chat.history`.
@@ -208,6 +254,21 @@ static func chat_say(
 	message.to = to
 	message.text = text
 	return await client.act(32296242, message.encode())
+
+
+## Calls [code]fight.show[/code].
+static func fight_show(client: MarchlandClient) -> _FightStateReply:
+	var message := _Empty.new()
+	var reply := _FightStateReply.new()
+	await client.act(266774044, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]fight.strike[/code].
+static func fight_strike(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(61307439, message.encode())
 
 
 ## Calls [code]friends.add[/code]. The request of a route that takes only a name.
@@ -307,6 +368,26 @@ static func guild_set_motd(client: MarchlandClient, text: String) -> MarchlandRe
 	return await client.act(58392715, message.encode())
 
 
+## Calls [code]house.enter[/code].
+static func house_enter(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(80824251, message.encode())
+
+
+## Calls [code]instance.leave[/code].
+static func instance_leave(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(55554939, message.encode())
+
+
+## Calls [code]instance.ready[/code]. The request of the route `instance.ready`, with which a
+## client says that it has loaded the map.
+static func instance_ready(client: MarchlandClient, serial: int) -> MarchlandReply:
+	var message := _InstanceReady.new()
+	message.serial = serial
+	return await client.act(22325731, message.encode())
+
+
 ## Calls [code]leaderboard.around[/code]. The request of `leaderboard.top` and
 ## `leaderboard.around`.
 static func leaderboard_around(
@@ -336,6 +417,19 @@ static func leaderboard_top(
 	await client.act(9934929, message.encode(), reply)
 	reply.read_into(reply.message.merge_from)
 	return reply
+
+
+## Calls [code]match.cancel[/code].
+static func match_cancel(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(208355170, message.encode())
+
+
+## Calls [code]match.join[/code]. The request of `match.join`.
+static func match_join(client: MarchlandClient, queue: String) -> MarchlandReply:
+	var message := _MatchJoin.new()
+	message.queue = queue
+	return await client.act(142610968, message.encode())
 
 
 ## Calls [code]party.accept[/code]. The request of `party.accept` and `guild.accept`.
@@ -417,6 +511,18 @@ class _ContactListReply:
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
+class _FightStateReply:
+	extends MarchlandReply
+	var message := _FightState.new()
+	var fighters: Array[_FighterState]:
+		get:
+			return message.fighters
+	var outcome: String:
+		get:
+			return message.outcome
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
 class _GroupInfoReply:
 	extends MarchlandReply
 	var message := _GroupInfo.new()
@@ -491,6 +597,37 @@ class _ByName:
 			var key := reader.read_key()
 			if key == 10:
 				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `cave.enter`.
+class _CaveEnter:
+	extends RefCounted
+	## See [`Cave::level`].
+	var level := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _CaveEnter:
+		var reader := MarchlandReader.new(bytes)
+		var read := _CaveEnter.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if level != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(level)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				level = reader.read_uint32()
 			else:
 				reader.skip(key, key >> 3 == 1)
 
@@ -830,6 +967,131 @@ class _Empty:
 			reader.skip(key, false)
 
 
+## The event that tells a player who was to be led into an instance why that has failed.
+class _EntryRefused:
+	extends RefCounted
+	## One line of English.
+	var reason := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EntryRefused:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EntryRefused.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not reason.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(reason)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				reason = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The reply of `fight.show`, and the event that everyone in an instance gets when it changes.
+class _FightState:
+	extends RefCounted
+	## Ordered by entity.
+	var fighters: Array[_FighterState] = []
+	## Empty until the fight is over.
+	var outcome := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _FightState:
+		var reader := MarchlandReader.new(bytes)
+		var read := _FightState.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in fighters:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not outcome.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(outcome)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _FighterState.new()
+				element.merge_from(reader)
+				fighters.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				outcome = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## One fighter, for its health bar.
+class _FighterState:
+	extends RefCounted
+	## By which clients know it.
+	var entity := 0
+	## For its label.
+	var name := ""
+	## At 0 it has lost.
+	var health := 0
+	## What it began with.
+	var health_max := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _FighterState:
+		var reader := MarchlandReader.new(bytes)
+		var read := _FighterState.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if entity != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(entity)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		if health != 0:
+			writer.write_uint64(24)
+			writer.write_uint32(health)
+		if health_max != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(health_max)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				entity = reader.read_uint64()
+			elif key == 18:
+				name = reader.read_string()
+			elif key == 24:
+				health = reader.read_uint32()
+			elif key == 32:
+				health_max = reader.read_uint32()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
 ## The request of `party.accept` and `guild.accept`.
 class _GroupAccept:
 	extends RefCounted
@@ -1123,6 +1385,37 @@ class _GuildMotd:
 				reader.skip(key, key >> 3 == 1)
 
 
+## The request of the route `instance.ready`, with which a client says that it has loaded the map.
+class _InstanceReady:
+	extends RefCounted
+	## As the client was told it.
+	var serial := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _InstanceReady:
+		var reader := MarchlandReader.new(bytes)
+		var read := _InstanceReady.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if serial != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(serial)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				serial = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
 ## One character's place.
 class _LeaderboardEntry:
 	extends RefCounted
@@ -1277,6 +1570,75 @@ class _LeaderboardQuery:
 				previous = reader.read_bool()
 			else:
 				reader.skip(key, key >> 3 <= 4)
+
+
+## The event that tells the members of a ticket what has become of it.
+class _MatchChanged:
+	extends RefCounted
+	## The queue's name.
+	var queue := ""
+	## What has happened.
+	var state := FrontierGame.MatchState.QUEUED
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MatchChanged:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MatchChanged.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not queue.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(queue)
+		if state != 0:
+			writer.write_uint64(16)
+			writer.write_int32(state)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				queue = reader.read_string()
+			elif key == 16:
+				state = reader.read_int32() as FrontierGame.MatchState
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `match.join`.
+class _MatchJoin:
+	extends RefCounted
+	## The queue's name.
+	var queue := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MatchJoin:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MatchJoin.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not queue.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(queue)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				queue = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## The state of one character's key, and the reply of `tally.add`.

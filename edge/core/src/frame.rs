@@ -148,6 +148,10 @@ impl FrameWriter {
             put_events(body, views, viewer, config, at);
             put_uint(body, 14, u64::from(frame_seq));
             viewer.pushes.write(body);
+            if let Some(instance) = view.instance().filter(|_| full) {
+                // The client's message has the same fields as the stored one.
+                prost::encoding::message::encode(17, instance, body);
+            }
         });
         own.changed = false;
         (viewer.is_new, viewer.came) = (false, false);

@@ -158,6 +158,8 @@ pub struct Viewer {
     /// Where the cells were chosen, in metres, and by which map.
     cells_at: Option<([f32; 2], u32)>,
     pinned: Vec<u64>,
+    /// The serial of the instance that the client is shown, or 0 for the world.
+    instance: u64,
     /// From services, for its next frames.
     pub pushes: crate::Pushes,
     /// The client was sent nothing that it may build upon.
@@ -204,6 +206,7 @@ impl Viewer {
             free: u128::MAX,
             cells_at: None,
             pinned: Vec::new(),
+            instance: 0,
             pushes: crate::Pushes::default(),
             is_new: true,
             came: true,

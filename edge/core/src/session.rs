@@ -74,6 +74,8 @@ pub struct SessionConfig {
     pub actions_per_s: u32,
     /// The walls of this build's content. During an upgrade the world may have other content.
     pub walls: Walls,
+    /// The same for instances, by their template.
+    pub instance_walls: std::collections::BTreeMap<String, Walls>,
 }
 
 impl SessionConfig {
@@ -89,6 +91,7 @@ impl SessionConfig {
             idle_timeout: Duration::from_millis(IDLE_TIMEOUT_MS),
             actions_per_s: ACTIONS_PER_S,
             walls: Walls::default(),
+            instance_walls: std::collections::BTreeMap::new(),
         }
     }
 }

@@ -14,6 +14,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 use bytes::Bytes;
 use marchland_proto::cluster::{Audience, CellEvent, CellPart, EntityRecord, HandedOff, RegionBatch};
 use marchland_proto::records::Motion;
+use marchland_proto::storage::Instance;
 use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES};
 use marchland_types::{EntityId, GroupId, planted};
 
@@ -167,6 +168,7 @@ pub struct RegionView {
     tick: u64,
     server_ms: u64,
     time_rate: u32,
+    instance: Option<Instance>,
     /// Counts applied ticks. A client remembers the one that it was sent last.
     revision: u32,
     /// The batches before were of the tick before: a client that was sent the revision before can take deltas.
@@ -208,6 +210,7 @@ impl RegionView {
             tick: 0,
             server_ms: 0,
             time_rate: 100,
+            instance: None,
             revision: 0,
             continuous: false,
             audiences: 0,
@@ -264,6 +267,12 @@ impl RegionView {
     #[must_use]
     pub fn time_rate(&self) -> u32 {
         self.time_rate
+    }
+
+    /// The instance that the region hosted in its newest tick.
+    #[must_use]
+    pub fn instance(&self) -> Option<&Instance> {
+        self.instance.as_ref()
     }
 
     /// Counts ticks as they were applied here.
@@ -453,6 +462,7 @@ impl RegionView {
             (self.index, self.tick, self.region) = (batch.index, batch.tick, batch.region);
             self.server_ms = self.server_ms.max(batch.server_ms);
             self.time_rate = if batch.time_rate == 0 { 100 } else { batch.time_rate.min(100) };
+            self.instance.clone_from(&batch.instance);
             Applied::Tick
         } else if batch.index == self.index && batch.tick == self.tick && self.revision > 0 {
             Applied::Supplement

@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use marchland_proto::client::{AreaEvent, Push, Reply, SelfState};
+use marchland_proto::client::{AreaEvent, Instance, Push, Reply, SelfState};
 use marchland_proto::records::{ClientMotion, client_motions, metres};
 use prost::Message;
 
@@ -114,6 +114,7 @@ pub struct PlayerView {
     area_events: Vec<AreaEvent>,
     pushes: Vec<Push>,
     resyncs: u32,
+    instance: Option<Instance>,
     faults: Vec<Fault>,
 }
 
@@ -132,6 +133,7 @@ impl Default for PlayerView {
             area_events: Vec::new(),
             pushes: Vec::new(),
             resyncs: 0,
+            instance: None,
             faults: Vec::new(),
         }
     }
@@ -169,6 +171,12 @@ impl PlayerView {
     #[must_use]
     pub fn applied_seq(&self) -> u64 {
         self.applied_seq
+    }
+
+    /// The instance that the player is in, or `None` in the world.
+    #[must_use]
+    pub fn instance(&self) -> Option<&Instance> {
+        self.instance.as_ref()
     }
 
     /// The player's own movement.
@@ -225,7 +233,7 @@ impl PlayerView {
         let mut info = FrameInfo { size_bytes: frame.len(), ..FrameInfo::default() };
         let (mut time_rate, mut applied_seq, mut frame_seq) = (100, 0, 0);
         let (mut leaves, mut motion): (&[u8], &[u8]) = (&[], &[]);
-        let mut some_enters = false;
+        let (mut some_enters, mut instance) = (false, None);
         self.pushes.clear();
         fields(frame, |field, value| {
             match field {
@@ -242,6 +250,7 @@ impl PlayerView {
                 14 => frame_seq = value.uint(field)? as u32,
                 15 => self.pushes.push(Push::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 16 => self.resyncs += 1,
+                17 => instance = Some(Instance::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 _ => {}
             }
             Ok(())
@@ -251,6 +260,7 @@ impl PlayerView {
         let follows = info.region == self.info.region && info.tick == self.info.tick + 1;
         (self.time_rate, self.applied_seq) = (time_rate, self.applied_seq.max(applied_seq));
         if info.full {
+            self.instance = instance;
             self.others.fill(None);
             self.visible = 0;
         }

@@ -8,6 +8,7 @@
 //! - `animals.rs`: what moves by itself, thousands of them in a region, and costs little;
 //! - `village.rs`: the edition that new worlds get, with a starting village;
 //! - [`social`]: plugins and services on top of these rules, with the typed API;
+//! - [`instances`]: a cave, an arena and a house, also with the typed API;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
 //! - `edition.rs`: later versions of the rules, and their migrations;
@@ -28,6 +29,7 @@ mod characters;
 pub mod components;
 mod edition;
 mod ground;
+pub mod instances;
 pub mod map;
 mod messages;
 mod ore;

@@ -58,6 +58,9 @@ pub struct WorldConfig {
     /// changes it by an upgrade.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub social: bool,
+    /// The demo has a cave, an arena and houses. It needs `social`, and also changes by an upgrade.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub instances: bool,
     /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
     #[serde(default)]
     pub exists: bool,
@@ -84,6 +87,7 @@ impl WorldConfig {
             animals: 0,
             edition: DemoEdition::default(),
             social: false,
+            instances: false,
             exists: false,
         }
     }

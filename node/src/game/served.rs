@@ -4,6 +4,7 @@
 //! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/simulate-your-game.md`
 //! shows a whole server of one's own.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -69,6 +70,10 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// The walls that clients predict movement against; empty if the parameters are not the game's.
     fn walls(&self, _parameters: &[u8]) -> Walls {
         Walls::default()
+    }
+    /// The same for each template of instances.
+    fn instance_walls(&self, _parameters: &[u8]) -> BTreeMap<String, Walls> {
+        BTreeMap::new()
     }
     /// See [`character_template`].
     ///
@@ -141,6 +146,14 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
     fn walls(&self, parameters: &[u8]) -> Walls {
         let walls = self.0.ground(parameters).map(|ground| crate::game::walls::of(&ground)).unwrap_or_default();
         Walls { content_hash: self.0.content_hash(), ..walls }
+    }
+
+    fn instance_walls(&self, parameters: &[u8]) -> BTreeMap<String, Walls> {
+        let of = |template: &str| {
+            let walls = crate::game::walls::of(&self.0.instance_ground(parameters, template).ok()?);
+            Some((template.to_owned(), Walls { content_hash: self.0.content_hash(), ..walls }))
+        };
+        self.0.templates().into_iter().filter_map(of).collect()
     }
 
     fn template(&self, genesis: &Genesis) -> Result<Bytes, String> {

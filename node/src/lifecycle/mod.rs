@@ -98,7 +98,7 @@ impl<S: Seams> Node<S> {
         // for.
         let stop_server = start.serve_port().await?;
         let (mut raft, mut storage) = (None, None);
-        let walls = served.game.walls(&served.parameters);
+        let walls = (served.game.walls(&served.parameters), served.game.instance_walls(&served.parameters));
         if settings.shard {
             let storage = storage.insert(start.open_storage().await?);
             let incarnation = start.learn_incarnation(storage).await?;

@@ -288,7 +288,10 @@ impl<'a, S: Seams> Start<'a, S> {
     }
 
     /// Returns the edge and its end, if this node serves players.
-    pub(crate) async fn start_edge(&mut self, walls: Walls) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+    pub(crate) async fn start_edge(
+        &mut self,
+        (walls, instance_walls): (Walls, std::collections::BTreeMap<String, Walls>),
+    ) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
         let Self { seams, settings, ref security, source, .. } = *self;
         let Some(listen) = &settings.listen_ws else { return Ok(None) };
         let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
@@ -300,7 +303,7 @@ impl<'a, S: Seams> Start<'a, S> {
             steer_after: settings.steer_after,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
-            session: SessionConfig { walls, ..SessionConfig::of_world(&settings.world_name) },
+            session: SessionConfig { walls, instance_walls, ..SessionConfig::of_world(&settings.world_name) },
             ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
         };
         let (edge, workers) =

@@ -155,6 +155,7 @@ impl<S: Seams> Operations<S> {
             map_epoch: map.epoch().0,
             regions,
             spares: all.spares.iter().map(|spare| spare.region).collect(),
+            occupied: all.pool.iter().copied().filter(|it| reports.get(it).is_some_and(|it| !it.asleep)).collect(),
             mode: all.mode,
             replicas: all.placement.as_ref().map_or(0, |table| table.replicas),
             players_max: players_max(&all),

@@ -3,6 +3,7 @@
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
 //! - `placement.rs` moves the replicas of a placed world;
+//! - `pool.rs` creates regions for instances;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
@@ -11,6 +12,7 @@ mod driver;
 mod load;
 mod nodes;
 mod placement;
+mod pool;
 mod reports;
 mod services;
 mod steps;
@@ -226,6 +228,7 @@ impl<S: Seams> Operations<S> {
             What::Reports(request) => reply.reports = self.own_reports(request).await,
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
+            What::Pool(wanted) => self.grow_pool(wanted).await?,
             What::Characters(order) => return self.change_characters(order).await,
             What::Find(CharacterQuery { what: Some(query) }) => {
                 let (characters, account) = self.directory.find_characters(query).await?;

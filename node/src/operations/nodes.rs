@@ -11,7 +11,7 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
 use marchland_router_core::operation::{
-    CHARACTERS_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, SERVICES_VERSION,
+    CHARACTERS_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION, SERVICES_VERSION,
 };
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
@@ -122,6 +122,7 @@ impl<S: Seams> Operations<S> {
             if is_older(PLACEMENT_VERSION, all.placement.is_some())
                 || is_older(SERVICES_VERSION, all.services.is_some())
                 || is_older(CHARACTERS_VERSION, all.version >= CHARACTERS_VERSION)
+                || is_older(POOL_VERSION, !all.pool.is_empty())
             {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }

@@ -46,7 +46,7 @@ impl<S: Seams> Operations<S> {
     }
 
     /// A region that can hand off and take over, or what it lacks.
-    async fn running(&self, region: u32) -> Result<Census, String> {
+    pub(super) async fn running(&self, region: u32) -> Result<Census, String> {
         let report = self.report(region, true).await;
         if report.leader == 0 {
             return Err(format!("region {region} has no owner"));

@@ -109,7 +109,11 @@ impl<'a, S: Seams> Batch<'a, S> {
 
     pub(super) async fn run(&mut self, job: Job) -> Result<Option<ServiceReply>, Interrupted> {
         self.knows_characters &= matches!(job, Job::Message(_));
-        let Output { writes, posts, notices, reply } = self.output(job).await?;
+        let Output { writes, posts, notices, reply, pool_wanted } = self.output(job).await?;
+        if pool_wanted > 0 {
+            // It need not wait for the commit, because a region too many is only a standby.
+            self.leader.hub.pool_wanted.send_replace(pool_wanted);
+        }
         let written = writes.0.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len));
         let sent = posts.iter().map(|(_, body)| body.len()).chain(notices.iter().map(Message::encoded_len));
         self.size_bytes += written.chain(sent).map(|size| size + 32).sum::<usize>();

@@ -92,6 +92,8 @@ pub(crate) struct ServiceHub {
     pub(crate) setup: watch::Sender<ServiceSetup>,
     /// Whether this node runs the first group, and therefore the world's background tasks.
     pub(crate) runs_tasks: watch::Sender<bool>,
+    /// The newest wish for regions for instances.
+    pub(crate) pool_wanted: watch::Sender<u32>,
 }
 
 impl ServiceHub {

@@ -295,7 +295,7 @@ impl<G: Game> Region<G> {
             if wanted != found && state.core.barrier != Some(found) && !any_rules {
                 return Err(DecodeError::Rules { wanted: wanted.into(), found: found.into() });
             }
-            ground = Some(Arc::new(game.ground(&genesis.parameters).map_err(DecodeError::Parameters)?));
+            ground = Some(Arc::new(crate::step::ground_of(&*game, genesis).map_err(DecodeError::Parameters)?));
         }
         invariants::check_rows(&state).map_err(DecodeError::Inconsistent)?;
         Ok(Self::with_state(game, state, ground))

@@ -207,6 +207,19 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// Makes the ground from the region's parameters. Depends on nothing else.
     fn ground(&self, parameters: &[u8]) -> Result<Self::Ground, BadParameters>;
 
+    /// The names of the game's templates of instances. The `marchland` crate derives them, and the next two methods.
+    fn templates(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// Like [`Game::ground`], for an instance.
+    fn instance_ground(&self, _parameters: &[u8], template: &str) -> Result<Self::Ground, BadParameters> {
+        Err(BadParameters(format!("the game has no template {template:?}")))
+    }
+
+    /// See [`Context::open_instance`].
+    fn instance_opened(&self, _ctx: &mut Context<'_, Self>, _body: &[u8]) {}
+
     /// Fills a new world, once in its life.
     fn genesis(&self, _ctx: &mut Context<'_, Self>) {}
 

@@ -129,6 +129,8 @@ pub struct Region<G: Game> {
     pub(crate) retry_in: Option<Neighbour>,
     /// Whether the last handler left its command unanswered.
     pub(crate) defers_reply: bool,
+    /// What the handlers of this tick have asked for.
+    pub(crate) journeys: Vec<crate::step::Journey>,
     /// Slots that walk in this tick; kept for its memory.
     pub(crate) walking: Vec<u32>,
     pub(crate) doing: Arc<Doing>,
@@ -177,6 +179,7 @@ impl<G: Game> Region<G> {
             outputs: Outputs::default(),
             retry_in: None,
             defers_reply: false,
+            journeys: Vec::new(),
             walking: Vec::new(),
             doing: Arc::default(),
             last_panic: None,

@@ -172,6 +172,8 @@ pub struct Output {
     pub notices: Vec<Notice>,
     /// The reply to a [`Job::Request`].
     pub reply: Option<ServiceReply>,
+    /// The world should have at least this many regions for instances. The wish is not stored, so it must be repeated.
+    pub pool_wanted: u32,
 }
 
 /// A game's services. [`Game::services`](crate::Game::services) returns them.

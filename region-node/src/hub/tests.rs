@@ -50,6 +50,7 @@ fn serve(hub: &mut Hub, edge: u64, character: u64) {
 
 fn stamp(tick: u64) -> Stamp {
     Stamp {
+        instance: None,
         tick: Tick(tick),
         index: LogIndex(tick),
         server_ms: tick * 50,

@@ -114,7 +114,8 @@ impl<G: Game> Replica<G> {
 
     /// Only where there are other regions: a world that has one is never without somebody who looks at it for long.
     fn may_sleep(&self) -> bool {
-        self.region.world().map().1.len() > 1 || self.region.world().is_spare()
+        let world = self.region.world();
+        world.map().1.len() > 1 || world.is_spare() || world.is_pooled()
     }
 
     /// Whether anybody wants anything of the region now.

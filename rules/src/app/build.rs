@@ -7,7 +7,7 @@ use marchland_region_core::{hash, mix};
 use super::{App, SetupError, SetupErrors, TypeInfo};
 use crate::SeenBy;
 use crate::data::code_of;
-use crate::map::{Map, MapObject};
+use crate::map::{Land, Map, MapObject};
 use crate::rules::{MapEntity, Rules};
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
 
@@ -20,14 +20,10 @@ impl App {
     /// Every mistake that was found.
     pub fn build(&mut self) -> Result<Rules, SetupErrors> {
         let mut app = std::mem::take(self);
-        let map = app
-            .map
-            .map(|map| Map::load(map, &app.map_files, app.map_reader.unwrap_or(crate::MapReader::LATEST)))
-            .transpose();
-        let map = map.unwrap_or_else(|error| {
-            app.errors.push(SetupError::Map(error));
-            None
-        });
+        let (files, reader) = (app.map_files.clone(), app.map_reader.unwrap_or(crate::MapReader::LATEST));
+        let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
+        let map = app.map.and_then(|map| load(map).map_err(|error| app.errors.push(error)).ok());
+        app.errors.extend(app.templates.load_maps(load));
         let map_entities = app.map_entities(map.as_ref());
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
         app.check_routes();
@@ -36,10 +32,9 @@ impl App {
         if !app.errors.is_empty() {
             return Err(SetupErrors(app.errors));
         }
-        let open_side_m = app.open_side_m.unwrap_or(OPEN_SIDE_M);
-        let ground_hash = map.as_ref().map_or(open_side_m.to_bits().into(), Map::hash);
-        let content_hash = app.content_hash(ground_hash, &map_entities);
-        Ok(Rules::new(app, map, open_side_m, map_entities, schema, content_hash))
+        let land = map.map_or_else(|| Land::open(app.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
+        let content_hash = app.content_hash(land.hash(), &map_entities);
+        Ok(Rules::new(app, land, map_entities, schema, content_hash))
     }
 
     fn map_entities(&mut self, map: Option<&Map>) -> Vec<MapEntity> {
@@ -160,7 +155,8 @@ impl App {
             .chain(self.linger.map(crate::time::millis))
             .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))))
             .chain(self.services_hash())
-            .chain(self.creation.iter().map(|creation| of(&creation.options)));
+            .chain(self.creation.iter().map(|creation| of(&creation.options)))
+            .chain(self.templates.hash());
         parts.fold(mix(ground_hash, json(serde_json::to_vec(&self.stored))), mix)
     }
 }

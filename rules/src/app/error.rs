@@ -49,6 +49,10 @@ pub enum SetupError {
     Speed(f32),
     #[error("the number of service groups must be between 1 and 64, not {0}")]
     ServiceGroups(u32),
+    #[error("the templates `{first}` and `{second}` must differ in their names and in the types of their parameters")]
+    SameTemplate { first: &'static str, second: &'static str },
+    #[error("`players_max` of template `{template}` must be between 1 and 1000, not {found}")]
+    TemplatePlayers { template: &'static str, found: u32 },
 }
 
 /// All mistakes in a game's setup, one per line.

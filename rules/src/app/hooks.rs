@@ -19,13 +19,13 @@ pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send
 type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
 
 impl System {
-    fn new<F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static>(run: F) -> Self {
+    pub(crate) fn new<F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static>(run: F) -> Self {
         Self { name: type_name::<F>(), run: Box::new(run) }
     }
 }
 
 impl EntityHook {
-    pub(super) fn new<F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static>(run: F) -> Self {
+    pub(crate) fn new<F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static>(run: F) -> Self {
         Self { name: type_name::<F>(), run: Box::new(run) }
     }
 }
@@ -92,7 +92,7 @@ impl App {
     }
 
     /// Runs a system in every region on every tick, twenty times a second. A region without players in or near it
-    /// sleeps, and runs no systems.
+    /// sleeps, and runs no systems. Instances run it too, which [`Ctx::instance`] shows.
     pub fn every_tick(&mut self, system: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
         self.hooks.systems.push(System::new(system));
         self

@@ -17,7 +17,7 @@ use marchland_region_core::{Game, OnGhosts, Registry, mix};
 
 pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
-pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, System};
+pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, System};
 pub use self::plugin::Plugin;
 pub use self::routes::Call;
 pub(crate) use self::routes::{Command, Filter, Route};
@@ -47,6 +47,7 @@ pub struct App {
     pub(crate) creation: Option<characters::Creation>,
     pub(crate) summary: Option<characters::Summarise>,
     pub(crate) services: Catalogue,
+    pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
     pub(crate) retired: Vec<&'static str>,
@@ -62,7 +63,7 @@ pub struct App {
     plugins: plugin::Plugins,
     /// The Rust type behind each code.
     codes: BTreeMap<u32, TypeInfo>,
-    errors: Vec<SetupError>,
+    pub(crate) errors: Vec<SetupError>,
 }
 
 /// Spawns the entity of one map object.
@@ -78,7 +79,7 @@ pub(crate) struct TypeInfo {
 }
 
 impl TypeInfo {
-    fn of<M: Message>() -> Self {
+    pub(crate) fn of<M: Message>() -> Self {
         Self { name: M::NAME, describe: M::describe, id: TypeId::of::<M>(), path: type_name::<M>() }
     }
 
@@ -279,7 +280,7 @@ impl App {
     }
 
     /// Adds a type to the stored schema. Returns whether it is new there.
-    fn store<M: Message>(&mut self, role: Role) -> bool {
+    pub(crate) fn store<M: Message>(&mut self, role: Role) -> bool {
         let is_new = self.claim::<M>() && !self.stored.iter().any(|known| known.role == role && known.name == M::NAME);
         if is_new {
             self.stored.push(StoredType { role, name: M::NAME.to_owned(), versions: Shape::versions_of::<M>() });

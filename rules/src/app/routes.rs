@@ -179,7 +179,7 @@ impl App {
         self
     }
 
-    pub(super) fn check_name(&mut self, name: &'static str) {
+    pub(crate) fn check_name(&mut self, name: &'static str) {
         let is_word = |word: &str| {
             word.starts_with(|first: char| first.is_ascii_lowercase())
                 && word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))

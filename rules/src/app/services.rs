@@ -86,14 +86,27 @@ impl App {
         name: &'static str,
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
+        self.add_endpoint::<S, M, A>(name, false).serve(handler)
+    }
+
+    pub(crate) fn built_in_command<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        name: &'static str,
+        is_read: bool,
+        handler: impl Handler<S, M, A>,
+    ) {
+        self.add_endpoint::<S, M, A>(name, is_read).services.built_in(handler);
+    }
+
+    fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, is_read: bool) -> &mut Self {
         self.check_outside_name(name);
         let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
             Ok(request) => Ok(encode(&request)),
             Err(error) => Err(Error::Malformed(error.to_string())),
         };
         let (request, reply) = (TypeInfo::of::<M>(), TypeInfo::of::<A::Reply>());
-        self.services.endpoints.insert(name, Endpoint { to: Selector::of::<S, M>(), request, reply, store });
-        self.serve(handler)
+        self.services.endpoints.insert(name, Endpoint { to: Selector::of::<S, M>(), request, reply, store, is_read });
+        self
     }
 
     /// Lets operators and the studio's website read from a character by name. For an offline character they get the

@@ -59,6 +59,12 @@ pub(crate) struct Held {
     envelopes: Vec<Envelope>,
 }
 
+impl Held {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.envelopes.is_empty()
+    }
+}
+
 impl Ctx<'_> {
     /// Sends a message to an entity or a ghost. The handler that [`App::on`](crate::App::on) registered runs exactly
     /// once, in a transaction of its own, after the current handler has succeeded. In this region that is within the

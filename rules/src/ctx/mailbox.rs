@@ -48,6 +48,12 @@ pub(crate) struct Departures {
     reports: BTreeMap<CharacterId, Report>,
 }
 
+impl Departures {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.reports.is_empty()
+    }
+}
+
 impl Mailbox {
     /// The last letter that needs no repeating if the session ends now.
     fn confirmable(&self, session: &Session) -> u64 {
@@ -153,7 +159,7 @@ impl Ctx<'_> {
         for who in self.raw.with::<Stored<Mailbox>>().map(|(who, _)| who).collect::<Vec<_>>() {
             self.tend_mailbox(who);
         }
-        if self.raw.resource::<Stored<Departures>>().is_some_and(|waiting| !waiting.0.reports.is_empty()) {
+        if self.raw.resource::<Stored<Departures>>().is_some_and(|waiting| !waiting.0.is_empty()) {
             for (character, report) in std::mem::take(self.departures()) {
                 self.report_departure(character, report);
             }
@@ -196,6 +202,9 @@ impl Ctx<'_> {
     /// Takes a letter if its character is here and it is the next one.
     pub(crate) fn take_letter(&mut self, bytes: &[u8]) {
         let Ok(Numbered { character, number, letter }) = Numbered::decode(bytes) else { return };
+        if character.0 == 0 {
+            return self.take_instance_order(letter.body);
+        }
         let Some(who) = self.raw.entity_of(character) else { return };
         let Some((&Mailbox { received, applied, .. }, _)) = self.mailbox(who) else { return };
         if number <= received {
@@ -230,6 +239,10 @@ impl Ctx<'_> {
                 let mailbox = self.mailbox_mut(who);
                 mailbox.open_calls = mailbox.open_calls.saturating_sub(1);
                 self.send_waiting_calls(who);
+                Ok(())
+            }
+            Content::Instance => {
+                self.take_lead(who, &body);
                 Ok(())
             }
             Content::Message => self.open_message(who, code, body, returns_to, false),

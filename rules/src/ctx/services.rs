@@ -13,12 +13,12 @@ use crate::limits::PINNED_MAX;
 use crate::service::home::Home;
 use crate::service::mail::{Address, Draft, Mail};
 use crate::service::topics::{Listeners, Subscribe, Topic};
-use crate::{Answer, Character, CharacterId, Entity, Error, Handler, Message, Result, To};
+use crate::{Answer, Character, CharacterId, Entity, Error, Forward, Handler, Message, Result, To};
 
 /// How full a channel to a service group may be for each kind of message. What ends a piece of work has more room than
 /// what begins one.
 #[derive(Clone, Copy)]
-pub(super) enum Room {
+pub(crate) enum Room {
     Game = (CHANNEL_MESSAGES_MAX / 2) as isize,
     Report = (CHANNEL_MESSAGES_MAX * 3 / 4) as isize,
     Reply = (CHANNEL_MESSAGES_MAX * 7 / 8) as isize,
@@ -44,6 +44,12 @@ impl Ctx<'_> {
         message: M,
     ) -> Result {
         self.send_draft(Draft::to_key::<S, M>(key, &message))
+    }
+
+    /// Starts a call without waiting for its reply, such as one from [`instances`](crate::instances). A refusal is
+    /// logged.
+    pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
+        call.into_draft().map_or(Ok(()), |draft| self.send_draft(draft))
     }
 
     /// Like [`Ctx::send`], to a character anywhere in the world, by id or by name. The message waits while the
@@ -131,11 +137,11 @@ impl Ctx<'_> {
         Ok(Mail { caller_entity: sender.filter(|_| caller.is_some()), caller, ..mail })
     }
 
-    pub(super) fn has_room(&self, to: &Address, room: Room) -> bool {
+    pub(crate) fn has_room(&self, to: &Address, room: Room) -> bool {
         self.raw.unacknowledged(self.rules.group_of(self.raw.world(), to)) < room as usize
     }
 
-    pub(super) fn post_mail(&mut self, mail: &Mail, room: Room) -> Result {
+    pub(crate) fn post_mail(&mut self, mail: &Mail, room: Room) -> Result {
         if !self.has_room(&mail.to, room) {
             return Err(Error::Congested);
         }

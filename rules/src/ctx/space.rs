@@ -62,14 +62,18 @@ impl<'a> Ctx<'a> {
         (!self.raw.is_spare()).then(|| area.map(Vec2::from))
     }
 
-    /// The objects of the whole map whose class or layer is `selector`.
+    fn land(&self) -> &'a crate::map::Land {
+        self.plan().map_or(&self.rules.land, |plan| &plan.land)
+    }
+
+    /// The objects of the whole map, or of this instance's map, whose class or layer is `selector`.
     pub fn map_objects(&self, selector: &'a str) -> impl Iterator<Item = &'a MapObject> + use<'a> {
-        self.rules.map.iter().flat_map(|map| &map.objects).filter(move |object| object.is(selector))
+        self.land().map.iter().flat_map(|map| &map.objects).filter(move |object| object.is(selector))
     }
 
     /// One of the places where new characters appear, at random.
     pub fn spawn_point(&mut self) -> Vec2 {
-        let places = &self.rules.spawn_points;
+        let places = &self.land().spawn_points;
         places[self.random().below(places.len() as u32) as usize]
     }
 
@@ -122,7 +126,7 @@ impl<'a> Ctx<'a> {
         hits.into_iter().map(|hit| hit.entity).collect()
     }
 
-    /// Moves an entity at once to a free position anywhere in the world.
+    /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.
     pub fn teleport(&mut self, entity: Entity, to: Vec2) -> Result {
         self.local(entity)?;
         if self.is_free(to) && self.raw.jump(entity, self.on_ground(to)) { Ok(()) } else { Err(Error::Blocked(to)) }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use marchland_region_core::service::{MESSAGE_CODE, Services};
 use marchland_region_core::{
     Action, ActionName, BadParameters, CharacterId, Code, Context, Entrance, Game, GroupId, Guide, LINGER_DEFAULT_MS,
-    Letter, OpenGround, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+    Letter, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
 };
 
 use super::calls::Moves;
@@ -16,6 +16,8 @@ use crate::ctx::replicate::Stale;
 use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::instances::host::Hosted;
+use crate::instances::visit::Visit;
 use crate::service::to_json;
 use crate::{Entity, SavedCharacter};
 
@@ -60,6 +62,10 @@ impl Game for Rules {
             registry.add::<Stored<Pinned>>();
             registry.add_resource::<Stored<Departures>>();
         }
+        if !self.app.templates.plans.is_empty() {
+            registry.add::<Stored<Visit>>();
+            registry.add_resource::<Stored<Hosted>>();
+        }
     }
 
     fn actions(&self) -> &'static [ActionName] {
@@ -97,14 +103,31 @@ impl Game for Rules {
     }
 
     fn ground(&self, parameters: &[u8]) -> Result<AnyGround, BadParameters> {
-        match (self.wrapped(), &self.map) {
-            (Some(game), _) => game.ground(parameters),
-            (None, Some(map)) => Ok(AnyGround::new(map.drawn.ground.clone())),
-            (None, None) => Ok(AnyGround::new(OpenGround::new(self.open_side_m))),
-        }
+        self.wrapped().map_or_else(|| Ok(self.land.ground()), |game| game.ground(parameters))
+    }
+
+    fn templates(&self) -> Vec<&'static str> {
+        self.app.templates.names()
+    }
+
+    fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<AnyGround, BadParameters> {
+        let missing =
+            |_| BadParameters(format!("an instance of {template} is open, but the game has no such template"));
+        let ground = self.app.templates.named(template).map_err(missing)?.1.land.ground();
+        Ok(ground.within(self.wrapped().map(|game| game.ground(parameters)).transpose()?))
+    }
+
+    fn instance_opened(&self, raw: &mut Context<'_, Self>, body: &[u8]) {
+        self.with_ctx(raw, |ctx| {
+            self.record_schema(ctx);
+            ctx.begin_instance(body);
+        });
     }
 
     fn genesis(&self, raw: &mut Context<'_, Self>) {
+        if raw.is_pooled() {
+            return self.with_ctx(raw, |ctx| ctx.greet_registry());
+        }
         self.wrapped().inspect(|game| game.genesis(raw));
         self.with_ctx(raw, |ctx| self.record_schema(ctx));
         raw.after(0, Timer { entity: None, code: FRAMEWORK_CODE, argument: 0 });
@@ -187,6 +210,7 @@ impl Game for Rules {
     fn leaving(&self, raw: &mut Context<'_, Self>, who: Entity) {
         self.wrapped().inspect(|game| game.leaving(raw, who));
         self.with_ctx(raw, |ctx| run_hooks(ctx, &self.app.hooks.left, who));
+        self.with_ctx(raw, |ctx| ctx.sign_out_of_instance(who));
         self.with_ctx(raw, |ctx| ctx.close_mailbox(who));
     }
 
@@ -200,6 +224,8 @@ impl Game for Rules {
 
     fn timer(&self, raw: &mut Context<'_, Self>, timer: Timer) {
         match (timer.entity, self.wrapped()) {
+            // It only wakes the region, whose tick looks at the deadlines.
+            (None, _) if timer.code == FRAMEWORK_CODE && raw.is_pooled() => {}
             (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx)),
             (_, Some(game)) if !self.app.messages.contains_key(&timer.code) => game.timer(raw, timer),
             (Some(entity), _) => self.with_ctx(raw, |ctx| ctx.fire(entity, &timer)),
@@ -208,7 +234,8 @@ impl Game for Rules {
     }
 
     fn tick(&self, raw: &mut Context<'_, Self>) {
-        self.wrapped().inspect(|game| game.tick(raw));
+        let is_standby = raw.is_pooled() && raw.instance().is_none();
+        self.wrapped().filter(|_| !raw.is_pooled()).inspect(|game| game.tick(raw));
         self.with_ctx(raw, |ctx| {
             if ctx.raw.has_leapt() {
                 let entities: Vec<_> = ctx.raw.with::<Stored<Pending>>().map(|(entity, _)| entity).collect();
@@ -220,8 +247,13 @@ impl Game for Rules {
                 let stale: Vec<_> = ctx.raw.with::<Stored<Stale>>().map(|(entity, _)| entity).collect();
                 stale.into_iter().for_each(|who| ctx.send_all_owned(who));
             }
-            run_systems(ctx, &self.app.hooks.systems);
+            if !is_standby {
+                run_systems(ctx, &self.app.hooks.systems);
+                ctx.plan().inspect(|plan| run_systems(ctx, &plan.systems));
+            }
         });
+        // After the messages that the systems sent have been delivered.
+        self.with_ctx(raw, |ctx| if ctx.raw.is_pooled() { ctx.tend_instance() } else { ctx.send_visitors() });
     }
 
     fn may_cross(&self, world: &World, who: Entity) -> bool {
@@ -283,10 +315,10 @@ impl Game for Rules {
     }
 
     fn ticked(&self, world: &World, ground: &AnyGround) {
-        self.wrapped().inspect(|game| game.ticked(world, ground));
+        self.wrapped().filter(|_| !world.is_pooled()).inspect(|game| game.ticked(world, ground));
     }
 
     fn check(&self, world: &World, ground: &AnyGround) -> Result<(), String> {
-        self.wrapped().map_or(Ok(()), |game| game.check(world, ground))
+        self.wrapped().filter(|_| !world.is_pooled()).map_or(Ok(()), |game| game.check(world, ground))
     }
 }

@@ -32,13 +32,13 @@ fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
     &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
 }
 
-pub(super) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
+pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
     for system in systems {
         ctx.run_logged(system.name, None, |ctx| (system.run)(ctx));
     }
 }
 
-pub(super) fn run_hooks(ctx: &mut Ctx<'_>, hooks: &[EntityHook], entity: Entity) {
+pub(crate) fn run_hooks(ctx: &mut Ctx<'_>, hooks: &[EntityHook], entity: Entity) {
     for hook in hooks {
         ctx.run_logged(hook.name, Some(entity), |ctx| (hook.run)(ctx, entity));
     }
@@ -89,8 +89,9 @@ impl Rules {
 
     /// Runs in a new region's first tick. Its genesis is too early, because the region does not know the time yet.
     pub(super) fn create(&self, ctx: &mut Ctx<'_>) {
+        ctx.greet_registry();
         self.spawn_map_objects(ctx, |ctx, error| ctx.log_failure("spawning a map object", &error));
-        if owns(ctx, self.spawn_points[0]) {
+        if owns(ctx, self.land.spawn_points[0]) {
             run_systems(ctx, &self.app.hooks.world_created);
         }
     }
@@ -99,12 +100,16 @@ impl Rules {
     /// If a step fails. The engine tries an upgrade on a copy first, and refuses it if it panics.
     pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>) {
         self.record_schema(ctx);
-        self.spawn_map_objects(ctx, |_, error| panic!("cannot spawn a new map object: {error}"));
+        if !ctx.raw.is_pooled() {
+            ctx.greet_registry();
+            self.spawn_map_objects(ctx, |_, error| panic!("cannot spawn a new map object: {error}"));
+        }
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
             self.equip(ctx, entity);
         }
-        for hook in &self.app.hooks.upgraded {
+        let is_standby = ctx.raw.is_pooled() && ctx.instance().is_none();
+        for hook in self.app.hooks.upgraded.iter().filter(|_| !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
         }
     }
@@ -132,6 +137,7 @@ impl Rules {
         ctx.restart_fixed_timers(entity);
         ctx.run_logged("showing an entity", None, |ctx| ctx.refresh_look(entity));
         if ctx.character_id(entity).is_some() {
+            ctx.end_visit(entity);
             run_hooks(ctx, &self.app.hooks.equip, entity);
             ctx.tend_mailbox(entity);
         }

@@ -13,11 +13,12 @@ use glam::Vec2;
 use marchland_maps::TiledMap;
 use marchland_region_core::Context;
 
+pub(crate) use self::life_cycle::{run_hooks, run_systems};
 use self::log::Log;
 pub use self::wrapped::AnyGround;
 pub(crate) use self::wrapped::{Wrapped, Wrapper};
 use crate::app::Spawn;
-use crate::map::{Map, SPAWN_LAYER};
+use crate::map::Land;
 use crate::schema::Schema;
 use crate::{App, Bytes, Ctx, Error, Message, Result, SeenBy, Table};
 
@@ -27,9 +28,7 @@ const CHARACTER_KIND: u32 = 1;
 /// A checked game. It implements the engine's [`Game`](crate::engine::Game) trait.
 pub struct Rules {
     pub(crate) app: App,
-    pub(crate) map: Option<Map>,
-    /// At least one.
-    pub(crate) spawn_points: Vec<Vec2>,
+    pub(crate) land: Land,
     /// The codes of the components that everyone sees, ascending.
     pub(crate) public: Vec<u32>,
     /// The codes of the components that a character's own player sees.
@@ -37,7 +36,6 @@ pub struct Rules {
     pub(crate) log: Log,
     /// Code that a [`TestWorld`](crate::testing::TestWorld) runs through an admin command. A server never sets it.
     pub(crate) test_code: Mutex<Option<TestCode>>,
-    open_side_m: f32,
     map_entities: Vec<MapEntity>,
     schema: Schema,
     content_hash: u64,
@@ -66,24 +64,13 @@ pub(crate) struct Speed {
 }
 
 impl Rules {
-    pub(crate) fn new(
-        app: App,
-        map: Option<Map>,
-        open_side_m: f32,
-        map_entities: Vec<MapEntity>,
-        schema: Schema,
-        content_hash: u64,
-    ) -> Self {
+    pub(crate) fn new(app: App, land: Land, map_entities: Vec<MapEntity>, schema: Schema, content_hash: u64) -> Self {
         let seen = |by: &[SeenBy]| -> Vec<u32> {
             app.components.iter().filter(|(_, it)| by.contains(&it.seen_by)).map(|(code, _)| *code).collect()
         };
-        let spawn_points = match &map {
-            Some(map) => map.drawn.places(SPAWN_LAYER).map(Vec2::from).collect(),
-            None => vec![Vec2::splat(open_side_m / 2.0)],
-        };
         let (public, owned) = (seen(&[SeenBy::Everyone]), seen(&[SeenBy::Everyone, SeenBy::Owner]));
         let (log, test_code) = Default::default();
-        Self { app, map, spawn_points, public, owned, log, test_code, open_side_m, map_entities, schema, content_hash }
+        Self { app, land, public, owned, log, test_code, map_entities, schema, content_hash }
     }
 
     /// What clients can know about the game.
@@ -95,13 +82,13 @@ impl Rules {
     /// The map, if the game has one.
     #[must_use]
     pub fn map(&self) -> Option<&TiledMap> {
-        self.map.as_ref().map(|map| &map.drawn)
+        self.land.map.as_ref().map(|map| &map.drawn)
     }
 
     /// How the map was read.
     #[must_use]
     pub fn map_report(&self) -> Option<&marchland_maps::Report> {
-        self.map.as_ref().map(|map| &map.report)
+        self.land.map.as_ref().map(|map| &map.report)
     }
 
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.

@@ -18,15 +18,20 @@ trait SomeGround: Ground + Any {}
 impl<G: Ground> SomeGround for G {}
 
 /// The ground of [`Rules`]: a map, an open square, or the ground of a wrapped game.
-pub struct AnyGround(Box<dyn SomeGround>);
+pub struct AnyGround(Box<dyn SomeGround>, Option<Box<dyn SomeGround>>);
 
 impl AnyGround {
-    pub(super) fn new(ground: impl Ground) -> Self {
-        Self(Box::new(ground))
+    pub(crate) fn new(ground: impl Ground) -> Self {
+        Self(Box::new(ground), None)
+    }
+
+    /// An instance's ground. A wrapped game knows only its own type of ground, so its handlers still get the world's.
+    pub(super) fn within(self, world: Option<Self>) -> Self {
+        Self(self.0, world.map(|world| world.0))
     }
 
     fn of<G: Game>(&self) -> &G::Ground {
-        (&*self.0 as &dyn Any).downcast_ref().expect("the wrapped game made the ground")
+        (&**self.1.as_ref().unwrap_or(&self.0) as &dyn Any).downcast_ref().expect("the wrapped game made the ground")
     }
 }
 

@@ -7,8 +7,8 @@ use std::fmt::Display;
 use bytes::Bytes;
 use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads, Space};
 
-use super::mail::{Draft, Mail};
-use super::{Answer, Character, Handler, To, decode, encode};
+use super::mail::{Draft, Mail, ReplyTo};
+use super::{Answer, Character, Forward, Handler, To, decode, encode};
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
@@ -20,19 +20,30 @@ use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result, Rules, Table,
 /// effect, so it must not do I/O. Pass on the errors of reads with `?`: one of them makes the handler run again once
 /// the data is loaded.
 pub struct ServiceCtx<'a> {
-    pub(super) rules: &'a Rules,
-    pub(super) conditions: &'a Conditions,
+    pub(crate) rules: &'a Rules,
+    pub(crate) conditions: &'a Conditions,
     pub(super) mail: &'a Mail,
-    pub(super) out: Output,
+    pub(crate) out: Output,
     /// See [`ServiceCtx::speak_for`].
     pub(super) speaker: Option<CharacterId>,
+    /// The handler has passed the duty to reply on.
+    pub(super) is_deferred: bool,
     reads: &'a Reads,
     missing: RefCell<Vec<Query>>,
 }
 
 impl<'a> ServiceCtx<'a> {
     pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
-        Self { rules, conditions, mail, out: Output::default(), speaker: None, reads, missing: RefCell::default() }
+        Self {
+            rules,
+            conditions,
+            mail,
+            out: Output::default(),
+            speaker: None,
+            is_deferred: false,
+            reads,
+            missing: RefCell::default(),
+        }
     }
 
     /// The key whose state the handler has.
@@ -115,6 +126,17 @@ impl<'a> ServiceCtx<'a> {
         self.send(self.rules.export(&event, self.now())?)
     }
 
+    /// Starts a call without waiting for its reply. See [`Ctx::dispatch`](crate::Ctx::dispatch).
+    pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
+        call.into_draft().map_or(Ok(()), |draft| self.send(draft))
+    }
+
+    /// Leaves the reply to the receiver of the returned address.
+    pub(crate) fn defer_reply(&mut self) -> ReplyTo {
+        self.is_deferred = true;
+        self.mail.reply_to.clone()
+    }
+
     fn send(&mut self, draft: Draft) -> Result {
         self.post(self.rules.seal(draft, Some(self.mail.to.clone()))?)
     }
@@ -131,7 +153,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// For replies and returned messages. They are bounded by the work that was accepted.
-    pub(super) fn post_always(&mut self, mail: &Mail) {
+    pub(crate) fn post_always(&mut self, mail: &Mail) {
         self.out.posts.push((self.rules.group_of(self.conditions.world, &mail.to), mail.encode().into()));
     }
 
@@ -146,7 +168,7 @@ impl<'a> ServiceCtx<'a> {
         Err(Error::NotLoaded)
     }
 
-    pub(super) fn is_missing_reads(&self) -> bool {
+    pub(crate) fn is_missing_reads(&self) -> bool {
         !self.missing.borrow().is_empty()
     }
 

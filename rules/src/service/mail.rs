@@ -173,6 +173,8 @@ pub(crate) enum Content {
         name: String,
         caller: String,
     },
+    /// It leads the character into an instance. For character 0, it is the registry's order to a pooled region.
+    Instance,
 }
 
 /// A message to a character. Its home stores it until the character has confirmed it.
@@ -229,6 +231,12 @@ pub(crate) enum Outcome {
 pub struct Forward<R> {
     pub(crate) outcome: Outcome,
     reply: PhantomData<R>,
+}
+
+impl<R> Forward<R> {
+    pub(crate) fn into_draft(self) -> Option<Draft> {
+        if let Outcome::Forward(draft) = self.outcome { Some(*draft) } else { None }
+    }
 }
 
 impl<R: Message> Forward<R> {

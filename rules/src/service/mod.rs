@@ -93,6 +93,8 @@ pub(crate) struct Endpoint {
     pub(crate) reply: TypeInfo,
     /// Converts a request from plain protobuf to the stored form.
     pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
+    /// It changes nothing, so its result need not be remembered for long.
+    pub(crate) is_read: bool,
 }
 
 /// Converts a stored value of one type to JSON.
@@ -129,7 +131,10 @@ impl Catalogue {
         }
     }
 
-    fn built_in<S: Message + Default, M: Message, A: Answer>(&mut self, handler: impl Handler<S, M, A>) -> &mut Self {
+    pub(crate) fn built_in<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        handler: impl Handler<S, M, A>,
+    ) -> &mut Self {
         self.handlers.insert(Selector::of::<S, M>(), Registered::new(handler, None));
         self
     }

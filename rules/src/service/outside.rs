@@ -76,7 +76,9 @@ fn finish(cx: &mut ServiceCtx<'_>, call: &mut Outside, result: Finished) -> Resu
     }
     call.result = Some(result);
     // Only from now on, because a call may wait for its character for any time.
-    if call.is_query { Ok(()) } else { cx.at(cx.now() + IDEMPOTENCY_KEPT, forget, Forget) }
+    let is_read = cx.rules.app.services.endpoints.get(call.name.as_str()).is_some_and(|endpoint| endpoint.is_read);
+    let kept = if is_read { QUERY_KEPT } else { IDEMPOTENCY_KEPT };
+    if call.is_query { Ok(()) } else { cx.at(cx.now() + kept, forget, Forget) }
 }
 
 fn forget(_: &mut ServiceCtx<'_>, call: &mut Outside, _: Forget) -> Result {

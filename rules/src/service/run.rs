@@ -100,6 +100,7 @@ impl ServiceCtx<'_> {
 
     fn conclude(&mut self, outcome: Outcome) -> Result {
         match outcome {
+            Outcome::Reply(_) if self.is_deferred => Ok(()),
             Outcome::Reply(reply) => {
                 Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into())?;
                 self.mail.reply_to.mail(Ok(reply.into())).into_iter().for_each(|mail| self.post_always(&mail));

@@ -23,6 +23,7 @@
 //! ```
 
 mod client;
+mod instances;
 mod players;
 mod random;
 mod services;
@@ -75,7 +76,10 @@ impl PartialEq<&str> for Refused {
 pub struct TestWorld {
     country: Country<Rules>,
     rules: Arc<Rules>,
+    /// Those of the map come first, and then those for instances.
     regions: u32,
+    founded: u32,
+    pool_max: u32,
     clients: BTreeMap<Entity, Client>,
     services: ServiceGroups,
     orders: u64,
@@ -112,6 +116,8 @@ impl TestWorld {
             country,
             rules,
             regions: columns * rows,
+            founded: columns * rows,
+            pool_max: u32::MAX,
             clients: BTreeMap::new(),
             services: ServiceGroups::default(),
             orders: 0,
@@ -338,7 +344,8 @@ impl TestWorld {
             let is_home = self.region_of(entity).is_some() && {
                 let (world, at) = (self.world_of(entity), self.position(entity));
                 let [low, high] = world.own_ground().unwrap_or_default().map(Vec2::from);
-                (low - at).max(at - high).max_element() < marchland_region_core::HYSTERESIS_M
+                world.instance().is_some()
+                    || (low - at).max(at - high).max_element() < marchland_region_core::HYSTERESIS_M
             };
             if is_home {
                 break;

@@ -51,7 +51,7 @@ impl TestWorld {
         let known = known.and_then(|entity| self.clients.remove(&entity));
         let mut client = known.unwrap_or_else(|| Client::new(character, name));
         // Like a server, it spreads new characters over the regions, which then hand them to the right one.
-        let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.regions + 1);
+        let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.founded + 1);
         client.sign_in(&mut self.country, region, options);
         self.tick();
         client.receive(&self.country);

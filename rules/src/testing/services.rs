@@ -92,6 +92,7 @@ impl TestWorld {
                 None => records.remove(&key),
             });
         }
+        self.grow_pool(output.pool_wanted);
         output.posts.drain(..).for_each(|(to, body)| self.post(group, to, body));
         for notice in output.notices.drain(..) {
             if let Some(notice::What::Publication(publication)) = notice.what {

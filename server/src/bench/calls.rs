@@ -13,9 +13,6 @@ use hdrhistogram::Histogram;
 use marchland_admin::client::AdminCluster;
 use marchland_admin::verify::verify;
 use marchland_proto::cluster::outside_call::Target;
-use marchland_proto::cluster::{
-    OperateRequest, OutsideCall, ServiceOutcome, ServiceRequest, operate_request, service_request,
-};
 use marchland_rules::{Message, code_of};
 use marchland_types::limits::TICK_MS;
 use rand::rngs::SmallRng;
@@ -24,7 +21,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::process::{rss_bytes, server_cpu_us};
-use super::social::{Client, join, send, world};
+use super::social::{Client, call_service, join, send, world};
 use super::{Outcome, SETTLED_WITHIN, on_cluster};
 use crate::bots::{Times, histogram};
 use crate::cluster::Cluster;
@@ -131,23 +128,9 @@ async fn play(
 async fn seed(admin: &AdminCluster, round: u32, keys: u32) -> anyhow::Result<()> {
     let part = async |first: u32| {
         let key = format!("seed {round} {first}");
-        let call = OutsideCall {
-            idempotency_key: key.clone(),
-            name: "tally.seed".into(),
-            target: Some(Target::Key(key)),
-            arguments: json!({ "keys": KEYS_AT_ONCE.min(keys - first) }).to_string(),
-            ..OutsideCall::default()
-        };
-        let what = operate_request::What::Service(ServiceRequest { what: Some(service_request::What::Call(call)) });
-        loop {
-            let reply = admin.nodes[0].operate(OperateRequest { what: Some(what.clone()) }).await?;
-            match reply.service.context(reply.reason)? {
-                reply if reply.outcome() == ServiceOutcome::Running => sleep(Duration::from_millis(20)).await,
-                reply if reply.outcome() == ServiceOutcome::Done => return Ok(()),
-                reply => anyhow::bail!("cannot create keys: {}", reply.body),
-            }
-        }
+        let arguments = json!({ "keys": KEYS_AT_ONCE.min(keys - first) });
+        call_service(admin, "tally.seed", Target::Key(key), arguments).await.map(drop)
     };
     let parts = futures::stream::iter((0..keys).step_by(KEYS_AT_ONCE as usize));
-    parts.map(|first| timeout(SETTLED_WITHIN, part(first))).buffer_unordered(4).map(|done| done?).try_collect().await
+    parts.map(part).buffer_unordered(4).try_collect().await
 }

@@ -13,6 +13,7 @@ mod dormant;
 mod failover;
 mod handoff;
 mod idle;
+mod instances;
 mod log;
 mod login;
 mod login_accounts;
@@ -109,6 +110,8 @@ enum What {
     Calls(calls::CallsArgs),
     /// Cost of a line of world chat, versus a broadcast by a bare WebSocket server.
     Chat(chat::ChatArgs),
+    /// Parties that enter and leave instances while nodes are killed. Also sleeping instances, versus sleeping regions.
+    Instances(instances::InstancesArgs),
     /// The bare WebSocket server used by `crowd`.
     #[command(hide = true)]
     Bare(crowd::bare::BareArgs),
@@ -218,6 +221,7 @@ pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Sizing(sizing) => sizing::run(sizing, &Scratch::new(args.dir.as_ref(), "sizing")?.0, !args.json).await?,
         What::Calls(calls) => calls::run(calls, &Scratch::new(args.dir.as_ref(), "calls")?.0).await?,
         What::Chat(chat) => chat::run(chat, &Scratch::new(args.dir.as_ref(), "chat")?.0).await?,
+        What::Instances(visits) => instances::run(visits, &Scratch::new(args.dir.as_ref(), "instances")?.0).await?,
         What::Npc(npc) => {
             let scratch = Scratch::new(args.dir.as_ref(), "npc")?;
             npc::run(npc, &scratch.0, !args.json).await?

@@ -1,12 +1,22 @@
-//! Shared setup for `bench calls` and `bench chat`: the demo with its services, and idle players.
+//! Shared setup for the benchmarks of the demo with its services: idle players, and calls from outside.
 
 use std::path::Path;
+use std::time::Duration;
 
+use anyhow::Context;
 use futures::{StreamExt, TryStreamExt};
+use marchland_admin::client::AdminCluster;
 use marchland_edge::client::{Login, PlayerClient};
 use marchland_proto::client::Action;
 use marchland_proto::client::input::What;
+use marchland_proto::cluster::outside_call::Target;
+use marchland_proto::cluster::{
+    OperateRequest, OutsideCall, ServiceOutcome, ServiceRequest, operate_request, service_request,
+};
+use marchland_types::seam::Entropy;
+use serde_json::Value;
 use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 
 use super::login_client::connect;
 use super::ports::free_base_port;
@@ -57,4 +67,36 @@ pub(super) async fn send(client: &mut Client, code: u32, body: Vec<u8>) -> anyho
     let seq = client.input(What::Action(Action { code, body: body.into() }), 0)?;
     client.flush().await?;
     Ok(seq)
+}
+
+/// Runs a service command or a character command, and returns its reply.
+pub(super) async fn call_service(
+    admin: &AdminCluster,
+    name: &str,
+    target: Target,
+    arguments: Value,
+) -> anyhow::Result<Value> {
+    let call = OutsideCall {
+        idempotency_key: crate::seams::SystemEntropy.next_u64().to_string(),
+        name: name.into(),
+        target: Some(target),
+        arguments: arguments.to_string(),
+        ..OutsideCall::default()
+    };
+    let what = operate_request::What::Service(ServiceRequest { what: Some(service_request::What::Call(call)) });
+    let answered = async {
+        loop {
+            // Without a reply, a group has no leader at the moment.
+            match admin.nodes[0].operate(OperateRequest { what: Some(what.clone()) }).await?.service {
+                Some(reply) if reply.outcome() == ServiceOutcome::Done => {
+                    return Ok(serde_json::from_str(&reply.body)?);
+                }
+                Some(reply) if !matches!(reply.outcome(), ServiceOutcome::Running | ServiceOutcome::Queued) => {
+                    anyhow::bail!("{name} failed: {}", reply.body)
+                }
+                _ => sleep(Duration::from_millis(20)).await,
+            }
+        }
+    };
+    timeout(super::SETTLED_WITHIN, answered).await.with_context(|| format!("{name} was not answered"))?
 }

@@ -90,6 +90,9 @@ pub struct ClusterFile {
     /// Whether the demo has its social features. Folders without it are older, and get them with their next upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub social: Option<bool>,
+    /// The same for its instances, which it has only together with those features.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instances: Option<bool>,
     /// Where events are posted during the current run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<String>,
@@ -120,7 +123,7 @@ pub enum LayoutError {
          --data folder{}",
         match *what {
             "map" => ", or add --upgrade to give the world this map",
-            "social" => ", or add --upgrade to change it",
+            "social" | "instances" => ", or add --upgrade to change it",
             "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
             "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
             _ => "",
@@ -212,6 +215,7 @@ impl ClusterFile {
             vaults: asked.vaults,
             replicas: asked.replicas,
             edition: Some(asked.edition.unwrap_or_default()),
+            instances: Some(asked.instances.unwrap_or(true)),
             social: Some(asked.social.unwrap_or(asked.edition.unwrap_or_default() == DemoEdition::Village)),
             webhook: asked.webhook.clone(),
             base_port: plan.base_port,
@@ -358,8 +362,19 @@ impl Claimed {
             Some(found) => {
                 no_node_runs(&data, found.nodes_in(&data))?;
                 let social = asked.social.or(found.social).or(asked.changes_map.then_some(true));
+                let instances = asked.instances.or(found.instances).or(asked.changes_map.then_some(true));
                 let (webhook, plan) = (asked.webhook.clone(), asked.of(&found, serves_by_tls(&data))?);
-                (ClusterFile { base_port: plan.base_port, map: plan.map.clone(), social, webhook, ..found }, plan)
+                (
+                    ClusterFile {
+                        base_port: plan.base_port,
+                        map: plan.map.clone(),
+                        social,
+                        instances,
+                        webhook,
+                        ..found
+                    },
+                    plan,
+                )
             }
             None => ClusterFile::new(&asked, entropy)?,
         };
@@ -492,6 +507,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             replicas: cluster.replicas,
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
+            instances: cluster.instances == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
             social: cluster.social == Some(true) && cfg!(feature = "demo"),
             ..WorldConfig::new(id.0, name)
         },

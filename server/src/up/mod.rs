@@ -85,6 +85,10 @@ pub struct UpArgs {
     /// [default: on in the village edition, and after the upgrade of a world that is older than this option]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub social: Option<bool>,
+    /// Give the demo a cave, an arena and houses. An existing world needs --upgrade to change it. [default: like
+    /// --social]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub instances: Option<bool>,
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
     pub webhook: Option<String>,
@@ -179,7 +183,8 @@ impl UpArgs {
             replicas: self.replicas,
             animals: self.animals,
             edition: self.edition,
-            social: self.social,
+            social: self.social.or(self.instances.filter(|is_on| *is_on)),
+            instances: self.instances,
             webhook: self.webhook.clone(),
             base_port: self.base_port,
             tls: self.tls,

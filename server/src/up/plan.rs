@@ -68,6 +68,8 @@ pub struct Asked {
     pub edition: Option<DemoEdition>,
     /// Whether the demo has its social features.
     pub social: Option<bool>,
+    /// Whether it also has instances then.
+    pub instances: Option<bool>,
     /// Where events are posted during this run.
     pub webhook: Option<String>,
     /// Node k listens on this plus 100 (gRPC), 200 (HTTP) and 300 (WebSocket), plus k.
@@ -115,6 +117,7 @@ impl From<&ClusterPlan> for Asked {
             animals: Some(plan.animals),
             edition: Some(DemoEdition::Classic),
             social: None,
+            instances: None,
             webhook: None,
             base_port: Some(plan.base_port),
             tls: Some(plan.tls),
@@ -159,6 +162,7 @@ impl Asked {
         same(data, "animals", self.animals, found.animals)?;
         same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
         same(data, "social", self.social.filter(|_| !self.changes_map), found.social.unwrap_or(false))?;
+        same(data, "instances", self.instances.filter(|_| !self.changes_map), found.instances.unwrap_or(false))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,

@@ -160,7 +160,13 @@ impl Region {
     fn enter(&mut self, character: u64, here: Here) {
         assert_eq!(here.record, character.to_string(), "the record is what it was");
         self.stubs.remove(&character);
-        let update = LocationUpdate { character, move_number: here.move_number, group: self.group.0, present: true };
+        let update = LocationUpdate {
+            character,
+            move_number: here.move_number,
+            group: self.group.0,
+            present: true,
+            pooled: false,
+        };
         assert!(self.here.insert(character, here).is_none(), "character {character} is in {} twice", self.group);
         self.post(directory(), Body::Location(update));
     }

@@ -16,20 +16,22 @@ use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
-pub const ORDERS_VERSION: u32 = 5;
+pub const ORDERS_VERSION: u32 = 6;
 /// The version that has placement. Every node of a placed world must know it.
 pub const PLACEMENT_VERSION: u32 = 3;
 /// The version that has service groups. Every node of a world with services must know it.
 pub const SERVICES_VERSION: u32 = 4;
 /// The version that manages characters and moderates players. Every node must know it before the first such order.
 pub const CHARACTERS_VERSION: u32 = 5;
+/// The version that has regions for instances. Every node must know it before the first one is created.
+pub const POOL_VERSION: u32 = 6;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.
 pub const RUNNING_MAX: usize = 16;
 /// Operations that the directory remembers.
 pub const OPERATIONS_KEPT: u64 = 10_000;
-/// Regions of a world, spare ones included.
+/// Regions of a world, including spare ones and those for instances.
 pub const REGIONS_MAX: u32 = 4096;
 /// Longest pause of the balancer: a week.
 pub const PAUSE_MAX_S: u32 = 7 * 24 * 3600;

@@ -12,6 +12,8 @@ mod borders;
 mod counter;
 mod echo;
 #[cfg(feature = "demo")]
+mod instances;
+#[cfg(feature = "demo")]
 mod lost_folder;
 #[cfg(feature = "demo")]
 mod mishaps;
@@ -116,6 +118,8 @@ pub static ALL: &[Scenario] = &[
     services::SCENARIO,
     #[cfg(feature = "demo")]
     accounts::SCENARIO,
+    #[cfg(feature = "demo")]
+    instances::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

@@ -44,12 +44,26 @@ impl Viewer {
         self.arriving = self.arriving.max(1);
     }
 
+    /// Whether its own region is on another map than the client: an instance, or the world again.
+    #[must_use]
+    pub fn is_on_other_map(&self, views: &Views) -> bool {
+        self.parts.first().is_some_and(|own| serial(&views[own.view]) != self.instance)
+    }
+
+    /// Forgets all that it has seen, because coordinates mean other places on the new map.
+    pub fn change_map(&mut self, views: &mut Views) {
+        let Some(own) = self.parts.first().map(|own| own.view) else { return };
+        for part in self.parts.drain(1..) {
+            part.release(views);
+        }
+        (self.instance, self.cells_at) = (serial(&views[own]), None);
+        self.restart();
+    }
+
     /// Gives back all that it holds. Must be called before a viewer is dropped.
     pub fn release(&mut self, views: &mut Views) {
         for part in self.parts.drain(..) {
-            let view = &mut views[part.view];
-            part.cells.into_iter().for_each(|cell| view.release(cell));
-            view.unfollow();
+            part.release(views);
         }
         self.seen.clear();
         self.limbo.clear();
@@ -136,7 +150,17 @@ impl Viewer {
     }
 }
 
+fn serial(view: &RegionView) -> u64 {
+    view.instance().map_or(0, |instance| instance.serial)
+}
+
 impl Part {
+    fn release(self, views: &mut Views) {
+        let view = &mut views[self.view];
+        self.cells.into_iter().for_each(|cell| view.release(cell));
+        view.unfollow();
+    }
+
     /// Holds the cells around a place that are `wanted`.
     fn hold(&mut self, view: &mut RegionView, around: Around, wanted: impl Fn(CellId) -> bool) {
         let Around { x_m, z_m, wanted_m } = around;

@@ -417,7 +417,7 @@ impl Session {
         };
         self.state = State::Playing(playing);
         self.heard_at = now;
-        self.walls.update(answer.content_hash, &config.walls, out);
+        self.walls.update(answer.content_hash, config, out);
         out.push(Effect::Welcome(Box::new(welcome)));
     }
 }

@@ -26,7 +26,7 @@ impl Session {
                     playing.asked_again = false;
                     playing.unacked.applied(answer.next_seq.saturating_sub(1));
                     playing.replies.offer_kept(&answer.replies);
-                    self.walls.update(answer.content_hash, &config.walls, out);
+                    self.walls.update(answer.content_hash, config, out);
                 } else if answer.code == Code::Moved as u32 {
                     if let Some(moved) = answer.moved {
                         self.went(now, &moved, out);

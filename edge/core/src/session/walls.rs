@@ -5,24 +5,44 @@
 
 use marchland_proto::client::Walls;
 
-use super::Effect;
+use super::{Effect, Session, SessionConfig};
 
 /// Which walls a client was sent on this connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum WallsSent {
     Unwanted,
     NotYet,
-    Of { content_hash: u64 },
+    /// `template` is that of the client's instance, or `None` in the world.
+    Of {
+        content_hash: u64,
+        template: Option<String>,
+    },
 }
 
 impl WallsSent {
-    /// The client's region reported its content. `known` are the walls of this build.
-    pub(super) fn update(&mut self, content_hash: u64, known: &Walls, out: &mut Vec<Effect>) {
-        if *self == Self::Unwanted || *self == (Self::Of { content_hash }) {
-            return;
+    /// The client's region reported its content.
+    pub(super) fn update(&mut self, content_hash: u64, config: &SessionConfig, out: &mut Vec<Effect>) {
+        let template = if let Self::Of { template, .. } = self { template.clone() } else { None };
+        out.extend(self.change(content_hash, template, config).map(Effect::Walls));
+    }
+
+    fn change(&mut self, content_hash: u64, template: Option<String>, config: &SessionConfig) -> Option<Walls> {
+        let known = template.as_ref().map_or(Some(&config.walls), |template| config.instance_walls.get(template));
+        let new = Self::Of { content_hash, template };
+        if *self == Self::Unwanted || *self == new {
+            return None;
         }
-        *self = Self::Of { content_hash };
-        let unknown = Walls { content_hash, ..Walls::default() };
-        out.push(Effect::Walls(if known.content_hash == content_hash { known.clone() } else { unknown }));
+        *self = new;
+        let known = known.filter(|known| known.content_hash == content_hash).cloned();
+        Some(known.unwrap_or(Walls { content_hash, ..Walls::default() }))
+    }
+}
+
+impl Session {
+    /// The character is in an instance of this template now, or back in the world. Returns walls that must be sent
+    /// before the next frame.
+    pub fn handle_instance(&mut self, template: Option<&str>, config: &SessionConfig) -> Option<Walls> {
+        let WallsSent::Of { content_hash, .. } = self.walls else { return None };
+        self.walls.change(content_hash, template.map(str::to_owned), config)
     }
 }

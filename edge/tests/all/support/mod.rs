@@ -620,6 +620,7 @@ impl Inner {
                 (mine(character) && (since == tick || owed.contains(character))).then_some(*moved)
             };
             let batch = RegionBatch {
+                instance: None,
                 group: group_of(*region).0,
                 region: *region,
                 tick: *tick,

@@ -45,6 +45,7 @@ impl Pasture {
             map: map.collect(),
             map_epoch: 1,
             vaults: 0,
+            ..Genesis::default()
         };
         let mut pasture = Self { region: Region::new(Arc::new(game)), index: 0, now_ms: BEGIN_MS };
         pasture.apply(region_entry::Body::Genesis(genesis));

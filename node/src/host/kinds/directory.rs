@@ -136,6 +136,7 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(context.until_stop(players.keep_up())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }
 }

@@ -1,4 +1,4 @@
-//! Regions: those that the world began with, and those that splits have made since.
+//! Regions: those that the world began with, and those that were made for splits and instances since.
 //!
 //! All regions share the game and its parameters. They are numbered without gaps and never removed, so the directory's
 //! count says which exist.
@@ -60,11 +60,14 @@ impl<S: Seams> Regions<S> {
         Ok(directory.view().operations().await?)
     }
 
-    /// The genesis of a region that a split made.
+    /// The genesis of a region that was made for a split or for instances.
     async fn genesis_of_split(&self, region: RegionId) -> Result<Option<Genesis>, NodeError> {
         // Any map without the region makes it spare. The directory's first message has the true one.
         let map = vec![self.0.first_map.entrance().record()];
-        Ok(self.operations().await?.model.map(|model| Genesis { region: region.0, map, map_epoch: 0, ..model }))
+        let DirectoryOperations { model, pool, .. } = self.operations().await?;
+        let pooled = pool.contains(&region.0);
+        let map = if pooled { Vec::new() } else { map };
+        Ok(model.map(|model| Genesis { region: region.0, map, map_epoch: 0, pooled, ..model }))
     }
 }
 

@@ -1,5 +1,6 @@
 //! What a handler of the game may do. It reads the world through [`World`] and writes it through the methods here.
 
+mod instance;
 mod inventory;
 mod savepoint;
 
@@ -62,6 +63,8 @@ pub(crate) struct Outputs {
     pub(crate) retry_in: Option<Neighbour>,
     /// See [`Context::defer_reply`].
     pub(crate) defers_reply: bool,
+    pub(crate) journeys: Vec<crate::step::Journey>,
+    pub(crate) reuse: Option<crate::step::Reuse>,
 }
 
 impl Outputs {
@@ -69,6 +72,7 @@ impl Outputs {
         self.events.clear();
         self.areas.clear();
         self.posts.clear();
+        self.journeys.clear();
         self.retry_in = None;
         self.defers_reply = false;
     }

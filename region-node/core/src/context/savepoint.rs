@@ -11,7 +11,7 @@ pub struct Savepoint {
     /// The counters that a handler can change. The journal does not record them.
     next_ids: [u64; 3],
     ledger: Ledger,
-    outputs: [usize; 3],
+    outputs: [usize; 4],
 }
 
 impl<G: Game> Context<'_, G> {
@@ -23,7 +23,7 @@ impl<G: Game> Context<'_, G> {
             writes: self.world.journal_len(),
             next_ids: [core.next_entity, core.next_item, core.next_timer],
             ledger: core.ledger,
-            outputs: [outputs.events.len(), outputs.areas.len(), outputs.posts.len()],
+            outputs: [outputs.events.len(), outputs.areas.len(), outputs.posts.len(), outputs.journeys.len()],
         }
     }
 
@@ -33,9 +33,10 @@ impl<G: Game> Context<'_, G> {
         let core = &mut self.world.state.core;
         [core.next_entity, core.next_item, core.next_timer] = savepoint.next_ids;
         core.ledger = savepoint.ledger;
-        let [events, areas, posts] = savepoint.outputs;
+        let [events, areas, posts, journeys] = savepoint.outputs;
         self.outputs.events.truncate(events);
         self.outputs.areas.truncate(areas);
         self.outputs.posts.truncate(posts);
+        self.outputs.journeys.truncate(journeys);
     }
 }

@@ -92,7 +92,13 @@ impl<G: Game> Region<G> {
         self.world.state.borders.stubs.remove(character);
         // The directory then has the vault drop its stub.
         let (group, move_number) = (self.world.group().0, admit.move_number);
-        let update = LocationUpdate { character: character.0, move_number, group, present: false };
+        let update = LocationUpdate {
+            character: character.0,
+            move_number,
+            group,
+            present: false,
+            pooled: self.world.is_pooled(),
+        };
         self.world.state.locations.insert(character, update);
     }
 }

@@ -59,8 +59,12 @@ impl<G: Game> Region<G> {
                 Err(Failure::Panicked)
             }
         };
+        let reuse = outputs.reuse.take().filter(|_| result.is_ok());
         outputs.clear();
         self.outputs = outputs;
+        if let Some(reuse) = reuse {
+            self.reuse(reuse, effects);
+        }
         result
     }
 
@@ -73,6 +77,7 @@ impl<G: Game> Region<G> {
             effects.replies.push(SessionReply { character, epoch: session.epoch, reply });
         }
         (self.retry_in, self.defers_reply) = (outputs.retry_in, outputs.defers_reply);
+        self.journeys.append(&mut outputs.journeys);
         effects.area_events.append(&mut outputs.areas);
         for (to, body) in outputs.posts.drain(..) {
             self.post(to, body);

@@ -14,6 +14,7 @@ use super::Failure;
 use crate::channel::Body as MessageBody;
 use crate::doing::Handler;
 use crate::effects::{Effects, HandedOff};
+use crate::entity::Body;
 use crate::game::Game;
 use crate::record::Record;
 use crate::region::Region;
@@ -31,6 +32,17 @@ impl<G: Game> Region<G> {
     /// Sends an entity, with what is attached to it, to a neighbour. False when it stays: its message is too large, or the game wants
     /// it no more.
     pub(crate) fn hand_off(&mut self, slot: u32, to: &Neighbour, effects: &mut Effects<G>) -> bool {
+        self.hand_off_at(slot, to, None, effects)
+    }
+
+    /// The same to any region, where they arrive at `position` if one is given.
+    pub(crate) fn hand_off_at(
+        &mut self,
+        slot: u32,
+        to: &Neighbour,
+        position: Option<[f32; 3]>,
+        effects: &mut Effects<G>,
+    ) -> bool {
         let Some(entity) = self.world.at_slot(slot).map(|view| view.identity.entity) else { return false };
         let group = GroupId(to.group);
         let _ = self.handle(effects, Handler::Departing(entity), |game, ctx| {
@@ -39,7 +51,7 @@ impl<G: Game> Region<G> {
         });
         let slots = self.travellers(entity);
         let records: Vec<Bytes> =
-            slots.iter().filter_map(|slot| self.departing(*slot)).map(|record| record.put()).collect();
+            slots.iter().filter_map(|slot| self.departing(*slot, position)).map(|record| record.put()).collect();
         let (Some(first), Some(number)) = (records.first().cloned(), self.next_move(slot)) else { return false };
         let handoff = EntityHandoff {
             entity: entity.0,
@@ -80,13 +92,17 @@ impl<G: Game> Region<G> {
     }
 
     /// The record under which an entity leaves: its move raised, and nothing in it that counts in this region's ticks.
-    fn departing(&self, slot: u32) -> Option<Record> {
+    fn departing(&self, slot: u32, position: Option<[f32; 3]>) -> Option<Record> {
         // Planted: a character goes without its session.
         let mut record = Record::of(&self.world, slot, !planted!("handoff-forgets-session"))?;
         record.identity.move_number = record.identity.move_number.next();
         if let Some((_, mover)) = &mut record.session {
             mover.credit_ms = mover.credit_at(self.world.tick());
             mover.credit_tick = Tick(0);
+        }
+        if let Some(position) = position {
+            let discontinuity = record.body.discontinuity.wrapping_add(1);
+            record.body = Body { position, velocity: [0.0; 3], discontinuity, ..record.body };
         }
         Some(record)
     }

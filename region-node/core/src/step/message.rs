@@ -44,7 +44,7 @@ impl<G: Game> Region<G> {
     /// ground that this region does not know to be its own.
     pub(crate) fn knows_map_of(&self, message: &ChannelMessage) -> bool {
         let tells_map = matches!(message.body, Some(Body::MapChange(_)));
-        tells_map || MapEpoch(message.map_epoch) <= self.world.state.core.map_epoch
+        tells_map || self.world.is_pooled() || MapEpoch(message.map_epoch) <= self.world.state.core.map_epoch
     }
 
     /// Whether what follows from a message can be done. If not, it is not taken, and comes again.

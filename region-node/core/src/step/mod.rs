@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! tick entry:  leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
-//!              → inputs of sessions → timers → the game's tick → movement → borders → lingering sessions → locations
-//!              → changes, hashes
+//!              → inputs of sessions → timers → the game's tick → journeys → movement → borders
+//!              → lingering sessions → locations → changes, hashes
 //! ```
 
 mod attach;
@@ -13,6 +13,7 @@ mod directive;
 mod handler;
 mod handoff;
 mod input;
+mod instance;
 mod message;
 mod movement;
 mod order;
@@ -26,6 +27,8 @@ mod whole;
 pub use self::border::{DWELL_MS, HYSTERESIS_M};
 pub(crate) use self::handler::Failure;
 pub use self::handoff::ATTACHED_MAX;
+pub(crate) use self::instance::{Journey, Reuse, ground_of};
+pub(crate) use self::presence::free_place;
 pub use self::skip::{SKIP_REASON_MAX_BYTES, skip_entry, skipped_by};
 
 use marchland_proto::storage::{DeadTimer, TickEntry};
@@ -60,6 +63,8 @@ impl<G: Game> Region<G> {
         core.tick = core.tick.next();
         effects.applied = Applied::Tick;
         effects.tick = Some(core.tick);
+        // They are not part of the state, so none may outlast its tick.
+        self.journeys.clear();
 
         for batch in &entry.ghosts {
             self.take_ghosts(batch);
@@ -94,6 +99,7 @@ impl<G: Game> Region<G> {
             // Nobody is there to be refused, and a world whose rules are left out from now on is not the studio's any more.
             return Err(ApplyFault::Panicked { index, handler: Handler::Tick });
         }
+        self.start_journeys(effects);
         self.move_all();
         self.cross_borders(effects);
         self.retry_set_aside(effects);

@@ -131,7 +131,13 @@ impl<G: Game> Region<G> {
         self.world.state.dormants.insert(character, dormant);
         self.world.state.borders.stubs.remove(character);
         let (group, move_number) = (self.world.group().0, record.identity.move_number.0);
-        let update = LocationUpdate { character: character.0, move_number, group, present: false };
+        let update = LocationUpdate {
+            character: character.0,
+            move_number,
+            group,
+            present: false,
+            pooled: self.world.is_pooled(),
+        };
         self.world.state.locations.insert(character, update);
     }
 
@@ -345,7 +351,13 @@ impl<G: Game> Region<G> {
         let Some(identity) = self.world.state.identities.get(slot) else { return };
         let Some(character) = identity.character else { return };
         let move_number = identity.move_number.0;
-        let update = LocationUpdate { character: character.0, move_number, group: group.0, present };
+        let update = LocationUpdate {
+            character: character.0,
+            move_number,
+            group: group.0,
+            present,
+            pooled: self.world.is_pooled(),
+        };
         self.world.state.locations.insert(character, update);
     }
 

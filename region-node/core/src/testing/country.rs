@@ -127,14 +127,6 @@ impl<G: Game> Country<G> {
             game,
         };
         for number in 1..=columns * rows {
-            let mut part = Part {
-                region: Region::new(country.game.clone()),
-                replica: None,
-                index: 0,
-                told: 0,
-                next: TickEntry::default(),
-                stopped: false,
-            };
             let own = country.map[number as usize - 1];
             let genesis = Genesis {
                 world: WORLD.0,
@@ -145,12 +137,25 @@ impl<G: Game> Country<G> {
                 parameters: Bytes::copy_from_slice(parameters),
                 map: country.map.iter().filter(|other| are_neighbours(&own, other)).copied().collect(),
                 map_epoch: 1,
-                vaults: 0,
+                ..Genesis::default()
             };
-            part.apply(&entry(region_entry::Body::Genesis(genesis)));
-            country.parts.insert(RegionId(number), part);
+            country.add(genesis);
         }
         country
+    }
+
+    fn add(&mut self, genesis: Genesis) {
+        let (number, region) = (RegionId(genesis.region), Region::new(self.game.clone()));
+        let mut part = Part { region, replica: None, index: 0, told: 0, next: TickEntry::default(), stopped: false };
+        part.apply(&entry(region_entry::Body::Genesis(genesis)));
+        part.replica = self.parts.values().any(|other| other.replica.is_some()).then(|| restored(&part.region));
+        self.parts.insert(number, part);
+    }
+
+    /// Adds a region for instances, with the next number.
+    pub fn add_pooled(&mut self) {
+        let model = self.region(1).census().map(|census| census.model).unwrap_or_default();
+        self.add(Genesis { region: self.parts.len() as u32 + 1, pooled: true, map_epoch: 0, ..model });
     }
 
     /// A region, to be read.
@@ -240,8 +245,9 @@ impl<G: Game> Country<G> {
     /// that are left over become spare.
     pub fn redraw(&mut self, grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) {
         let former = std::mem::replace(&mut self.map, cells(grid, origin, size));
-        assert!(self.map.len() <= self.parts.len(), "the world has only {} regions", self.parts.len());
-        for number in 1..=self.parts.len() as u32 {
+        let regions = self.parts.values().filter(|part| !part.region.world().is_pooled()).count();
+        assert!(self.map.len() <= regions, "the world has only {regions} regions");
+        for number in 1..=regions as u32 {
             let areas = || self.map.iter().chain(&former).filter(|area| area.region == number);
             let is_near =
                 |other: &&Neighbour| areas().next().is_none() || areas().any(|own| are_neighbours(own, other));

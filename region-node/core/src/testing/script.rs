@@ -86,7 +86,7 @@ impl Script {
             parameters: parameters.into(),
             map: Vec::new(),
             map_epoch: 1,
-            vaults: 0,
+            ..Genesis::default()
         }));
         script
     }

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_proto::cluster;
 use marchland_proto::records::{OwnState, quantize};
-use marchland_proto::storage::Neighbour;
+use marchland_proto::storage::{Instance, Neighbour};
 use marchland_types::{
     CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId,
 };
@@ -239,6 +239,18 @@ impl World {
     #[must_use]
     pub fn is_spare(&self) -> bool {
         !self.state.map.is_empty() && self.mapped_ground().is_none()
+    }
+
+    /// Whether the region is off the map for good, and hosts instances.
+    #[must_use]
+    pub fn is_pooled(&self) -> bool {
+        self.state.genesis.as_ref().is_some_and(|genesis| genesis.pooled)
+    }
+
+    /// The instance that the region hosts now.
+    #[must_use]
+    pub fn instance(&self) -> Option<&Instance> {
+        self.state.genesis.as_ref()?.instance.as_ref()
     }
 
     /// The map is there, or another one: who stands outside is looked for anew.

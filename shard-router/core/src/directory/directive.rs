@@ -7,7 +7,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{Directive, DirectoryAccount, DirectoryCharacter};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{CharacterId, GroupId, GroupKind, planted};
+use marchland_types::{CharacterId, GroupId, GroupKind, RegionId, planted};
 
 use super::sign_in::SIGN_IN_CHANNEL_MESSAGES_MAX;
 use crate::accounts::in_force;
@@ -84,10 +84,12 @@ pub(super) fn for_new_session(
 }
 
 pub(super) fn announce(txn: &mut Txn<'_>, map: &RegionMap, text: &str) -> Result<(), Abort> {
-    txn.want(map.regions().iter().map(|region| Key::Channel(region.group)))?;
+    let pool = txn.operations()?.pool.into_iter().map(|region| GroupId::region(map.world(), RegionId(region)));
+    let groups: Vec<_> = map.regions().iter().map(|region| region.group).chain(pool).collect();
+    txn.want(groups.iter().copied().map(Key::Channel))?;
     let notice = Body::Directive(Directive { text: text.to_owned(), ..Directive::default() });
-    for region in map.regions() {
-        match post(txn, region.group, SIGN_IN_CHANNEL_MESSAGES_MAX, notice.clone()) {
+    for group in groups {
+        match post(txn, group, SIGN_IN_CHANNEL_MESSAGES_MAX, notice.clone()) {
             // A region that is down must not keep the others from hearing of it.
             Ok(()) | Err(Abort::Refused(..)) => {}
             Err(halt) => return Err(halt),

@@ -38,9 +38,9 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
     let entry = decode(index, entry).map_err(NotApplied::Fault)?;
     let refused = |code: Code, reason| DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() };
     let wanted: &[Key] = match entry.body {
-        Some(Body::Map(_) | Body::Operation(_) | Body::Step(_) | Body::Placed(_) | Body::Services(_)) => {
-            &[Key::World, Key::Operations]
-        }
+        Some(
+            Body::Map(_) | Body::Operation(_) | Body::Step(_) | Body::Placed(_) | Body::Services(_) | Body::Pool(_),
+        ) => &[Key::World, Key::Operations],
         _ => &[Key::World],
     };
     let handle = |txn: &mut Txn<'_>| {
@@ -85,6 +85,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Step(step)) => operation::step(txn, step),
         Some(Body::Placed(update)) => operation::placement::update(txn, update),
         Some(Body::Services(order)) => operation::services::order(txn, order),
+        Some(Body::Pool(order)) => operation::pool::order(txn, order),
         Some(Body::Characters(order)) => characters::handle(txn, order),
         Some(Body::Revival(revival)) => revival::handle(txn, revival),
         None => refuse(Code::Malformed, "no body"),

@@ -8,6 +8,7 @@
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
 pub(super) mod placement;
+pub(super) mod pool;
 pub(super) mod services;
 
 use marchland_proto::codes::Code;
@@ -227,8 +228,8 @@ impl<'t, 'a> Desk<'t, 'a> {
             && !self.all.running.iter().any(|other| holds(other, region))
     }
 
-    /// Records the group of a new spare region. Nodes open and initialise it when they see the record.
-    fn create(&mut self, new: NewRegion, near: Neighbour) -> Result<u32, Abort> {
+    /// Records the group of a new region. Nodes open and initialise it when they see the record.
+    fn add_region(&mut self, new: NewRegion) -> Result<GroupId, Abort> {
         if self.all.regions >= REGIONS_MAX {
             return Err(refused(format!("the world has {REGIONS_MAX} regions: merge two of them first")));
         }
@@ -238,12 +239,18 @@ impl<'t, 'a> Desk<'t, 'a> {
             crate::placement::insert(table, group, new.replicas.iter().map(|id| ReplicaId(*id).node().0).collect());
         }
         plan::record(self.txn, world, GroupPlan { group: group.0, replicas: new.replicas })?;
-        let spare = Neighbour { region, group: group.0, ..near };
+        (self.all.regions, self.all.model) = (region, new.model);
+        Ok(group)
+    }
+
+    /// Adds a spare region.
+    fn create(&mut self, new: NewRegion, near: Neighbour) -> Result<u32, Abort> {
+        let group = self.add_region(new)?;
+        let spare = Neighbour { region: group.serial(), group: group.0, ..near };
         let told = MapChange { map_epoch: self.map.epoch().0, map: self.map.told_to_spare(&spare) };
         post(self.txn, group, CHANNEL_MESSAGES_MAX, Body::MapChange(told))?;
         self.all.spares.push(spare);
-        (self.all.regions, self.all.model) = (region, new.model);
-        Ok(region)
+        Ok(spare.region)
     }
 
     /// Changes the map. Borders may have moved since the order, so the grounds are worked out again.

@@ -89,6 +89,7 @@ pub(super) fn located(
 ) -> Result<bool, Abort> {
     let region = match from.kind() {
         Some(GroupKind::Vault) => 0,
+        Some(GroupKind::Region) if update.pooled => from.serial(),
         _ => match map.of_group(from) {
             Some(region) => region.region.0,
             None if txn.operations()?.spares.iter().any(|spare| spare.group == from.0) => from.serial(),
@@ -112,7 +113,7 @@ pub(super) fn located(
         character.group = from.0;
         character.region = region;
         character.present = update.present;
-        if region != 0 {
+        if region != 0 && !update.pooled {
             character.last_region = region;
         }
         if !here {

@@ -140,7 +140,7 @@ impl Directory {
     }
 
     pub(crate) fn located(&mut self, from: GroupId, seq: u64, character: u64, move_number: u64) -> DirectoryAnswer {
-        let update = LocationUpdate { character, move_number, group: from.0, present: true };
+        let update = LocationUpdate { character, move_number, group: from.0, present: true, pooled: false };
         self.deliver(from, seq, Message::Location(update))
     }
 

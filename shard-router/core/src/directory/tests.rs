@@ -361,8 +361,13 @@ fn a_message_whose_answer_has_no_room_comes_again() {
 fn a_message_with_a_higher_cut_takes_the_cut_first() {
     let mut d = Directory::begun(2);
     let c = d.sign_in("anna", "ann", 1).character;
-    let update =
-        marchland_proto::storage::LocationUpdate { character: c, move_number: 2, group: region(2).0, present: true };
+    let update = marchland_proto::storage::LocationUpdate {
+        character: c,
+        move_number: 2,
+        group: region(2).0,
+        present: true,
+        pooled: false,
+    };
     let message =
         ChannelMessage { from_group: region(2).0, seq: 1, cut: 5, map_epoch: 1, body: Some(Message::Location(update)) };
     d.apply(Body::Message(message));
@@ -451,7 +456,7 @@ fn the_check_finds_planted_contradictions() {
 }
 
 fn located_in_vault(d: &mut Directory, k: u32, seq: u64, character: u64, move_number: u64) -> DirectoryAnswer {
-    let update = LocationUpdate { character, move_number, group: vault(k).0, present: false };
+    let update = LocationUpdate { character, move_number, group: vault(k).0, present: false, pooled: false };
     d.deliver(vault(k), seq, Message::Location(update))
 }
 

@@ -95,6 +95,7 @@ fn keep(txn: &mut Txn<'_>, own: GroupId, id: CharacterId, new: &VaultCharacter) 
     if txn.stub(id)?.is_some() {
         txn.remove(&Key::Stub(id));
     }
-    let update = LocationUpdate { character: id.0, move_number: new.move_number, group: own.0, present: false };
+    let update =
+        LocationUpdate { character: id.0, move_number: new.move_number, group: own.0, present: false, pooled: false };
     post(txn, GroupId::directory(own.world()), CHANNEL_MESSAGES_MAX, Body::Location(update))
 }

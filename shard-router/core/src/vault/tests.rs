@@ -42,7 +42,7 @@ fn drop_stub(character: u64, move_number: u64) -> Message {
 fn a_character_rests_and_goes_with_everything_it_had() {
     let mut v = Vault::new(1);
     assert_eq!(v.deliver(region(1), 1, deposit(7, 3, 5)).taken_seq, 1);
-    let update = LocationUpdate { character: 7, move_number: 5, group: v.group.0, present: false };
+    let update = LocationUpdate { character: 7, move_number: 5, group: v.group.0, present: false, pooled: false };
     assert_eq!(v.posted(directory())[0].body, Some(Message::Location(update)));
     assert_eq!((v.kept(7).unwrap().epoch, v.counters().held), (3, 1));
     assert_eq!(v.deliver(directory(), 1, withdraw(region(2), 7, 4)).taken_seq, 1);
@@ -127,7 +127,7 @@ fn a_region_may_give_back_what_it_can_not_take() {
     v.deliver(region(2), 1, moved(&sent, 7));
     let kept = v.kept(7).unwrap();
     assert_eq!((kept.move_number, kept.items, kept.record), (7, vec![70, 71], Bytes::from("record 7 as of 5")));
-    let update = LocationUpdate { character: 7, move_number: 7, group: v.group.0, present: false };
+    let update = LocationUpdate { character: 7, move_number: 7, group: v.group.0, present: false, pooled: false };
     assert_eq!(v.posted(directory()).last().unwrap().body, Some(Message::Location(update)));
     // Twice, and without its record.
     v.deliver(region(2), 2, moved(&sent, 7));

@@ -103,7 +103,7 @@ pub fn sign_in_order(account: &str, name: &str, request_id: u64) -> Body {
 }
 
 pub fn location(from: u32, seq: u64, character: u64, move_number: u64) -> Body {
-    let update = LocationUpdate { character, move_number, group: region(from).0, present: true };
+    let update = LocationUpdate { character, move_number, group: region(from).0, present: true, pooled: false };
     let body = Some(channel_message::Body::Location(update));
     Body::Message(ChannelMessage { from_group: region(from).0, seq, cut: 0, map_epoch: 1, body })
 }

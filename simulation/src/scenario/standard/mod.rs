@@ -10,7 +10,8 @@ use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 
 pub(super) use self::points::{
-    BORDER_POINTS, CrashPoint, OPERATION_POINTS, PLACEMENT_POINTS, SERVICE_POINTS, SLEEP_POINTS, UPGRADE_POINTS,
+    BORDER_POINTS, CrashPoint, INSTANCE_POINTS, OPERATION_POINTS, PLACEMENT_POINTS, SERVICE_POINTS, SLEEP_POINTS,
+    UPGRADE_POINTS,
 };
 use self::points::{Met, POINTS};
 use super::stack::{AWAY_MAX, DIRECTORY, LOAD_MS, ONE_REGION, REGION, SHARDS, Variation, Weather, region};

@@ -231,6 +231,24 @@ pub(in crate::scenario) const SERVICE_POINTS: &[CrashPoint] = &[
     after_absence("raft.install", FOLLOWER),
 ];
 
+/// Where an instance is opened, entered or closed.
+pub(in crate::scenario) const INSTANCE_POINTS: &[CrashPoint] = &[
+    rarely("pool.before_order", NODES).times(2),
+    rarely("pool.ordered", NODES).times(2),
+    rarely("operation.region_opened", NODES),
+    often("service.before_commit", NODES),
+    often("service.committed", NODES),
+    often("directory.stored", NODES),
+    often("pump.before_deliver", NODES),
+    often("pump.before_trim", NODES),
+    often("region.messages_heard", OWNER),
+    often("region.before_publish", OWNER),
+    rarely("region.handed_off", NODES).times(2),
+    rarely("region.took_over", NODES),
+    rarely("edge.moved", EDGE),
+    after_absence("raft.install", FOLLOWER),
+];
+
 /// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];
@@ -272,10 +290,18 @@ mod tests {
         collect(Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace"), &mut found);
         let standard: BTreeSet<&str> = POINTS.iter().map(|point| point.name).chain(BEFORE).collect();
         assert_eq!(POINTS.len() + BEFORE.len(), standard.len(), "a name is listed twice");
-        let others = [BORDER_POINTS, SLEEP_POINTS, UPGRADE_POINTS, OPERATION_POINTS, PLACEMENT_POINTS, SERVICE_POINTS]
-            .into_iter()
-            .flatten()
-            .map(|point| point.name);
+        let others = [
+            BORDER_POINTS,
+            SLEEP_POINTS,
+            UPGRADE_POINTS,
+            OPERATION_POINTS,
+            PLACEMENT_POINTS,
+            SERVICE_POINTS,
+            INSTANCE_POINTS,
+        ]
+        .into_iter()
+        .flatten()
+        .map(|point| point.name);
         assert_eq!(found, standard.into_iter().chain(others).map(str::to_owned).collect());
     }
 }

@@ -27,6 +27,7 @@ const WaitingMessage := _WaitingMessage
 const WallsMessage := _WallsMessage
 const WelcomeMessage := _WelcomeMessage
 const FrameMessage := _FrameMessage
+const InstanceMessage := _InstanceMessage
 const PushMessage := _PushMessage
 const SelfStateMessage := _SelfStateMessage
 const EnterMessage := _EnterMessage
@@ -673,8 +674,8 @@ class _WaitingMessage:
 				reader.skip(key, key >> 3 <= 2)
 
 
-## The tiles that block movement. Sent before Welcome, and again when an upgrade changes the
-## world's content.
+## The tiles that block movement. Sent before Welcome, when an upgrade changes the world's
+## content, and before the first frame in an instance or back in the world.
 class _WallsMessage:
 	extends RefCounted
 	## the content that they belong to
@@ -892,6 +893,8 @@ class _FrameMessage:
 	var pushes: Array[_PushMessage] = []
 	## pushes may be missing before this frame: fetch the state that they describe
 	var resync := false
+	## only in a full frame: the instance that the character is in; absent in the world
+	var instance: _InstanceMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _FrameMessage:
@@ -951,6 +954,9 @@ class _FrameMessage:
 		if resync:
 			writer.write_uint64(128)
 			writer.write_bool(resync)
+		if instance != null:
+			writer.write_uint64(138)
+			writer.write_bytes(instance.encode())
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1013,8 +1019,52 @@ class _FrameMessage:
 				reader.leave(outer)
 			elif key == 128:
 				resync = reader.read_bool()
+			elif key == 138:
+				var outer := reader.enter()
+				if instance == null:
+					instance = _InstanceMessage.new()
+				instance.merge_from(reader)
+				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 <= 16)
+				reader.skip(key, key >> 3 <= 17)
+
+
+## A dungeon, a room or a match. It has its own map and its own coordinates.
+class _InstanceMessage:
+	extends RefCounted
+	## differs between any two instances of a world
+	var serial := 0
+	## the game's name for it, by which a client chooses the map to load
+	var template := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _InstanceMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _InstanceMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if serial != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(serial)
+		if not template.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(template)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				serial = reader.read_uint64()
+			elif key == 18:
+				template = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
 
 
 class _PushMessage:

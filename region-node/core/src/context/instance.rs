@@ -1,0 +1,36 @@
+//! The means from which the typed API builds instances.
+
+use bytes::Bytes;
+use marchland_proto::storage::Instance;
+use marchland_types::{EntityId, RegionId};
+
+use super::Context;
+use crate::game::Game;
+use crate::step::{Journey, Reuse, free_place};
+
+impl<G: Game> Context<'_, G> {
+    /// Hands an entity to any existing region after this tick's [`Game::tick`]. It arrives at `position`. It stays if
+    /// the channel is full, and comes back with that position if the other region is full.
+    pub fn send_away(&mut self, entity: EntityId, region: RegionId, position: [f32; 3]) {
+        if position.iter().all(|metres| metres.is_finite()) {
+            self.outputs.journeys.push(Journey { entity, region, position });
+        }
+    }
+
+    /// Once the handler has succeeded, a [pooled](crate::World::is_pooled) region loses all its resources, timers and
+    /// entities except characters. It then gets the template's ground, and [`Game::instance_opened`] runs with `body`.
+    pub fn open_instance(&mut self, serial: u64, template: &str, body: Bytes) {
+        self.outputs.reuse = Some(Reuse::Open(Instance { serial, template: template.to_owned() }, body));
+    }
+
+    /// Clears the region like [`Context::open_instance`], and leaves it without an instance.
+    pub fn end_instance(&mut self) {
+        self.outputs.reuse = Some(Reuse::End);
+    }
+
+    /// The nearest place within 64 m where a character can stand, or else `position`.
+    #[must_use]
+    pub fn free_place(&self, position: [f32; 3]) -> [f32; 3] {
+        free_place(self.ground(), position)
+    }
+}

@@ -1,0 +1,96 @@
+//! Pooled regions, which host one instance at a time, and the way into and out of them.
+//!
+//! Such a region has no neighbours and ignores the map. The game decides who goes where. This file only guarantees that
+//! an entity travels whole, and that nothing of one instance is left for the next.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use marchland_proto::storage::{Genesis, Instance, Neighbour};
+use marchland_types::{EntityId, GroupId, RegionId, planted};
+
+use crate::component::RESOURCE_SLOT;
+use crate::doing::Handler;
+use crate::effects::Effects;
+use crate::game::{BadParameters, Game};
+use crate::region::Region;
+
+/// See [`Context::send_away`](crate::Context::send_away).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Journey {
+    pub(crate) entity: EntityId,
+    pub(crate) region: RegionId,
+    pub(crate) position: [f32; 3],
+}
+
+/// See [`Context::open_instance`](crate::Context::open_instance).
+#[derive(Debug)]
+pub(crate) enum Reuse {
+    Open(Instance, Bytes),
+    End,
+}
+
+/// The ground of the region's instance if it hosts one, and otherwise the world's.
+pub(crate) fn ground_of<G: Game>(game: &G, genesis: &Genesis) -> Result<G::Ground, BadParameters> {
+    match &genesis.instance {
+        Some(instance) => game.instance_ground(&genesis.parameters, &instance.template),
+        None => game.ground(&genesis.parameters),
+    }
+}
+
+impl<G: Game> Region<G> {
+    pub(crate) fn start_journeys(&mut self, effects: &mut Effects<G>) {
+        for Journey { entity, region, position } in std::mem::take(&mut self.journeys) {
+            let group = GroupId::region(self.world.world(), region);
+            if let Some(slot) = self.world.slot_of(entity).filter(|_| group != self.world.group()) {
+                let (to, shown) =
+                    (Neighbour { region: region.0, group: group.0, ..Neighbour::default() }, effects.handed.len());
+                self.hand_off_at(slot, &to, Some(position), effects);
+                // Onlookers would otherwise keep seeing it until it appears next door.
+                effects.handed.truncate(shown);
+            }
+        }
+    }
+
+    pub(crate) fn reuse(&mut self, reuse: Reuse, effects: &mut Effects<G>) {
+        let Some(mut genesis) = self.genesis_entry().filter(|genesis| genesis.pooled).cloned() else { return };
+        let (instance, opening) = match reuse {
+            Reuse::Open(instance, body) => (Some(instance), Some(body)),
+            Reuse::End => (None, None),
+        };
+        genesis.instance = instance;
+        let Ok(ground) = ground_of(&*self.game, &genesis) else {
+            self.world.state.core.counters.messages_refused += 1;
+            return;
+        };
+        // Planted: what an instance has spawned is still there for the next one.
+        if !planted!("instance-not-cleared") {
+            self.clear();
+        }
+        (self.ground, self.world.state.genesis) = (Some(Arc::new(ground)), Some(Arc::new(genesis)));
+        self.world.map_changed = true;
+        if let Some(body) = opening {
+            let _ = self.handle(effects, Handler::Genesis, |game, ctx| {
+                game.instance_opened(ctx, &body);
+                Ok::<_, Infallible>(())
+            });
+        }
+    }
+
+    /// Removes everything except characters and what belongs to them.
+    fn clear(&mut self) {
+        let others = self.world.entities().filter(|view| view.identity.character.is_none());
+        for (slot, entity) in others.map(|view| (view.slot, view.identity.entity)).collect::<Vec<_>>() {
+            self.note_destroyed(slot, entity);
+            self.world.despawn(slot);
+        }
+        let timers = self.world.state.timers.iter().filter(|(_, timer)| timer.entity.is_none());
+        for timer in timers.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.world.put_timer(timer, None);
+        }
+        for column in self.world.state.components.resources.values_mut() {
+            column.remove(RESOURCE_SLOT);
+        }
+    }
+}

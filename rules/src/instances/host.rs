@@ -1,0 +1,306 @@
+//! The life of an instance in its region: standby, open, closing, and standby again.
+//!
+//! Each tick compares the state with what should be, so a step that finds its channel full is simply done later.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use bytes::Bytes;
+use marchland_region_core::Timer;
+
+use super::registry::{News, Request};
+use super::template::{Plan, Receiver};
+use super::visit::Lead;
+use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
+use crate::ctx::mail::Held;
+use crate::ctx::mailbox::Departures;
+use crate::ctx::services::Room;
+use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES, SEAT_KEPT};
+use crate::rules::run_systems;
+use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo};
+use crate::service::run::refusal;
+use crate::service::{decode, encode};
+use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time, To};
+
+/// From the registry to a region.
+#[derive(Message)]
+#[message(name = "MarchlandInstanceOrder")]
+pub(crate) enum Order {
+    Open { info: InstanceInfo, parameters: Bytes, requests: Vec<Request> },
+    Enter { serial: u64, request: Request },
+    Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo },
+    Close { serial: u64 },
+}
+
+#[derive(Message, Clone, Copy, PartialEq, Eq)]
+#[message(name = "MarchlandInstancePhase")]
+enum Phase {
+    Open,
+    Closing,
+    /// The registry has been told, and the last players are leaving.
+    Closed,
+}
+
+/// The resource of a region that hosts an instance.
+#[derive(Message)]
+#[message(name = "MarchlandHosted")]
+pub(crate) struct Hosted {
+    pub(crate) info: InstanceInfo,
+    parameters: Bytes,
+    phase: Phase,
+    /// Whether services were told that it is ready.
+    has_opened: bool,
+    /// The registry has not heard of the newest `info`.
+    is_unreported: bool,
+    /// Seats of characters that are on their way, and until when they are kept.
+    pub(super) seats: BTreeMap<CharacterId, Time>,
+    invitations: u32,
+    opened_at: Time,
+    empty_since: Option<Time>,
+    /// When the earliest timer wakes the region.
+    wakes_at: Option<Time>,
+}
+
+impl<'a> Ctx<'a> {
+    pub(super) fn hosted(&self) -> Option<&Hosted> {
+        self.raw.resource::<Stored<Hosted>>().map(|hosted| &hosted.0)
+    }
+
+    /// The caller has checked that the region hosts an instance.
+    pub(super) fn hosted_mut(&mut self) -> &mut Hosted {
+        &mut self.raw.resource_mut(|| Stored(Hosted::zero())).expect("the framework registers it").0
+    }
+
+    pub(crate) fn plan(&self) -> Option<&'a Plan> {
+        self.rules.app.templates.named(&self.raw.instance()?.template).ok().map(|(_, plan)| plan)
+    }
+
+    pub(super) fn is_open(&self, serial: u64) -> bool {
+        self.hosted().is_some_and(|hosted| hosted.info.serial == serial && hosted.phase == Phase::Open)
+    }
+
+    /// The instance in which this handler runs, or `None` in the world.
+    #[must_use]
+    pub fn instance(&self) -> Option<&InstanceInfo> {
+        self.hosted().map(|hosted| &hosted.info)
+    }
+
+    /// The parameters of this instance. In the world and in other templates it is a refusal, so a route can use it to
+    /// check where it was called.
+    pub fn parameters<P: Message>(&self) -> Result<P> {
+        let template = self.rules.app.templates.get(P::CODE)?.name;
+        let hosted = self.hosted().filter(|hosted| hosted.info.template == template);
+        decode(
+            &hosted
+                .ok_or_else(|| Error::Refused(format!("you are not in an instance of {template}").into()))?
+                .parameters,
+        )
+    }
+
+    /// Publishes a property of this instance, which lists show and can filter by.
+    pub fn set_property(&mut self, name: &str, value: impl Display) -> Result {
+        let (known, value) = (&self.instance().or_refuse("this is not an instance")?.properties, value.to_string());
+        if known.get(name) == Some(&value) {
+            return Ok(());
+        }
+        let count = known.len() + usize::from(!known.contains_key(name));
+        Error::check_limit(count, PROPERTIES_MAX, || "the properties of the instance".into())?;
+        Error::check_limit(name.len() + value.len(), PROPERTY_MAX_BYTES, || format!("the bytes of property {name}"))?;
+        self.change_info(|info| drop(info.properties.insert(name.to_owned(), value)));
+        Ok(())
+    }
+
+    /// Closes this instance at the end of the tick. Its players return to where they entered.
+    pub fn close_instance(&mut self) -> Result {
+        if self.hosted().or_refuse("this is not an instance")?.phase == Phase::Open {
+            self.hosted_mut().phase = Phase::Closing;
+        }
+        Ok(())
+    }
+
+    pub(super) fn change_info(&mut self, change: impl FnOnce(&mut InstanceInfo)) {
+        let hosted = self.hosted_mut();
+        change(&mut hosted.info);
+        hosted.is_unreported = true;
+    }
+
+    /// For messages that end a piece of work. They fail only if a service group has been down for a long time.
+    pub(crate) fn post_or_log(&mut self, mails: impl IntoIterator<Item = Mail>) {
+        for mail in mails {
+            self.post_mail(&mail, Room::Reply)
+                .unwrap_or_else(|error| self.log_failure("an instance's message", &error));
+        }
+    }
+
+    pub(super) fn tell_watchers(&mut self, change: InstanceChange) {
+        let Some(instance) = self.instance().cloned() else { return };
+        let (key, body) = (instance.id.clone(), Bytes::from(encode(&InstanceEvent { instance, change })));
+        let handlers = self.rules.app.services.handlers.keys();
+        let watchers = handlers.filter(|it| it.message == InstanceEvent::CODE && !it.is_returned);
+        let to = |service| Mail::encoded(Address { service, key: key.clone() }, InstanceEvent::CODE, body.clone());
+        self.post_or_log(watchers.map(|watcher| to(watcher.service)));
+    }
+
+    /// Tells the registry that the world has templates, or that this region is free.
+    pub(crate) fn greet_registry(&mut self) {
+        let (region, is_pooled) = (self.raw.region().0, self.raw.is_pooled());
+        if !self.rules.app.templates.plans.is_empty() {
+            self.post_or_log([if is_pooled { News::Standby { region } } else { News::Started }.mail()]);
+        }
+    }
+
+    pub(crate) fn take_instance_order(&mut self, body: Bytes) {
+        let Ok(order) = decode(&body) else { return };
+        match order {
+            Order::Open { info, .. }
+                if self.raw.instance().is_none() && self.rules.app.templates.named(&info.template).is_ok() =>
+            {
+                self.raw.open_instance(info.serial, &info.template, body);
+            }
+            // Services are upgraded before regions, so the template may be unknown here yet.
+            Order::Open { info, requests, .. } => {
+                self.post_or_log([News::Closed { info }.mail()]);
+                let error = Error::Refused("the instance cannot be opened during an upgrade; try again".into());
+                self.post_or_log(requests.iter().flat_map(|request| request.refusals(&error)));
+                if self.raw.instance().is_none() {
+                    self.post_or_log([News::Standby { region: self.raw.region().0 }.mail()]);
+                }
+            }
+            Order::Enter { serial, request } if self.is_open(serial) => self.invite(&request),
+            Order::Enter { request, .. } => {
+                self.report_closing();
+                self.post_or_log([request.mail()]);
+            }
+            Order::Deliver { serial, code, body, reply_to } => {
+                let handler = self.plan().and_then(|plan| plan.messages.get(&code));
+                let result = (self.is_open(serial).or_refuse("the instance has closed"))
+                    .and_then(|()| self.receive_guarded(handler.ok_or(Error::NoHandler)?, &body));
+                self.post_or_log(reply_to.mail(result.map(|()| Bytes::new()).map_err(refusal)));
+            }
+            Order::Close { serial } if self.is_open(serial) => self.hosted_mut().phase = Phase::Closing,
+            Order::Close { .. } => {}
+        }
+    }
+
+    fn receive_guarded(&mut self, receiver: &Receiver, body: &[u8]) -> Result {
+        let run = |ctx: &mut Self| catch_unwind(AssertUnwindSafe(|| (receiver.run)(ctx, body)));
+        let result = self.attempt(|ctx| run(ctx).unwrap_or(Err(Error::Panicked)));
+        result.inspect_err(|error| self.log_failure(receiver.name, error))
+    }
+
+    /// The region is empty, and has the template's ground.
+    pub(crate) fn begin_instance(&mut self, order: &[u8]) {
+        let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (decode(order), self.plan()) else { return };
+        let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
+        *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
+        if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
+            self.hosted_mut().phase = Phase::Closing;
+            self.report_closing();
+            return self.post_or_log(requests.iter().flat_map(|request| request.refusals(&error)));
+        }
+        (self.hosted_mut().has_opened, self.hosted_mut().is_unreported) = (true, true);
+        self.report_info();
+        self.tell_watchers(InstanceChange::Ready);
+        requests.iter().for_each(|request| self.invite(request));
+    }
+
+    /// Gives all members a seat and sends for them, or refuses all.
+    fn invite(&mut self, request: &Request) {
+        let (Some(plan), Some(hosted)) = (self.plan(), self.hosted()) else { return };
+        let Some(members) = &request.members else {
+            return self.post_or_log(request.reply_to.mail(Ok(hosted.info.encode().into())));
+        };
+        let absent: Vec<_> = members.ids.iter().copied().filter(|id| !self.is_inside(*id)).collect();
+        let new = absent.iter().filter(|id| !hosted.seats.contains_key(id)).count();
+        if self.seats_taken() + new > plan.players_max as usize {
+            let full = format!("the instance is full: it has room for {} players", plan.players_max);
+            return self.post_or_log(request.refusals(&Error::Refused(full.into())));
+        }
+        let (until, region) = (self.now() + SEAT_KEPT, self.raw.region().0);
+        for member in absent {
+            let hosted = self.hosted_mut();
+            hosted.seats.insert(member, until);
+            let lead = Lead { serial: hosted.info.serial, region, at: plan.entrance(hosted.invitations) };
+            hosted.invitations = hosted.invitations.wrapping_add(1);
+            self.post_or_log([Letter::new(Content::Instance, 0, lead.encode().into()).mail(To::if_online(member))]);
+        }
+        self.post_or_log(request.reply_to.mail(Ok(Bytes::new())));
+    }
+
+    pub(super) fn seats_taken(&self) -> usize {
+        self.hosted().map_or(0, |hosted| hosted.info.players as usize + hosted.seats.len())
+    }
+
+    fn report_info(&mut self) {
+        let changed = self.hosted().filter(|hosted| hosted.is_unreported && hosted.phase == Phase::Open);
+        if let Some(info) = changed.map(|hosted| hosted.info.clone())
+            && self.post_mail(&News::Report { info }.mail(), Room::Game).is_ok()
+        {
+            self.hosted_mut().is_unreported = false;
+        }
+    }
+
+    fn report_closing(&mut self) {
+        if let Some(info) = self.hosted().filter(|hosted| hosted.phase == Phase::Closing).map(|it| it.info.clone())
+            && self.post_mail(&News::Closed { info }.mail(), Room::Reply).is_ok()
+        {
+            self.hosted_mut().phase = Phase::Closed;
+        }
+    }
+
+    /// A pooled region's part of a tick, after the game's systems.
+    pub(crate) fn tend_instance(&mut self) {
+        self.watch_deadlines();
+        self.tend_visitors();
+        self.report_info();
+        self.report_closing();
+        if self.hosted().is_some_and(|hosted| hosted.phase == Phase::Closed) && self.is_drained() {
+            self.end_instance();
+        }
+    }
+
+    fn watch_deadlines(&mut self) {
+        let (Some(plan), Some(hosted), now) = (self.plan(), self.hosted(), self.now()) else { return };
+        if hosted.seats.values().any(|until| *until <= now) {
+            self.hosted_mut().seats.retain(|_, until| *until > now);
+        }
+        let Some(hosted) = self.hosted().filter(|hosted| hosted.phase == Phase::Open) else { return };
+        let empty_since = (self.seats_taken() == 0).then(|| hosted.empty_since.unwrap_or(now));
+        let ends = [(empty_since, plan.empty_for), (Some(hosted.opened_at), plan.lifetime)];
+        let end = ends.into_iter().filter_map(|(since, duration)| Some(since? + duration?)).min();
+        let due = end.into_iter().chain(hosted.seats.values().copied()).min();
+        // A leap of the region's time postpones its timers.
+        let known = hosted.wakes_at.filter(|at| *at > now && !self.raw.has_leapt());
+        let wakes_at = known.into_iter().chain(due).min();
+        if (empty_since, wakes_at) != (hosted.empty_since, hosted.wakes_at) {
+            (self.hosted_mut().empty_since, self.hosted_mut().wakes_at) = (empty_since, wakes_at);
+        }
+        if end.is_some_and(|end| end <= now) {
+            self.hosted_mut().phase = Phase::Closing;
+        } else if let Some(at) = wakes_at.filter(|_| wakes_at != known) {
+            self.raw.after(crate::time::millis(at - now), Timer { entity: None, code: FRAMEWORK_CODE, argument: 0 });
+        }
+    }
+
+    /// Whether clearing the region would lose nothing that is owed to a character.
+    fn is_drained(&self) -> bool {
+        self.raw.session_count() == 0
+            && self.raw.resource::<Stored<Held>>().is_none_or(|held| held.0.is_empty())
+            && self.raw.resource::<Stored<Departures>>().is_none_or(|departures| departures.0.is_empty())
+    }
+
+    fn end_instance(&mut self) {
+        let standby = News::Standby { region: self.raw.region().0 }.mail();
+        if !self.has_room(&standby.to, Room::Report) {
+            return;
+        }
+        if let Some(plan) = self.plan().filter(|_| self.hosted().is_some_and(|hosted| hosted.has_opened)) {
+            run_systems(self, &plan.closed);
+            self.tell_watchers(InstanceChange::Closed);
+        }
+        self.post_or_log([standby]);
+        self.raw.end_instance();
+    }
+}

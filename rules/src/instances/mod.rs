@@ -1,0 +1,170 @@
+//! Instances: dungeons, rooms and matches that are created on demand. `docs/instances.md` builds one.
+//!
+//! A game registers each kind of instance as a [`Template`]. The type of a template's parameters also names it. The
+//! functions here return a call. A route or a service's handler returns that to pass the reply on, and any handler can
+//! [dispatch](crate::Ctx::dispatch) it without waiting.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `template.rs` | what a game registers |
+//! | `registry.rs` | the built-in service that maps names to regions, and keeps the standbys |
+//! | `queries.rs` | listing, and the commands of operators |
+//! | `host.rs` | the life of an instance in its region |
+//! | `visit.rs` | a character's way in and out |
+
+pub(crate) mod host;
+mod queries;
+mod registry;
+pub(crate) mod template;
+pub(crate) mod visit;
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use self::registry::{Name, Registry, Relay, Request};
+pub use self::template::Template;
+use crate::service::encode;
+use crate::service::mail::Draft;
+use crate::{Character, CharacterId, Forward, Message};
+
+/// How far an instance is.
+#[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InstanceState {
+    /// No standby is free yet.
+    Waiting,
+    /// It has a region, which has not reported yet.
+    Opening,
+    /// Players can enter.
+    Open,
+}
+
+/// What is known of an instance. In a list, it can be a few ticks old.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct InstanceInfo {
+    /// The name of its template.
+    pub template: String,
+    /// Unique among the open instances of its template.
+    pub id: String,
+    /// Unique in the world, and never reused.
+    pub serial: u64,
+    /// The region that hosts it, or 0 while it waits for one.
+    pub region: u32,
+    /// How far it is.
+    pub state: InstanceState,
+    /// The characters in it.
+    pub players: u32,
+    /// Its parameters, as text.
+    pub parameters: BTreeMap<String, String>,
+    /// See [`Ctx::set_property`](crate::Ctx::set_property).
+    pub properties: BTreeMap<String, String>,
+}
+
+/// Selects instances. The default selects all.
+#[derive(Message, Clone, Debug, Default)]
+pub struct InstanceQuery {
+    /// Only those of the template with this name.
+    pub template: Option<String>,
+    /// Only those that have each of these values as a property or a parameter, or as `players` or `state`.
+    pub filter: BTreeMap<String, String>,
+    /// [`InstancePage::next`] of the previous page.
+    pub after: Option<String>,
+}
+
+/// Some of the instances that a query selects, ordered by template and id.
+#[derive(Message, Clone, Debug, Default)]
+pub struct InstancePage {
+    /// It can be empty although further pages follow.
+    pub instances: Vec<InstanceInfo>,
+    /// `None` on the last page.
+    pub next: Option<String>,
+    /// The world's regions for instances.
+    pub regions: u32,
+    /// Those of them that are free.
+    pub standbys: u32,
+}
+
+/// What has happened to an instance.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "MarchlandInstanceChange")]
+pub enum InstanceChange {
+    /// It is ready for players.
+    Ready,
+    /// A character has entered it.
+    Joined {
+        /// The character.
+        character: Character,
+    },
+    /// A character has left it or signed out.
+    Left {
+        /// The character.
+        character: Character,
+    },
+    /// It has ended. This is its last event.
+    Closed,
+}
+
+/// See [`App::on_instance_event`](crate::App::on_instance_event).
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "MarchlandInstanceEvent")]
+pub struct InstanceEvent {
+    /// The instance, after the change.
+    pub instance: InstanceInfo,
+    /// What has happened.
+    pub change: InstanceChange,
+}
+
+/// The event that tells a player who was to be led into an instance why that has failed.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct EntryRefused {
+    /// One line of English.
+    pub reason: String,
+}
+
+/// The request of the route `instance.ready`, with which a client says that it has loaded the map.
+#[derive(Message, Clone, Copy, Debug)]
+pub struct InstanceReady {
+    /// As the client was told it.
+    pub serial: u64,
+}
+
+fn call<R: Message, M: Message>(message: &M) -> Forward<R> {
+    Forward::to(Draft::to_key::<Registry, M>("", message))
+}
+
+fn name<P: Message>(id: impl Display) -> Name {
+    Name { template: P::CODE, id: id.to_string() }
+}
+
+/// Leads characters into the instance with this id, wherever they are. It is opened with these parameters unless it
+/// exists. An empty id always opens a new one. The call succeeds once all have a seat, and those who are online follow
+/// within a few ticks. If there is no room for all, nobody enters.
+pub fn lead<P: Message>(who: impl IntoIterator<Item = CharacterId>, id: impl Display, parameters: P) -> Forward<()> {
+    let members = Some(registry::Members { ids: who.into_iter().collect() });
+    call(&Request::new(name::<P>(id), encode(&parameters), members))
+}
+
+/// Opens an instance without players, unless it exists. The reply comes once it is ready.
+pub fn spawn<P: Message>(id: impl Display, parameters: P) -> Forward<InstanceInfo> {
+    call(&Request::new(name::<P>(id), encode(&parameters), None))
+}
+
+/// Closes an instance. Its players return to where they entered.
+pub fn despawn<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
+    call(&registry::Despawn { name: name::<P>(id) })
+}
+
+/// Describes an instance.
+pub fn show<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
+    call(&queries::Show { name: name::<P>(id) })
+}
+
+/// Lists instances, one page at a time.
+pub fn list(query: InstanceQuery) -> Forward<InstancePage> {
+    call(&query)
+}
+
+/// Delivers a message to the [handler](Template::on) of an instance, exactly once. The call is refused if the instance
+/// is not open, or if the handler fails.
+pub fn send<P: Message, M: Message>(id: impl Display, message: M) -> Forward<()> {
+    call(&Relay { name: name::<P>(id), code: M::CODE, body: encode(&message).into() })
+}

@@ -1,0 +1,152 @@
+//! Lists instances, and gives operators their commands. These name a template by its name, and take parameters as text.
+
+use std::collections::BTreeMap;
+
+use super::registry::{self, Despawn, Entry, Name, Registry, Request};
+use super::{InstanceInfo, InstancePage, InstanceQuery};
+use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
+use crate::service::mail::{Draft, check_key};
+use crate::{App, Error, Forward, Message, OrRefuse, Result, ServiceCtx, refuse};
+
+/// The commands take any key, and pass themselves on to the registry's.
+#[derive(Message, Default)]
+#[message(name = "MarchlandInstanceDesk")]
+struct Desk;
+
+#[derive(Message)]
+#[message(name = "MarchlandShow")]
+pub(super) struct Show {
+    pub(super) name: Name,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandSpawnCommand")]
+struct Spawn {
+    template: String,
+    id: Option<String>,
+    parameters: BTreeMap<String, String>,
+}
+
+/// Without a template, the id must be unique in the world.
+#[derive(Message)]
+#[message(name = "MarchlandShowCommand")]
+struct Named {
+    id: String,
+    template: Option<String>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandDespawnCommand")]
+struct Doomed {
+    id: String,
+    template: Option<String>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandStandbysCommand")]
+struct Standbys {
+    /// `None` returns to the game's number.
+    count: Option<u32>,
+}
+
+pub(super) fn register(app: &mut App) {
+    app.services.built_in(list).built_in(spawn).built_in(set_standbys);
+    app.services
+        .built_in(|cx: &mut ServiceCtx<'_>, _: &mut Registry, Show { name }| Ok(registry::need(cx, &name)?.info));
+    app.services.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Registry, Named { id, template }| {
+        Ok(registry::need(cx, &resolve(cx, id, template)?)?.info)
+    });
+    app.services.built_in(|cx: &mut ServiceCtx<'_>, registry: &mut Registry, Doomed { id, template }| {
+        registry::despawn(cx, registry, Despawn { name: resolve(cx, id, template)? })
+    });
+    app.built_in_command("instance.spawn", false, pass_on::<Spawn, InstanceInfo>);
+    app.built_in_command("instance.despawn", false, pass_on::<Doomed, InstanceInfo>);
+    app.built_in_command("instance.standbys", false, pass_on::<Standbys, ()>);
+    app.built_in_command("instance.show", true, pass_on::<Named, InstanceInfo>);
+    app.built_in_command("instance.list", true, pass_on::<InstanceQuery, InstancePage>);
+}
+
+fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
+    Ok(Forward::to(Draft::to_key::<Registry, M>("", &command)))
+}
+
+fn spawn(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Spawn { template, id, parameters }: Spawn) -> Result {
+    let (template, plan) = cx.rules.app.templates.named(&template)?;
+    // Numbers and booleans are accepted as text. Only lists and objects need parsing.
+    let value = |text: String| {
+        let parsed = serde_json::from_str::<serde_json::Value>(&text).ok();
+        parsed.filter(|json| json.is_array() || json.is_object()).unwrap_or(text.into())
+    };
+    let json = parameters.into_iter().map(|(field, text)| (field, value(text))).collect();
+    let plain = plan.parameters.types().encode_json(plan.parameters.name, &json);
+    let plain = plain.map_err(|error| Error::Refused(format!("bad parameters for {}: {error}", plan.name).into()))?;
+    let name = Name { template, id: id.unwrap_or_default() };
+    registry::request(cx, registry, Request::new(name, (plan.store)(&plain)?, None))
+}
+
+fn resolve(cx: &ServiceCtx<'_>, id: String, template: Option<String>) -> Result<Name> {
+    let templates = &cx.rules.app.templates;
+    if let Some(template) = template {
+        return Ok(Name { template: templates.named(&template)?.0, id });
+    }
+    let names = templates.plans.keys().map(|&template| Name { template, id: id.clone() });
+    // All reads come before the first error, so that one more run is enough.
+    let looked_up: Vec<_> =
+        names.map(|name| Ok(registry::find(cx, &name)?.map(|it| (name, it.info.template)))).collect();
+    let found: Vec<_> = looked_up.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
+    match &found[..] {
+        [] => refuse(format!("there is no instance {id:?}")),
+        [(name, _)] => Ok(name.clone()),
+        [(_, one), (_, other), ..] => {
+            refuse(format!("{one} and {other} both have an instance {id:?}: name the template"))
+        }
+    }
+}
+
+fn set_standbys(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Standbys { count }: Standbys) -> Result {
+    let most = cx.rules.app.templates.per_world;
+    count.is_none_or(|count| count <= most).or_refuse(format!("the world can have at most {most} instances"))?;
+    registry.standbys_wanted = count;
+    registry::want_regions(cx, registry, false)
+}
+
+impl InstanceInfo {
+    fn has(&self, name: &str, value: &str) -> bool {
+        match self.properties.get(name).or(self.parameters.get(name)) {
+            Some(found) => found == value,
+            None if name == "players" => self.players.to_string() == value,
+            None => name == "state" && format!("{:?}", self.state).eq_ignore_ascii_case(value),
+        }
+    }
+}
+
+fn list(cx: &mut ServiceCtx<'_>, registry: &mut Registry, query: InstanceQuery) -> Result<InstancePage> {
+    let template = query.template.map(|name| cx.rules.app.templates.named(&name)).transpose()?.map(|(_, it)| it.name);
+    let after = query.after.as_deref().map(|after| after.split_once('/').or_refuse("`after` is not from a page"));
+    let from = after.transpose()?.unwrap_or((template.unwrap_or_default(), ""));
+    check_key(from.0).and(check_key(from.1))?;
+    let rows = cx.rows::<Entry>(from, ROWS_READ_MAX)?;
+    let (regions, standbys) = (registry.regions.len() as u32, registry.standbys.len() as u32);
+    let (mut page, mut is_last) =
+        (InstancePage { regions, standbys, ..InstancePage::default() }, rows.len() < ROWS_READ_MAX);
+    // The rest is for the cursor and the counts.
+    let mut room = MESSAGE_MAX_BYTES - 256;
+    for Entry { info, .. } in rows.into_iter().filter(|row| (&*row.info.template, &*row.info.id) != from) {
+        if template.is_some_and(|template| template != info.template) {
+            is_last = true;
+            break;
+        }
+        let cursor = format!("{}/{}", info.template, info.id);
+        if query.filter.iter().all(|(name, value)| info.has(name, value)) {
+            let Some(less) = room.checked_sub(info.encode().len() + 4) else {
+                is_last = false;
+                break;
+            };
+            room = less;
+            page.instances.push(info);
+        }
+        page.next = Some(cursor);
+    }
+    page.next.take_if(|_| is_last);
+    Ok(page)
+}

@@ -1,0 +1,353 @@
+//! The built-in service that knows which region hosts which instance. It has one key, so one log decides every name.
+//!
+//! ```text
+//! caller ─ Request ─▶ registry ─ Open or Enter ─▶ region ─ Lead ─▶ home ─▶ the character's region ─ handoff ─▶ region
+//!                        ▲──── Report, Closed, Standby ──┘
+//! ```
+//!
+//! Seats are the region's business, and so is the reply. A request that reaches an instance which has closed comes back
+//! behind its `Closed`, and opens a new one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use bytes::Bytes;
+use marchland_region_core::GroupId;
+use marchland_types::{RegionId, planted};
+
+use super::host::Order;
+use super::{EntryRefused, InstanceInfo, InstanceState};
+use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
+use crate::service::home::Numbered;
+use crate::service::mail::{Content, Letter, Mail, ReplyTo, check_key};
+use crate::service::run::refusal;
+use crate::service::{Catalogue, encode};
+use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To};
+
+/// How often the registry asks again for more regions, and looks for instances that have waited too long.
+const TEND_EVERY: Duration = Duration::from_secs(1);
+/// Waiting instances that one handler gives up. Each takes a read.
+const EXPIRED_AT_ONCE: usize = 32;
+
+#[derive(Message, Default)]
+#[message(name = "MarchlandInstances")]
+pub(crate) struct Registry {
+    last_serial: u64,
+    /// Instances, including the waiting ones.
+    open: u32,
+    waiting: u32,
+    /// Regions that have ever reported.
+    pub(super) regions: BTreeSet<u32>,
+    pub(super) standbys: BTreeSet<u32>,
+    /// An operator's override of the game's number.
+    pub(super) standbys_wanted: Option<u32>,
+    is_tending: bool,
+}
+
+#[derive(Message, Clone)]
+#[message(name = "MarchlandInstanceName")]
+pub(crate) struct Name {
+    pub(crate) template: u32,
+    pub(crate) id: String,
+}
+
+#[derive(Message, Clone)]
+#[message(name = "MarchlandMembers")]
+pub(crate) struct Members {
+    pub(crate) ids: BTreeSet<CharacterId>,
+}
+
+#[derive(Message, Clone)]
+#[message(name = "MarchlandInstanceRequest")]
+pub(crate) struct Request {
+    pub(crate) name: Name,
+    parameters: Bytes,
+    /// `None` if it only spawns the instance.
+    pub(crate) members: Option<Members>,
+    pub(crate) reply_to: ReplyTo,
+}
+
+/// The row of an instance, under its template's name and its id.
+#[derive(Message)]
+#[message(name = "MarchlandInstanceEntry")]
+pub(super) struct Entry {
+    pub(super) info: InstanceInfo,
+    opened_by: Option<CharacterId>,
+    /// Those that wait with it for a region. The first has its parameters.
+    requests: Vec<Request>,
+}
+
+/// The queue for standbys, by serial.
+#[derive(Message)]
+#[message(name = "MarchlandInstanceWait")]
+struct Wait {
+    template: String,
+    id: String,
+    until: Time,
+}
+
+/// The instances that a character has opened, by its id.
+#[derive(Message, Default)]
+#[message(name = "MarchlandInstancesOpened")]
+struct Opened {
+    count: u32,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandDespawn")]
+pub(super) struct Despawn {
+    pub(super) name: Name,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandRelay")]
+pub(super) struct Relay {
+    pub(super) name: Name,
+    pub(super) code: u32,
+    pub(super) body: Bytes,
+}
+
+/// What regions and the registry's own timer send.
+#[derive(Message)]
+#[message(name = "MarchlandInstanceNews")]
+pub(crate) enum News {
+    /// The world has these rules now.
+    Started,
+    Tend,
+    Standby {
+        region: u32,
+    },
+    Report {
+        info: InstanceInfo,
+    },
+    Closed {
+        info: InstanceInfo,
+    },
+}
+
+impl News {
+    pub(crate) fn mail(&self) -> Mail {
+        Mail::new::<Registry, _>("", self)
+    }
+}
+
+impl Request {
+    pub(super) fn new(name: Name, parameters: Vec<u8>, members: Option<Members>) -> Self {
+        Self { name, parameters: parameters.into(), members, reply_to: ReplyTo::Nobody }
+    }
+
+    pub(super) fn mail(&self) -> Mail {
+        Mail { reply_to: self.reply_to.clone(), ..Mail::new::<Registry, _>("", self) }
+    }
+
+    /// The messages that tell its caller and the other members of a failure.
+    pub(super) fn refusals(&self, error: &Error) -> Vec<Mail> {
+        let event =
+            Letter::new(Content::Event, EntryRefused::CODE, EntryRefused { reason: error.to_string() }.encode().into());
+        let is_caller =
+            |id: &CharacterId| matches!(self.reply_to, ReplyTo::Session { character, .. } if character == *id);
+        let others = self.members.iter().flat_map(|members| &members.ids).filter(|id| !is_caller(id));
+        let told = others.map(|id| event.clone().mail(To::if_online(*id)));
+        told.chain(self.reply_to.mail(Err(refusal(error.clone())))).collect()
+    }
+}
+
+pub(super) fn register(catalogue: &mut Catalogue) {
+    catalogue.built_in(request).built_in(despawn).built_in(relay).built_in(hear);
+    catalogue.rows.extend([Entry::CODE, Wait::CODE, Opened::CODE]);
+}
+
+pub(super) fn find(cx: &ServiceCtx<'_>, name: &Name) -> Result<Option<Entry>> {
+    check_key(&name.id)?;
+    cx.row((cx.rules.app.templates.get(name.template)?.name, &name.id))
+}
+
+pub(super) fn need(cx: &ServiceCtx<'_>, name: &Name) -> Result<Entry> {
+    let template = cx.rules.app.templates.get(name.template)?.name;
+    find(cx, name)?.or_refuse(format!("there is no instance {:?} of template {template}", name.id))
+}
+
+fn store(cx: &mut ServiceCtx<'_>, entry: &Entry) -> Result {
+    cx.put_row((&entry.info.template, &entry.info.id), entry)
+}
+
+fn order(cx: &mut ServiceCtx<'_>, region: u32, order: &Order) {
+    let letter = Letter::new(Content::Instance, 0, encode(order).into());
+    let body = Numbered { character: CharacterId(0), number: 0, letter }.encode().into();
+    cx.out.posts.push((GroupId::region(cx.conditions.world, RegionId(region)), body));
+}
+
+fn refuse(cx: &mut ServiceCtx<'_>, request: &Request, error: &Error) {
+    request.refusals(error).iter().for_each(|mail| cx.post_always(mail));
+}
+
+pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: Request) -> Result {
+    let request = Request { reply_to: cx.defer_reply(), ..request };
+    let mut entry =
+        match find(cx, &request.name).and_then(|found| found.map_or_else(|| create(cx, registry, &request), Ok)) {
+            Err(error @ (Error::Refused(_) | Error::Limit { .. })) if !cx.is_missing_reads() => {
+                refuse(cx, &request, &error);
+                return Ok(());
+            }
+            found => found?,
+        };
+    if entry.info.state != InstanceState::Waiting {
+        order(cx, entry.info.region, &Order::Enter { serial: entry.info.serial, request });
+        return Ok(());
+    }
+    entry.requests.push(request);
+    // The lowest numbers were placed one after the other, so they are spread evenly over the nodes.
+    match registry.standbys.pop_first() {
+        Some(region) => open(cx, entry, region)?,
+        None => {
+            if entry.requests.len() == 1 {
+                registry.waiting += 1;
+                let InstanceInfo { template, id, serial, .. } = entry.info.clone();
+                cx.put_row(serial, &Wait { template, id, until: cx.now() + INSTANCE_WAIT })?;
+            }
+            store(cx, &entry)?;
+        }
+    }
+    want_regions(cx, registry, false)
+}
+
+/// Checks a new instance, and counts it. It has no effect if it fails.
+fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -> Result<Entry> {
+    let (templates, Request { name, parameters, members, .. }) = (&cx.rules.app.templates, request);
+    let plan = templates.get(name.template)?;
+    Error::check_limit(parameters.len(), PARAMETERS_MAX_BYTES, || "the bytes of the parameters".into())?;
+    (!name.id.contains(char::is_control)).or_refuse("the id of an instance must not contain control characters")?;
+    (plan.check)(parameters)?;
+    let count = members.as_ref().map_or(0, |members| members.ids.len());
+    (count <= plan.players_max as usize).or_refuse(format!("there is room for only {} players", plan.players_max))?;
+    (registry.open < templates.per_world)
+        .or_refuse(format!("the world has reached its limit of {} instances", templates.per_world))?;
+    let first = members.as_ref().and_then(|members| members.ids.first().copied());
+    let opened_by = cx.caller().ok().map(|caller| caller.id).or(first);
+    let (mut serial, mut id) = (registry.last_serial + 1, name.id.clone());
+    if id.is_empty() {
+        // Somebody may have chosen a number as an id.
+        while find(cx, &Name { id: serial.to_string(), ..*name })?.is_some() {
+            serial += 1;
+        }
+        id = serial.to_string();
+    }
+    let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let fields = (plan.to_json)(parameters)?.as_object().cloned().unwrap_or_default();
+    let parameters = fields.into_iter().map(|(field, value)| (field, text(value))).collect();
+    if let Some(character) = opened_by {
+        let Opened { count } = cx.row(character)?.unwrap_or_default();
+        (count < templates.per_character)
+            .or_refuse(format!("a character can have at most {} instances open", templates.per_character))?;
+        cx.put_row(character, &Opened { count: count + 1 })?;
+    }
+    (registry.last_serial, registry.open) = (serial, registry.open + 1);
+    let (template, state, properties) = (plan.name.to_owned(), InstanceState::Waiting, BTreeMap::new());
+    let info = InstanceInfo { template, id, serial, region: 0, state, players: 0, parameters, properties };
+    Ok(Entry { info, opened_by, requests: Vec::new() })
+}
+
+fn open(cx: &mut ServiceCtx<'_>, mut entry: Entry, region: u32) -> Result {
+    (entry.info.region, entry.info.state) = (region, InstanceState::Opening);
+    let requests = std::mem::take(&mut entry.requests);
+    let parameters = requests.first().map(|first| first.parameters.clone()).unwrap_or_default();
+    order(cx, region, &Order::Open { info: entry.info.clone(), parameters, requests });
+    store(cx, &entry)
+}
+
+/// Frees an instance's name, and refuses the requests that wait with it.
+fn remove(cx: &mut ServiceCtx<'_>, registry: &mut Registry, entry: &Entry, reason: &'static str) -> Result {
+    entry.requests.iter().for_each(|request| refuse(cx, request, &Error::Refused(reason.into())));
+    if entry.info.state == InstanceState::Waiting {
+        registry.waiting -= 1;
+        cx.remove_row::<Wait>(entry.info.serial)?;
+    }
+    if let Some(character) = entry.opened_by {
+        match cx.row::<Opened>(character)? {
+            Some(Opened { count: count @ 2.. }) => cx.put_row(character, &Opened { count: count - 1 })?,
+            _ => cx.remove_row::<Opened>(character)?,
+        }
+    }
+    registry.open -= 1;
+    cx.remove_row::<Entry>((&entry.info.template, &entry.info.id))
+}
+
+pub(super) fn despawn(
+    cx: &mut ServiceCtx<'_>,
+    registry: &mut Registry,
+    Despawn { name }: Despawn,
+) -> Result<InstanceInfo> {
+    let entry = need(cx, &name)?;
+    remove(cx, registry, &entry, "the instance was despawned")?;
+    if entry.info.state != InstanceState::Waiting {
+        order(cx, entry.info.region, &Order::Close { serial: entry.info.serial });
+    }
+    Ok(entry.info)
+}
+
+fn relay(cx: &mut ServiceCtx<'_>, _: &mut Registry, Relay { name, code, body }: Relay) -> Result {
+    let InstanceInfo { serial, region, state, .. } = need(cx, &name)?.info;
+    (state != InstanceState::Waiting).or_refuse("the instance is not open yet")?;
+    let reply_to = cx.defer_reply();
+    order(cx, region, &Order::Deliver { serial, code, body, reply_to });
+    Ok(())
+}
+
+fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result {
+    let current = |cx: &ServiceCtx<'_>, info: &InstanceInfo| {
+        Ok::<_, Error>(cx.row::<Entry>((&info.template, &info.id))?.filter(|it| it.info.serial == info.serial))
+    };
+    match news {
+        News::Started => want_regions(cx, registry, false),
+        News::Tend => {
+            registry.is_tending = false;
+            let now = cx.now();
+            for wait in cx.rows::<Wait>((), EXPIRED_AT_ONCE)?.iter().filter(|wait| wait.until <= now) {
+                let entry = waiting(cx, wait)?;
+                remove(cx, registry, &entry, "no server had room for another instance in time")?;
+            }
+            want_regions(cx, registry, true)
+        }
+        News::Standby { region } => {
+            let is_new = registry.regions.insert(region);
+            match cx.rows::<Wait>((), 1)?.first() {
+                Some(wait) => {
+                    let entry = waiting(cx, wait)?;
+                    registry.waiting -= 1;
+                    cx.remove_row::<Wait>(entry.info.serial)?;
+                    open(cx, entry, region)?;
+                    // Planted: a region that is given to a waiting instance also stays a standby.
+                    registry.standbys.extend(planted!("standby-given-twice").then_some(region));
+                }
+                None => drop(registry.standbys.insert(region)),
+            }
+            if is_new { want_regions(cx, registry, false) } else { Ok(()) }
+        }
+        News::Report { info } => current(cx, &info)?.map_or(Ok(()), |entry| store(cx, &Entry { info, ..entry })),
+        News::Closed { info } => current(cx, &info)?.map_or(Ok(()), |entry| remove(cx, registry, &entry, "")),
+    }
+}
+
+fn waiting(cx: &ServiceCtx<'_>, wait: &Wait) -> Result<Entry> {
+    cx.row((&wait.template, &wait.id))?.or_refuse("a waiting instance has no row")
+}
+
+/// Asks for more regions if there are too few standbys. Regions whose instance is closing are about to become standbys,
+/// so they count as such unless `is_overdue`.
+pub(super) fn want_regions(cx: &mut ServiceCtx<'_>, registry: &mut Registry, is_overdue: bool) -> Result {
+    let templates = &cx.rules.app.templates;
+    let room = templates.per_world.saturating_sub(registry.open);
+    let standbys = registry.standbys_wanted.unwrap_or(templates.standbys).min(room);
+    let missing = (registry.waiting + standbys).saturating_sub(registry.standbys.len() as u32);
+    if missing == 0 {
+        return Ok(());
+    }
+    let regions = registry.regions.len() as u32;
+    let wanted = if is_overdue { regions + missing.min(registry.waiting) } else { 0 }.max(registry.open + standbys);
+    cx.out.pool_wanted = if wanted > regions { wanted } else { 0 };
+    if std::mem::replace(&mut registry.is_tending, true) {
+        Ok(())
+    } else {
+        cx.at(cx.now() + TEND_EVERY, hear, News::Tend)
+    }
+}

@@ -1,0 +1,281 @@
+//! [`Template`]: a kind of instance, as a game registers it.
+
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use glam::Vec2;
+use marchland_region_core::{hash, mix};
+
+use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
+use crate::app::{EntityHook, Named, System, TypeInfo};
+use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
+use crate::map::{Land, Map};
+use crate::schema::Role;
+use crate::service::{ToJson, decode, encode, to_json};
+use crate::{App, Content, Ctx, Entity, Error, Handler, Message, OrRefuse, Result, SetupError};
+
+const OPEN_SIDE_M: f32 = 50.0;
+const PLAYERS_DEFAULT: u32 = 8;
+const EMPTY_FOR: Duration = Duration::from_secs(60);
+
+pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync>;
+type Check = Box<dyn Fn(&[u8]) -> Result + Send + Sync>;
+
+/// A [`Template`] without its type.
+pub(crate) struct Plan {
+    pub(crate) name: &'static str,
+    pub(crate) land: Land,
+    pub(crate) players_max: u32,
+    /// `None` if it persists.
+    pub(crate) empty_for: Option<Duration>,
+    pub(crate) lifetime: Option<Duration>,
+    pub(crate) parameters: TypeInfo,
+    /// Converts parameters from plain protobuf to the stored form.
+    pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
+    pub(crate) to_json: ToJson,
+    pub(crate) check: Check,
+    pub(crate) opened: Vec<Receiver>,
+    pub(crate) entered: Vec<EntityHook>,
+    pub(crate) ready: Vec<EntityHook>,
+    pub(crate) left: Vec<EntityHook>,
+    pub(crate) closed: Vec<System>,
+    pub(crate) systems: Vec<System>,
+    pub(crate) messages: BTreeMap<u32, Receiver>,
+    map: Option<Content>,
+}
+
+/// A game's templates, by the code of their parameters, and its limits.
+pub(crate) struct Templates {
+    pub(crate) plans: BTreeMap<u32, Plan>,
+    pub(crate) standbys: u32,
+    pub(crate) per_world: u32,
+    pub(crate) per_character: u32,
+}
+
+impl Default for Templates {
+    fn default() -> Self {
+        let (per_world, per_character) = (INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT);
+        Self { plans: BTreeMap::new(), standbys: STANDBYS_DEFAULT, per_world, per_character }
+    }
+}
+
+impl Templates {
+    pub(crate) fn get(&self, code: u32) -> Result<&Plan> {
+        self.plans.get(&code).or_refuse("the game has no such template: add it with `app.template`")
+    }
+
+    pub(crate) fn named(&self, name: &str) -> Result<(u32, &Plan)> {
+        let found = self.plans.iter().find(|(_, plan)| plan.name == name).map(|(code, plan)| (*code, plan));
+        found.ok_or_else(|| {
+            Error::Refused(format!("there is no template {name:?}; the game has {}", self.names().join(", ")).into())
+        })
+    }
+
+    pub(crate) fn names(&self) -> Vec<&'static str> {
+        let mut names: Vec<_> = self.plans.values().map(|plan| plan.name).collect();
+        names.sort_unstable();
+        names
+    }
+
+    pub(crate) fn load_maps(&mut self, load: impl Fn(Content) -> Result<Map, SetupError>) -> Vec<SetupError> {
+        let load = |plan: &mut Plan| load(plan.map?).map(|map| plan.land = Land::drawn(map)).err();
+        self.plans.values_mut().filter_map(load).collect()
+    }
+
+    /// What templates add to the content hash.
+    pub(crate) fn hash(&self) -> Option<u64> {
+        let millis = |duration: Option<Duration>| duration.map_or(u64::MAX, crate::time::millis);
+        let of = |(code, plan): (&u32, &Plan)| {
+            let parts = [plan.land.hash(), plan.players_max.into(), millis(plan.empty_for), millis(plan.lifetime)];
+            let messages = plan.messages.keys().copied().map(u64::from);
+            parts.into_iter().chain(messages).fold(hash((*code).into(), plan.name.as_bytes()), mix)
+        };
+        let limits = [self.standbys, self.per_world, self.per_character].map(u64::from);
+        (!self.plans.is_empty()).then(|| self.plans.iter().map(of).chain(limits).fold(0, mix))
+    }
+}
+
+/// A kind of instance, whose parameters have the type `P`. Pass it to [`App::template`].
+///
+/// All routes, systems and hooks of the game also work inside an instance. The hooks here run only in instances of
+/// this template.
+#[must_use = "pass it to `app.template`"]
+pub struct Template<P> {
+    plan: Plan,
+    register: Vec<fn(&mut App)>,
+    parameters: PhantomData<P>,
+}
+
+impl<P: Message> Template<P> {
+    /// An open square of 50 m for eight players, which closes after a minute without any. Clients and operators know
+    /// the template by this name.
+    pub fn new(name: &'static str) -> Self {
+        let (opened, entered, ready, left, closed, systems, messages) = Default::default();
+        let plan = Plan {
+            name,
+            land: Land::open(OPEN_SIDE_M),
+            players_max: PLAYERS_DEFAULT,
+            empty_for: Some(EMPTY_FOR),
+            lifetime: None,
+            parameters: TypeInfo::of::<P>(),
+            store: |bytes| P::decode(bytes).map(|it| encode(&it)).map_err(|error| Error::Malformed(error.to_string())),
+            to_json: to_json::<P>,
+            check: Box::new(|_| Ok(())),
+            opened,
+            entered,
+            ready,
+            left,
+            closed,
+            systems,
+            messages,
+            map: None,
+        };
+        Self { plan, register: Vec::new(), parameters: PhantomData }
+    }
+
+    /// Uses a map that was drawn in Tiled. Characters arrive at the objects of its layer `spawn`, in turn. Include its
+    /// tilesets with [`App::map_file`].
+    pub fn map(mut self, map: Content) -> Self {
+        self.plan.map = Some(map);
+        self
+    }
+
+    /// Uses an open square instead of a map. Characters arrive at its centre.
+    pub fn open_ground(mut self, side_m: f32) -> Self {
+        (self.plan.map, self.plan.land) = (None, Land::open(side_m));
+        self
+    }
+
+    /// Sets how many characters fit, including those who are on their way.
+    pub fn players_max(mut self, players: u32) -> Self {
+        self.plan.players_max = players;
+        self
+    }
+
+    /// Sets how long an instance stays open without players, counting from its start if nobody ever comes.
+    pub fn closes_when_empty(mut self, after: Duration) -> Self {
+        self.plan.empty_for = Some(after);
+        self
+    }
+
+    /// Keeps an empty instance, with all that is in it, until it is despawned. It sleeps meanwhile.
+    pub fn persistent(mut self) -> Self {
+        self.plan.empty_for = None;
+        self
+    }
+
+    /// Closes an instance this long after it was opened, even with players inside.
+    pub fn lifetime(mut self, lifetime: Duration) -> Self {
+        self.plan.lifetime = Some(lifetime);
+        self
+    }
+
+    /// Refuses bad parameters before an instance gets a region.
+    pub fn check(mut self, check: impl Fn(&P) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.check = Box::new(move |bytes| check(&decode(bytes)?));
+        self
+    }
+
+    /// Fills a new instance. If it fails, the instance closes, and the caller gets the error.
+    pub fn on_opened(mut self, hook: impl Fn(&mut Ctx<'_>, P) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.opened.push(receiver(hook));
+        self
+    }
+
+    /// Runs when a character has arrived.
+    pub fn on_entered(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.entered.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs when a character's client first calls `instance.ready` after it has arrived.
+    pub fn on_ready(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.ready.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs just before a character leaves the instance in any way, also by signing out.
+    pub fn on_left(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.left.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs when an instance closes, after the last character has left and before everything in it is destroyed.
+    pub fn on_closed(mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.closed.push(System::new(hook));
+        self
+    }
+
+    /// Like [`App::every_tick`].
+    pub fn every_tick(mut self, system: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.systems.push(System::new(system));
+        self
+    }
+
+    /// Handles a message from [`send`](super::send).
+    pub fn on<M: Message>(mut self, handler: impl Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.messages.insert(M::CODE, receiver(handler));
+        self.register.push(|app| _ = app.store::<M>(Role::Message));
+        self
+    }
+}
+
+fn receiver<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static>(run: F) -> Receiver {
+    Named { name: std::any::type_name::<F>(), run: Box::new(move |ctx, bytes| run(ctx, decode(bytes)?)) }
+}
+
+impl Plan {
+    /// Where the character with this number in the order of invitations arrives.
+    pub(crate) fn entrance(&self, number: u32) -> Vec2 {
+        self.land.spawn_points[number as usize % self.land.spawn_points.len()]
+    }
+}
+
+impl App {
+    /// Adds a kind of instance. The first one also adds the route `instance.ready`, the event [`EntryRefused`], and the
+    /// service commands behind `marchland admin instance`.
+    pub fn template<P: Message>(&mut self, Template { plan, register, .. }: Template<P>) -> &mut Self {
+        if self.templates.plans.is_empty() {
+            registry::register(&mut self.services().services);
+            queries::register(self);
+            self.event::<EntryRefused>()
+                .route("instance.ready", |ctx, who, InstanceReady { serial }| visit::ready(ctx, who, serial));
+        }
+        self.check_name(plan.name);
+        self.store::<P>(Role::Message);
+        register.into_iter().for_each(|register| register(self));
+        let mut others = self.templates.plans.iter();
+        if let Some((_, other)) = others.find(|(code, other)| **code == P::CODE || other.name == plan.name) {
+            self.errors.push(SetupError::SameTemplate { first: other.name, second: plan.name });
+        }
+        if !(1..=INSTANCE_PLAYERS_MAX).contains(&plan.players_max) {
+            self.errors.push(SetupError::TemplatePlayers { template: plan.name, found: plan.players_max });
+        }
+        self.templates.plans.insert(P::CODE, plan);
+        self
+    }
+
+    /// Sets how many idle regions wait for instances, which is 2 by default. An instance that finds none takes longer
+    /// to open. Operators can override it with `admin instance standbys`.
+    pub fn standbys(&mut self, regions: u32) -> &mut Self {
+        self.templates.standbys = regions;
+        self
+    }
+
+    /// Sets how many instances can be open in the world, and how many of them one character can have opened. The
+    /// defaults are 2,048 and 16.
+    pub fn instance_limits(&mut self, per_world: u32, per_character: u32) -> &mut Self {
+        (self.templates.per_world, self.templates.per_character) = (per_world, per_character);
+        self
+    }
+
+    /// Runs a service's handler when an instance is ready, gains or loses a player, or has closed. The key is the
+    /// instance's id. The events of one instance arrive in order.
+    pub fn on_instance_event<S: Message + Default>(
+        &mut self,
+        handler: impl Handler<S, InstanceEvent, ()>,
+    ) -> &mut Self {
+        self.serve(handler)
+    }
+}

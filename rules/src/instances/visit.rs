@@ -1,0 +1,198 @@
+//! A character's way into an instance and back.
+//!
+//! The character carries its way back, and the serial of the instance that it is in. One rule covers every failure: a
+//! pooled region sends a character home unless that serial is the one of its open instance.
+
+use glam::Vec2;
+use marchland_types::{RegionId, planted};
+
+use super::{EntryRefused, InstanceChange};
+use crate::data::Stored;
+use crate::rules::run_hooks;
+use crate::{CharacterId, Ctx, Entity, Message, OrRefuse, Result};
+
+/// The letter that sends for a character.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandLead")]
+pub(super) struct Lead {
+    pub(super) serial: u64,
+    pub(super) region: u32,
+    pub(super) at: Vec2,
+}
+
+#[derive(Message, Clone, Default)]
+#[message(name = "MarchlandVisit")]
+pub(crate) struct Visit {
+    /// The region and the position at which it left the world.
+    home_region: u32,
+    home: Vec2,
+    /// The serial of its instance, or 0.
+    inside: u64,
+    is_ready: bool,
+    is_led_out: bool,
+    /// Where it is to go next.
+    lead: Option<Lead>,
+}
+
+pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
+    let visit = ctx.visit(who).filter(|visit| visit.inside == serial && ctx.is_open(serial));
+    if let (false, Some(plan)) = (visit.or_refuse("you are not in this instance")?.is_ready, ctx.plan()) {
+        ctx.visit_mut(who).is_ready = true;
+        run_hooks(ctx, &plan.ready, who);
+    }
+    Ok(())
+}
+
+impl Ctx<'_> {
+    fn visit(&self, who: Entity) -> Option<&Visit> {
+        self.raw.get::<Stored<Visit>>(who).map(|visit| &visit.0)
+    }
+
+    fn visit_mut(&mut self, who: Entity) -> &mut Visit {
+        if self.visit(who).is_none() {
+            self.raw.set(who, Stored(Visit::default()));
+        }
+        &mut self.raw.get_mut::<Stored<Visit>>(who).expect("the character is in this region").0
+    }
+
+    pub(super) fn is_inside(&self, character: CharacterId) -> bool {
+        let visit = self.raw.entity_of(character).and_then(|who| self.visit(who));
+        visit.is_some_and(|visit| self.is_open(visit.inside) && !visit.is_led_out && visit.lead.is_none())
+    }
+
+    /// The characters in this instance. In the world there are none.
+    #[must_use]
+    pub fn visitors(&self) -> Vec<Entity> {
+        let serial = self.instance().map(|instance| instance.serial);
+        let inside = self.raw.with_wanted::<Stored<Visit>>(|visit| Some(visit.0.inside) == serial);
+        inside.map(|(who, _)| who).collect()
+    }
+
+    /// Whether a character's client has called `instance.ready` since it entered this instance.
+    #[must_use]
+    pub fn is_ready(&self, character: Entity) -> bool {
+        self.visit(character).is_some_and(|visit| visit.is_ready)
+    }
+
+    /// Returns a character from its instance to the place at which it left the world, at the end of this tick.
+    pub fn lead_out(&mut self, character: Entity) -> Result {
+        self.character(character)?;
+        self.raw.is_pooled().or_refuse("you are not in an instance")?;
+        self.visit_mut(character).is_led_out = true;
+        Ok(())
+    }
+
+    pub(crate) fn take_lead(&mut self, who: Entity, body: &[u8]) {
+        if let Some(lead) = Lead::decode(body).ok().filter(|_| !self.rules.app.templates.plans.is_empty()) {
+            self.visit_mut(who).lead = Some(lead);
+        }
+    }
+
+    /// A world region's part of a tick.
+    pub(crate) fn send_visitors(&mut self) {
+        let led = self.raw.with::<Stored<Visit>>().filter_map(|(who, visit)| Some((who, visit.0.lead?)));
+        for (who, lead) in led.collect::<Vec<_>>() {
+            let (region, home) = (self.raw.region().0, self.position(who).unwrap_or_default());
+            *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), ..Visit::default() };
+            self.journey(who, lead.region, lead.at);
+        }
+    }
+
+    fn journey(&mut self, who: Entity, region: u32, to: Vec2) {
+        self.raw.send_away(who, RegionId(region), [to.x, 0.0, to.y]);
+    }
+
+    /// A character has appeared in the world by a handoff or a sign-in. Its position may be one of another map.
+    pub(crate) fn end_visit(&mut self, who: Entity) {
+        if !self.raw.is_pooled()
+            && let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who)
+            && visit.home_region != 0
+        {
+            self.put_at(who, visit.home);
+        }
+    }
+
+    fn put_at(&mut self, who: Entity, at: Vec2) {
+        // The map may have changed in an upgrade.
+        let place = self.raw.free_place([at.x, 0.0, at.y]);
+        let _ = self.raw.jump(who, place);
+    }
+
+    /// A character that signs out in an instance is stored at the place at which it left the world.
+    pub(crate) fn sign_out_of_instance(&mut self, who: Entity) {
+        let Some(visit) = self.visit(who).cloned() else { return };
+        self.leave_instance(who);
+        self.visit_mut(who).lead = None;
+        if self.raw.is_pooled() {
+            self.raw.teleport(who, [visit.home.x, 0.0, visit.home.y]);
+        }
+    }
+
+    fn leave_instance(&mut self, who: Entity) {
+        let inside = self.visit(who).map(|visit| visit.inside);
+        if let (Some(plan), Ok(character)) = (self.plan(), self.character(who))
+            && self.instance().is_some_and(|instance| Some(instance.serial) == inside)
+        {
+            run_hooks(self, &plan.left, who);
+            self.visit_mut(who).inside = 0;
+            self.count_visitors();
+            self.tell_watchers(InstanceChange::Left { character });
+        }
+        let visit = self.visit_mut(who);
+        (visit.inside, visit.is_ready, visit.is_led_out) = (0, false, false);
+    }
+
+    fn count_visitors(&mut self) {
+        let players = self.visitors().len() as u32;
+        if self.instance().is_some_and(|instance| instance.players != players) {
+            self.change_info(|info| info.players = players);
+        }
+    }
+
+    /// Lets in those who have arrived, and sends on all who do not belong here.
+    pub(super) fn tend_visitors(&mut self) {
+        let here = self.raw.region().0;
+        for who in self.raw.with::<Stored<Visit>>().map(|(who, _)| who).collect::<Vec<_>>() {
+            if let Some(lead) = self.visit(who).and_then(|visit| visit.lead).filter(|lead| lead.region == here) {
+                self.visit_mut(who).lead = None;
+                if let Err(error) = self.enter_instance(who, lead) {
+                    self.run_logged("refusing an entry", None, |ctx| {
+                        ctx.tell(who, EntryRefused { reason: error.to_string() })
+                    });
+                }
+            }
+            let Some(Visit { home_region, home, inside, is_led_out, lead, .. }) = self.visit(who).cloned() else {
+                continue;
+            };
+            if lead.is_some() || is_led_out || !self.is_open(inside) {
+                self.leave_instance(who);
+                // Planted: a character leaves for the world at the position that it had in the instance.
+                if planted!("way-back-forgotten") {
+                    self.visit_mut(who).home = self.position(who).unwrap_or_default();
+                }
+                let (region, to) = lead.map_or((home_region.max(1), home), |lead| (lead.region, lead.at));
+                self.journey(who, region, to);
+            }
+        }
+        // A skipped entry can remove a character without any handler.
+        self.count_visitors();
+    }
+
+    fn enter_instance(&mut self, who: Entity, Lead { serial, at, .. }: Lead) -> Result {
+        let plan = self.plan().filter(|_| self.is_open(serial)).or_refuse("the instance has closed")?;
+        let character = self.character(who)?;
+        // Its seat may have expired on the way.
+        self.hosted_mut().seats.remove(&character.id);
+        if self.visit(who).is_some_and(|visit| visit.inside == serial) {
+            self.visit_mut(who).is_led_out = false;
+            return Ok(());
+        }
+        (self.seats_taken() < plan.players_max as usize).or_refuse("the instance is full")?;
+        self.visit_mut(who).inside = serial;
+        self.put_at(who, at);
+        self.count_visitors();
+        self.tell_watchers(InstanceChange::Joined { character });
+        run_hooks(self, &plan.entered, who);
+        Ok(())
+    }
+}

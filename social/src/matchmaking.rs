@@ -1,0 +1,240 @@
+//! Queues that bring players of similar ratings together in a new instance.
+//!
+//! All queues share one key, so a character can wait in only one, and one log decides between a cancellation and a
+//! match.
+
+use marchland::prelude::*;
+
+use crate::groups::{GroupKind, Memberships};
+use crate::rosters::Roster;
+
+/// The players and parties that wait in all queues together. They must fit into the state of one key.
+pub const TICKETS_MAX: usize = 400;
+/// The players of a match.
+pub const MATCH_MAX: usize = 64;
+/// How often ranges widen.
+const RETRY_EVERY: Duration = Duration::from_secs(1);
+/// Players that one handler matches before it leaves the rest to the timer. Each takes a message.
+const MATCHED_AT_ONCE: usize = 64;
+
+/// A player, or a party that stays together.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct Ticket {
+    /// Its characters.
+    pub members: Vec<CharacterId>,
+    /// The rating of the character who joined the queue.
+    pub rating: i32,
+    /// When it joined.
+    pub since: Time,
+    /// The name of its queue, as [`code_of`](marchland::code_of) encodes it.
+    queue: u32,
+}
+
+/// The request of `match.join`.
+#[derive(Message, Clone, Debug)]
+pub struct MatchJoin {
+    /// The queue's name.
+    pub queue: String,
+}
+
+/// What has become of a ticket.
+#[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MatchState {
+    /// It waits.
+    Queued,
+    /// A member has cancelled it or signed out.
+    Cancelled,
+    /// Its players are being led into their instance.
+    Found,
+}
+
+/// The event that tells the members of a ticket what has become of it.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct MatchChanged {
+    /// The queue's name.
+    pub queue: String,
+    /// What has happened.
+    pub state: MatchState,
+}
+
+type Rate = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<i32> + Send + Sync>;
+type Start = Box<dyn Fn(&[Ticket]) -> Forward<()> + Send + Sync>;
+
+/// One queue. Pass it to [`Matchmaking::queue`].
+#[must_use]
+pub struct Queue {
+    name: &'static str,
+    size: usize,
+    range: u32,
+    widens_per_s: u32,
+    rate: Rate,
+    start: Start,
+}
+
+impl Queue {
+    /// Matches exactly `size` players, whatever their ratings. `parameters` gets their tickets, the oldest first, and
+    /// returns the parameters of their instance.
+    ///
+    /// # Panics
+    /// If `size` is not between 1 and [`MATCH_MAX`].
+    pub fn new<P: Message>(
+        name: &'static str,
+        size: usize,
+        parameters: impl Fn(&[Ticket]) -> P + Send + Sync + 'static,
+    ) -> Self {
+        assert!((1..=MATCH_MAX).contains(&size), "the queue {name} must match between 1 and {MATCH_MAX} players");
+        let start = move |tickets: &[Ticket]| {
+            instances::lead(tickets.iter().flat_map(|ticket| &ticket.members).copied(), "", parameters(tickets))
+        };
+        Self { name, size, range: u32::MAX, widens_per_s: 0, rate: Box::new(|_, _| Ok(0)), start: Box::new(start) }
+    }
+
+    /// Matches by rating. A ticket accepts others within `range` of its own, and that grows by `widens_per_s` while it
+    /// waits. The oldest ticket of a match and each other one must accept each other.
+    pub fn by_rating(
+        self,
+        rating: impl Fn(&Ctx<'_>, Entity) -> Result<i32> + Send + Sync + 'static,
+        range: u32,
+        widens_per_s: u32,
+    ) -> Self {
+        Self { rate: Box::new(rating), range, widens_per_s, ..self }
+    }
+
+    fn code(&self) -> u32 {
+        marchland::code_of(self.name)
+    }
+
+    fn accepts(&self, ticket: &Ticket, other: &Ticket, now: Time) -> bool {
+        let range = u64::from(self.range) + u64::from(self.widens_per_s) * (now - ticket.since).as_secs();
+        u64::from(ticket.rating.abs_diff(other.rating)) <= range
+    }
+
+    /// The positions of a ticket and of later ones that fill a match with it, preferring close ratings.
+    fn fill(&self, tickets: &[Ticket], first: usize, now: Time) -> Option<Vec<usize>> {
+        let oldest = &tickets[first];
+        let fits = |other: &Ticket| {
+            other.queue == oldest.queue && self.accepts(oldest, other, now) && self.accepts(other, oldest, now)
+        };
+        let mut others: Vec<_> = (first + 1..tickets.len()).filter(|at| fits(&tickets[*at])).collect();
+        others.sort_by_key(|at| tickets[*at].rating.abs_diff(oldest.rating));
+        // For each number of players, the first choice of tickets that has so many.
+        let mut choices = vec![None; self.size + 1];
+        *choices.get_mut(oldest.members.len())? = Some(vec![first]);
+        for at in others {
+            let count = tickets[at].members.len();
+            for total in (count..=self.size).rev() {
+                if choices[total].is_none() {
+                    choices[total] = choices[total - count].as_ref().map(|chosen| [&chosen[..], &[at]].concat());
+                }
+            }
+        }
+        choices.pop()?
+    }
+}
+
+/// The plugin. It adds the routes `match.join` and `match.cancel`. The leader of a party joins for all its members.
+#[derive(Default)]
+#[must_use]
+pub struct Matchmaking {
+    queues: Vec<Queue>,
+}
+
+impl Matchmaking {
+    /// Adds a queue. The game must have the template that its parameters name.
+    pub fn queue(mut self, queue: Queue) -> Self {
+        self.queues.push(queue);
+        self
+    }
+
+    fn find(&self, code: u32) -> Result<&Queue> {
+        self.queues.iter().find(|queue| queue.code() == code).or_refuse("there is no such queue")
+    }
+}
+
+#[derive(Message, Default)]
+#[message(name = "SocialQueues")]
+struct Queues {
+    /// Oldest first.
+    tickets: Vec<Ticket>,
+}
+
+#[derive(Message)]
+#[message(name = "SocialCancel")]
+struct Cancel {
+    is_sign_out: bool,
+}
+
+#[derive(Message)]
+#[message(name = "SocialRetry")]
+struct Retry;
+
+impl Plugin for Matchmaking {
+    fn build(self, app: &mut App) {
+        app.setting(self).event::<MatchChanged>().serve(add_party).serve(enqueue).serve(cancel).serve(retry);
+        app.route("match.join", |ctx, who, MatchJoin { queue }| {
+            let queue = marchland::code_of(&queue);
+            let rating = (ctx.setting::<Self>()?.find(queue)?.rate)(ctx, who)?;
+            let ticket = Ticket { members: vec![ctx.character(who)?.id], rating, since: ctx.now(), queue };
+            Ok(match Memberships::need(ctx, who, GroupKind::Party) {
+                Ok(seat) => forward(add_party, seat.key, ticket),
+                Err(_) => forward(enqueue, "", ticket),
+            })
+        });
+        app.route("match.cancel", |_, _, (): ()| Ok(forward(cancel, "", Cancel { is_sign_out: false })));
+        app.on_left(|ctx, _| ctx.submit(cancel, "", Cancel { is_sign_out: true }));
+    }
+}
+
+fn add_party(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ticket: Ticket) -> Result<Forward<()>> {
+    let members = roster.led_by(cx.caller()?.id).or_refuse("only the leader of the party can join a queue")?;
+    Ok(forward(enqueue, "", Ticket { members, ..ticket }))
+}
+
+fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
+    let queue = cx.setting::<Matchmaking>()?.find(ticket.queue).map_or("", |queue| queue.name);
+    let event = MatchChanged { queue: queue.to_owned(), state };
+    ticket.members.iter().try_for_each(|member| cx.tell_to(To::if_online(*member), event.clone()))
+}
+
+fn enqueue(cx: &mut ServiceCtx<'_>, queues: &mut Queues, ticket: Ticket) -> Result {
+    let size = cx.setting::<Matchmaking>()?.find(ticket.queue)?.size;
+    (ticket.members.len() <= size).or_refuse(format!("a match of this queue has only {size} players"))?;
+    let mut waiting = queues.tickets.iter().flat_map(|other| &other.members);
+    (!waiting.any(|other| ticket.members.contains(other)))
+        .or_refuse("you or a member of your party are in a queue already")?;
+    (queues.tickets.len() < TICKETS_MAX).or_refuse("too many players are waiting; try again later")?;
+    tell(cx, &ticket, MatchState::Queued)?;
+    queues.tickets.push(Ticket { since: cx.now(), ..ticket });
+    retry(cx, queues, Retry)
+}
+
+fn cancel(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Cancel { is_sign_out }: Cancel) -> Result {
+    let caller = cx.caller()?.id;
+    match queues.tickets.iter().position(|ticket| ticket.members.contains(&caller)) {
+        Some(at) => tell(cx, &queues.tickets.remove(at), MatchState::Cancelled),
+        None => is_sign_out.or_refuse("you are not in a queue"),
+    }
+}
+
+fn retry(cx: &mut ServiceCtx<'_>, queues: &mut Queues, _: Retry) -> Result {
+    let (all, tickets) = (cx.setting::<Matchmaking>()?, &mut queues.tickets);
+    let (mut first, mut matched) = (0, 0);
+    while first < tickets.len() && matched < MATCHED_AT_ONCE {
+        let Ok(queue) = all.find(tickets[first].queue) else {
+            // An upgrade has removed its queue.
+            matched += tickets[first].members.len();
+            tell(cx, &tickets.remove(first), MatchState::Cancelled)?;
+            continue;
+        };
+        let Some(mut chosen) = queue.fill(tickets, first, cx.now()) else {
+            first += 1;
+            continue;
+        };
+        chosen.sort_unstable();
+        let found: Vec<_> = chosen.iter().enumerate().map(|(removed, at)| tickets.remove(at - removed)).collect();
+        found.iter().try_for_each(|ticket| tell(cx, ticket, MatchState::Found))?;
+        cx.dispatch((queue.start)(&found))?;
+        matched += queue.size;
+    }
+    if tickets.is_empty() { cx.cancel::<Retry>() } else { cx.at(cx.now() + RETRY_EVERY, retry, Retry) }
+}
