@@ -58,5 +58,6 @@ play_in_browser() {
 }
 
 browser_tests() {
-  node clients/web/test/social.test.mjs && node clients/web/test/lobby.test.mjs && node clients/web/test/play.test.mjs
+  local name
+  for name in social instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
 }

@@ -7,14 +7,15 @@ import { Calls, deadline } from './calls.js';
 import { Code, CodecError } from './codec.js';
 import { Entity, radians, sameBytes } from './entities.js';
 import { RefusedError, SessionError } from './errors.js';
-import { groundFrom } from './ground.js';
+import { groundFrom, groundFromWalls } from './ground.js';
 import { Codec, splitComponents } from './schema.js';
 import { Session } from './session.js';
 import { developmentToken, fetchPage, reachable } from './sign-in.js';
 import { ARRIVED_M, INPUT_MS, Walker } from './walker.js';
 import { World, metres } from './world.js';
 
-/** @import { ClientOptions, GameEvent, Ground, Listeners, Schema, State, Vec2 } from './index.js' */
+/** @import { ClientOptions, GameEvent, Ground, Instance, Listeners, Schema, State, Vec2, Walls } from './index.js' */
+/** @import { client_Walls } from './codec.js' */
 
 /** The event that carries changes of the player's own components. */
 const OWN_COMPONENTS = 1_000_000;
@@ -35,6 +36,13 @@ export class Client {
   #calls;
   #world = new World();
   #walker;
+  #worldGround;
+  /** @type {Instance|null} */
+  #instance = null;
+  /** @type {Walls|undefined} */
+  #instanceWalls;
+  /** @type {client_Walls|undefined} what `#instanceWalls` is, or is being, unpacked from */
+  #packedWalls;
   /** @type {Map<bigint, Entity>} */
   #entities = new Map();
   /** @type {Map<number, Uint8Array>|undefined} */
@@ -59,7 +67,8 @@ export class Client {
       throw new TypeError('a client needs the option name, and either url or signIn');
     }
     this.#options = options;
-    this.#walker = new Walker(options.ground ?? NO_OBSTACLES);
+    this.#worldGround = options.ground ?? NO_OBSTACLES;
+    this.#walker = new Walker(this.#worldGround);
     this.schema = options.schema;
   }
 
@@ -105,6 +114,15 @@ export class Client {
 
   get entities() {
     return this.#entities;
+  }
+
+  // A generated class has the routes `instance.*` under the name `instance`.
+  get currentInstance() {
+    return this.#instance;
+  }
+
+  get instanceWalls() {
+    return this.#instanceWalls;
   }
 
   get statistics() {
@@ -264,7 +282,7 @@ export class Client {
       if (url && !ground && this.#entering) {
         const map = await fetchPage(url, 'map.json');
         // A game may serve a map in a format of its own.
-        if (map.open || map.solid) this.#walker.prediction.ground = groundFrom(map);
+        if (map.open || map.solid) this.#walker.prediction.ground = this.#worldGround = groundFrom(map);
       }
       return { urls: url ? edges.map((edge) => reachable(edge, url)) : edges, token, characterName: name };
     } catch (error) {
@@ -321,6 +339,10 @@ export class Client {
     this.#walker.walk({ x: 0, y: 0 });
     this.#world = new World();
     this.#updateEntities();
+    if (this.#instance) {
+      this.#changeMap(null);
+      this.#emit('instance', null);
+    }
     this.#emit('state', state, detail);
     this.#emit('end', error);
   }
@@ -346,15 +368,50 @@ export class Client {
 
   /** @param {import('./codec.js').client_Frame} frame */
   #onFrame(frame) {
+    const { instance, walls } = /** @type {Session} */ (this.#session);
+    const isOtherMap = instance !== this.#instance;
+    if (isOtherMap) this.#changeMap(instance);
+    // A listener may have ended the session.
+    if (!this.#calls) return;
+    if (instance && walls && walls !== this.#packedWalls) this.#unpack(walls);
     this.#world.apply(frame, performance.now());
     if (frame.self) this.#walker.prediction.reconcile(frame.self);
     if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
+    if (isOtherMap && this.#calls) this.#emit('instance', instance);
     for (const { kind, body, x, z } of frame.area_events) this.#onEvent(kind, body, { x: metres(x), y: metres(z) });
     for (const { code, body } of frame.pushes) this.#onEvent(code, body, undefined);
     this.#calls?.flush();
     this.#checkEntered();
     if (frame.resync) this.#emit('resync');
     this.#emit('frame');
+  }
+
+  /** @param {Instance|null} instance */
+  #changeMap(instance) {
+    this.#instance = instance;
+    this.#instanceWalls = this.#packedWalls = undefined;
+    this.#walker.changeMap();
+    this.#walker.useGround(instance ? NO_OBSTACLES : this.#worldGround);
+    // Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
+    this.#world.byAlias.clear();
+    this.#updateEntities();
+  }
+
+  /** @param {client_Walls} packed */
+  async #unpack(packed) {
+    const [before, instance] = [this.#packedWalls, this.#instance];
+    // A resume repeats the walls, or comes through an edge that cannot describe them.
+    const isKnown = before && before.width > 0 && before.content_hash === packed.content_hash;
+    if (isKnown) return;
+    this.#packedWalls = packed;
+    const walls = packed.width === 0 ? undefined : await groundFromWalls(packed).catch((error) => {
+      this.#emit('error', new CodecError(`the server's walls cannot be read: ${error.message}`));
+      return undefined;
+    });
+    if (packed !== this.#packedWalls || instance !== this.#instance || walls === this.#instanceWalls) return;
+    this.#instanceWalls = walls;
+    this.#walker.useGround(walls ?? NO_OBSTACLES);
+    this.#emit('walls', walls);
   }
 
   /** @param {{ command_seq: number, code: number, body: Uint8Array }} reply */

@@ -7,7 +7,7 @@ const WALK = {
 };
 const ACTIONS = {
   Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', KeyP: 'people', Enter: 'talk',
-  Equal: 'nearer', Minus: 'farther',
+  KeyF: 'strike', Equal: 'nearer', Minus: 'farther',
 };
 
 export class Controls {

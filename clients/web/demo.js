@@ -24,6 +24,7 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
  * @property {(name: string, text: string) => void} said - somebody near speaks
  * @property {() => string} name - of the player's character
  * @property {() => bigint} characterId
+ * @property {() => void} refresh - fetches the bag again
  * @property {import('./hud.js').Hud} hud
  */
 

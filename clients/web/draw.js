@@ -17,6 +17,7 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @property {number} [enteredAt]
  * @property {string} [sprite] - without one, the entity is a dot
  * @property {number} [frame] - of a sprite that is not a figure
+ * @property {number} [size] - how many times larger than usual its sprite is
  * @property {string} [dot] - the colour that the game gives it
  * @property {number[]} [bars] - from 0 to 1
  * @property {string} [name] - one or more lines
@@ -69,10 +70,10 @@ export class Drawing {
     this.#sheet = sheet;
   }
 
-  /** @param {ConstructorParameters<typeof Terrain>[0]} ground */
+  /** @param {ConstructorParameters<typeof Terrain>[0]|undefined} ground - without one, only entities are drawn */
   show(ground) {
-    this.#terrain = new Terrain(ground);
-    this.#pixelsPerM = this.#terrain.pixelsPerM;
+    this.#terrain = ground && new Terrain(ground);
+    this.#pixelsPerM = this.#terrain?.pixelsPerM ?? this.#pixelsPerM;
     this.#chunks.clear();
   }
 
@@ -97,11 +98,10 @@ export class Drawing {
     context.resetTransform();
     context.fillStyle = INK;
     context.fillRect(0, 0, canvas.width, canvas.height);
-    if (!this.#terrain) return;
 
     context.imageSmoothingEnabled = false;
     this.#moveTo(0, 0, this.#scale);
-    const props = this.#drawGround(this.#terrain);
+    const props = this.#terrain ? this.#drawGround(this.#terrain) : [];
     if (scene.target) this.#ring(scene.target[0], scene.target[1], 3.5 + Math.sin(scene.now / 150), PAPER);
     const [x, y] = scene.centre.map((metres) => metres * this.#pixelsPerM);
     const standing = [
@@ -190,11 +190,12 @@ export class Drawing {
   }
 
   /** @type {(entity: Shown, now: number) => void} */
-  #drawEntity({ x, z, facing, isWalking, enteredAt = -Infinity, sprite, frame = 0, dot, bars = [], own }, now) {
+  #drawEntity(entity, now) {
+    const { x, z, facing, isWalking, enteredAt = -Infinity, sprite, frame = 0, size = 1, dot, bars = [], own } = entity;
     const context = this.#context;
     context.globalAlpha = Math.max(0, Math.min(1, (now - enteredAt) / 200));
     if (sprite && (own || dot)) this.#ring(x, z, own ? 7 : 9, dot || PAPER);
-    this.#moveTo(x, z, this.#scale);
+    this.#moveTo(x, z, this.#scale * size);
     if (sprite) {
       const [, , width, height, frames] = SPRITES[sprite];
       const pose = frames === FIGURE_FRAMES ? poseOf(facing, isWalking ? now : undefined) : frame;
@@ -248,8 +249,8 @@ export class Drawing {
   }
 
   /** @param {Shown} entity */
-  #moveAbove({ x, z, sprite }) {
-    const height = sprite ? SPRITES[sprite][3] - FEET_PX : 9;
+  #moveAbove({ x, z, sprite, size = 1 }) {
+    const height = size * (sprite ? SPRITES[sprite][3] - FEET_PX : 9);
     this.#moveTo(x, z - height / this.#pixelsPerM, this.#ratio);
   }
 

@@ -5,6 +5,7 @@
 
 export const WALKER_RADIUS_M = 0.3;
 const GAP_M = 1 / 1024;
+const SIDE_MAX = 4096;
 
 // From what `/play/map.json` says: `{ open: true, side_m }`, or `{ width, height, tile_m, solid, kinds, kind_names }` and how often
 // that lies side by side: `columns` and `rows`. Where two copies meet, the outermost tiles of both are free.
@@ -14,6 +15,20 @@ export function groundFrom(map) {
     return new OpenGround(map.side_m);
   }
   return new TileGround(map);
+}
+
+/**
+ * Unpacks the protocol's `Walls`. Rejects if they are malformed.
+ * @param {import('./codec.js').client_Walls} walls
+ */
+export async function groundFromWalls({ width, height, tile_m, columns, rows, solid: packed }) {
+  const stream = new Blob([packed.slice()]).stream().pipeThrough(new DecompressionStream('deflate'));
+  const bits = new Uint8Array(await new Response(stream).arrayBuffer());
+  if (Math.max(width, height) > SIDE_MAX || bits.length !== Math.ceil((width * height) / 8)) {
+    throw new Error(`${width} × ${height} tiles with ${bits.length} bytes in solid`);
+  }
+  const solid = Array.from({ length: width * height }, (_, at) => (bits[at >> 3] >> (at & 7)) & 1);
+  return new TileGround({ width, height, tile_m, columns, rows, solid });
 }
 
 export class OpenGround {

@@ -27,7 +27,7 @@ export interface ClientOptions {
   url?: string;
   /** Gets a token: `accounts.credentials`, or your own. It is called again whenever the session cannot be resumed. */
   signIn?: () => Promise<{ token: string; edges: string[] }>;
-  /** Predicts collisions. The default is the map at `url`, or else a ground without obstacles. */
+  /** Predicts collisions outside instances. The default is the map at `url`, or else a ground without obstacles. */
   ground?: Ground;
   /** Time for `enter`, not counting time in the server's sign-in queue. The default is 15,000. */
   enterTimeoutMs?: number;
@@ -57,6 +57,14 @@ export interface Entity<Components = Untyped['components']> {
   readonly components: Readonly<Components>;
   /** The undecoded components, or the look of a game without a schema. */
   readonly look: Uint8Array;
+}
+
+/** A dungeon, a room or a match. It has its own map and its own coordinates. */
+export interface Instance {
+  /** Differs between any two instances of a world. The route `instance.ready` takes it. */
+  readonly serial: bigint;
+  /** The game's name for this kind of instance, by which a client chooses the map to load. */
+  readonly template: string;
 }
 
 /** Any event. `name` and `value` are undefined if the schema does not describe it. */
@@ -90,6 +98,13 @@ export interface Listeners<Components = Untyped['components']> {
   notice(text: string): void;
   /** Pushed events have begun to arrive, or some may have been missed. Fetch the state that they describe. */
   resync(): void;
+  /**
+   * The character is in another instance, or `null`: back in the world, or the session has ended. All entities of the
+   * old map have left the view, and `position` and `entities` are those of the new one.
+   */
+  instance(instance: Instance | null): void;
+  /** `instanceWalls` were unpacked, shortly after `instance`, or an upgrade has changed them. */
+  walls(walls: Walls | undefined): void;
   /** A notify route failed, or a message did not match the schema. */
   error(error: Error): void;
 }
@@ -140,6 +155,10 @@ export class Client<G extends GameTypes = Untyped> {
   readonly own: Readonly<G['components']>;
   /** Other entities in view, by id. They may arrive a few frames after `enter` resolves. */
   readonly entities: ReadonlyMap<bigint, Entity<G['components']>>;
+  /** The instance that the character is in, or `null` in the world. */
+  readonly currentInstance: Instance | null;
+  /** The walls that movement in an instance is predicted against. Undefined in the world and while they are unknown. */
+  readonly instanceWalls: Walls | undefined;
   readonly statistics: Statistics;
 
   /** Signs in. Resolves when `position` and `own` are known, or rejects with a `SessionError`. */
@@ -152,7 +171,7 @@ export class Client<G extends GameTypes = Untyped> {
   walk(direction: Vec2): void;
   /**
    * Walks in a straight line. Resolves to true once the server has the character within `withinM` metres, and to false
-   * if the way is blocked, another walk begins or the session ends.
+   * if the way is blocked, another walk begins, the map changes or the session ends.
    */
   walkTo(target: Vec2, withinM?: number): Promise<boolean>;
   /** Calls a route. Rejects with `RefusedError`, `UnknownOutcomeError` or `CodecError`. */
@@ -330,6 +349,18 @@ export const Code: Readonly<{
 /** The server's collision rule: where a character ends up if it tries to move by `way`. Both are `[east, south]`. */
 export interface Ground {
   walk(from: [number, number], way: [number, number]): number[];
+}
+
+/** The tiles of an instance's map. The corner of tile (0, 0) is at the origin, and open ground is one large tile. */
+export interface Walls extends Ground {
+  /** The number of tiles from west to east. */
+  readonly wide: number;
+  /** The number of tiles from north to south. */
+  readonly deep: number;
+  /** The side of a tile, in metres. */
+  readonly tileM: number;
+  /** Whether a tile blocks movement. Everything outside the map does. */
+  isSolid(column: number, row: number): boolean;
 }
 
 /** Builds the ground from the contents of `/play/map.json`. */

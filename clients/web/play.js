@@ -11,11 +11,12 @@ import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
 import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
+import { Instances } from './instances.js';
 import { Lobby } from './lobby.js';
 import { Servers } from './servers.js';
 import { fetchPage } from './sign-in.js';
 import { Social } from './social.js';
-import { village } from './terrain.js';
+import { interior, village } from './terrain.js';
 
 const SAYING_MS = 6000;
 const STILL_MS = 1000; // a shorter stall is not shown
@@ -23,7 +24,10 @@ const SURVEY_MS = 2000;
 const STRIDE_MS = 120; // a figure keeps walking for this long after it last moved
 const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fern'];
 const SAY_MAX_BYTES = 200;
-const BUTTONS = { gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people' };
+const BUTTONS = {
+  gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people',
+  cave: 'cave', duel: 'duel', house: 'house', strike: 'strike', 'instance-leave': 'leaveInstance',
+};
 
 const WORDS = {
   [Code.WrongState]: 'The page and the server do not understand each other. Reload the page.',
@@ -65,6 +69,7 @@ const state = {
   description: undefined, // game.json
   game: undefined, // what the page knows of the game: DemoWorld, AnyGame or DescribedGame
   social: undefined, // the demo's chat and people
+  instances: undefined, // the demo's cave, arena and house
   says: new Map(),
   enteredAt: new WeakMap(),
   moves: new WeakMap(), // where and when each entity last moved
@@ -126,6 +131,8 @@ async function enter(name, credentials, look) {
   client.on('end', ended);
   client.on('frame', frame);
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
+  client.on('instance', changeMap);
+  client.on('walls', showMap);
   client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
   client.on('notice', (text) => hud.outage(text));
@@ -138,6 +145,7 @@ function describe(description) {
   state.description = description;
   state.client.schema = description ? (description.schema ?? undefined) : demoSchema;
   state.social = description ? undefined : new Social(state.client, gamePage);
+  state.instances = description ? undefined : new Instances(state.client, gamePage);
   if (description?.schema) state.game = new DescribedGame(description, gamePage, state.client);
   else state.game = description ? new AnyGame(description, gamePage) : new DemoWorld(gamePage);
 }
@@ -170,7 +178,7 @@ function ended({ code, tokenCode, message }) {
 function welcome(world, resumed, characterId) {
   state.characterId = characterId;
   if (state.playing) describeAgain();
-  else drawing.show(state.ground);
+  else showMap();
   if (!resumed) state.signIns++;
   state.playing = true;
   document.title = `Marchland · ${world}`;
@@ -188,6 +196,23 @@ function welcome(world, resumed, characterId) {
 async function frame() {
   const note = await state.servers.frame({ ...state.client.statistics, at: performance.now(), signIns: state.signIns });
   if (note) hud.outage(note);
+}
+
+function showMap() {
+  const { currentInstance: instance, instanceWalls: walls } = state.client;
+  drawing.show(instance ? walls && interior(walls, instance.template) : state.ground);
+}
+
+function changeMap(instance) {
+  const { client } = state;
+  showMap();
+  // An instance is not on the map of regions.
+  if (instance) state.showsBorders = false;
+  hud.showRegions(state.showsBorders);
+  document.getElementById('borders').disabled = instance !== null;
+  if (!instance || !client.schema?.routes.some(({ name }) => name === 'instance.ready')) return;
+  // It is refused if the character has left again meanwhile.
+  client.call('instance.ready', { serial: instance.serial }).catch(() => {});
 }
 
 function event(told) {
@@ -218,6 +243,7 @@ const gamePage = {
     hud.line(name, text);
   },
   name: () => state.name,
+  refresh: () => state.game.entered(),
   characterId: () => state.characterId,
   send(action, body) {
     state.client.act(action, body).then(
@@ -233,8 +259,15 @@ function act(name) {
     case 'pickUp':
       state.game.act(name);
       break;
+    case 'cave':
+    case 'duel':
+    case 'house':
+    case 'strike':
+    case 'leaveInstance':
+      state.instances?.act(name);
+      break;
     case 'borders':
-      state.showsBorders = !state.showsBorders;
+      state.showsBorders = !state.showsBorders && !state.client.currentInstance;
       hud.showRegions(state.showsBorders);
       break;
     case 'people':
@@ -280,9 +313,10 @@ function scene(now) {
     enteredAt: state.enteredAt.get(entity),
     ...game.look(entity),
     ...game.sprite(entity),
+    ...state.instances?.look(entity),
   }));
   const sprite = game.ownSprite({ id: client.id, characterId: state.characterId, look: state.look });
-  const self = { ...figure(client, now), name: state.name, own: true, sprite };
+  const self = { ...figure(client, now), name: state.name, own: true, sprite, ...state.instances?.look(client) };
   const target = client.destination && [client.destination.x, client.destination.y];
   const regions = state.showsBorders ? state.servers.latest.regions : undefined;
   return { centre: [self.x, self.z], entities: [...others, self], target, regions, says: state.says, now };
@@ -404,6 +438,16 @@ window.marchland = {
   // What is written beside the things in view.
   get looks() {
     return inView().map((entity) => state.game.look(entity).name ?? entity.name);
+  },
+  // The instance that the character is in, or null.
+  get instance() {
+    const { currentInstance: instance, instanceWalls: walls } = state.client ?? {};
+    if (!instance) return null;
+    return { serial: narrow(instance.serial), template: instance.template, tiles: walls && [walls.wide, walls.deep] };
+  },
+  // What the next picture shows of each entity, the player's own character last.
+  get drawn() {
+    return scene(performance.now()).entities.map(({ name, size = 1, bars = [] }) => ({ name, size, bars }));
   },
   get frames() {
     return state.client?.statistics.frames ?? 0;

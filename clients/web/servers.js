@@ -38,7 +38,9 @@ export function explain(before, after) {
   const [owner, successor] = [before, after].map(({ survey }) =>
     survey.regions.find(({ region }) => region === before.region)?.owner);
   const failed = after.handovers > before.handovers ? [] : failedBetween(before.survey, after.survey);
-  const isCause = failed.length > 0 && (hasReconnected || owner !== successor || failed.includes(owner ?? 0));
+  // The survey does not list the region of an instance, so any node may have been its owner.
+  const mayBeOwner = owner === undefined || failed.includes(owner ?? 0);
+  const isCause = failed.length > 0 && (hasReconnected || owner !== successor || mayBeOwner);
   if (!isCause && !hasReconnected) return '';
 
   const isRolledBack = after.region === before.region && after.tick < before.tick;

@@ -75,6 +75,10 @@ export class Session {
     this.rttMs = undefined;
     this.standsStillMs = 0; // for how long the region has had no owner, as far as the edge knows
     this.ackMs = undefined;
+    /** @type {import('./index.js').Instance|null} the same object for as long as the character stays inside */
+    this.instance = null;
+    /** @type {import('./codec.js').client_Walls|undefined} the newest, which belong to the map of the next frame */
+    this.walls = undefined;
     this.timers = new Set();
   }
 
@@ -141,7 +145,8 @@ export class Session {
       if (socket !== this.socket) return;
       this.become('joining');
       this.heardAt = this.now();
-      this.sendMessage({ hello: { protocol_version: PROTOCOL_VERSION, client_name: this.clientName, can_wait: true, ...how } });
+      const hello = { protocol_version: PROTOCOL_VERSION, client_name: this.clientName, ...how };
+      this.sendMessage({ hello: { ...hello, can_wait: true, wants_walls: true } });
     };
     socket.onmessage = (event) => {
       if (socket !== this.socket) return;
@@ -177,6 +182,9 @@ export class Session {
         if (this.state === 'playing') this.frame(message.frame);
         // Messages come on time, also to a hidden page.
         if (this.state === 'playing') this.ping(this.socket);
+        break;
+      case 'walls':
+        this.walls = message.walls;
         break;
       case 'pong':
         this.rttMs = this.now() - message.pong.client_ms;
@@ -237,6 +245,7 @@ export class Session {
     while (this.unacked.length > 0 && this.unacked[0].input.seq <= this.appliedSeq) {
       this.ackMs = this.now() - this.unacked.shift().sentAt;
     }
+    if (frame.full) this.locate(frame.instance);
     this.on.frame?.(frame);
     for (const reply of frame.replies) {
       if (reply.reply_seq <= this.lastReplySeq) continue;
@@ -248,6 +257,13 @@ export class Session {
         this.ackTimer = undefined;
         if (this.state === 'playing' && this.lastReplySeq > this.ackedReplySeq) this.sendCommands([]);
       });
+    }
+  }
+
+  locate(told) {
+    if (!told) this.instance = null;
+    else if (BigInt(told.serial) !== this.instance?.serial) {
+      this.instance = Object.freeze({ serial: BigInt(told.serial), template: told.template });
     }
   }
 
@@ -295,6 +311,7 @@ export class Session {
     for (const timer of this.timers) this.cancel(timer);
     this.timers.clear();
     this.ackTimer = undefined;
+    this.instance = null;
     this.become('stopped', why, code, cause);
     if (socket) {
       socket.onclose = null;

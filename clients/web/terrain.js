@@ -23,6 +23,8 @@ export const HOUSE_MAX_CELLS = 12;
 const CELL_M = 2;
 const WALKABLE = ['grass', 'meadow', 'forest', 'field', 'path', 'sand', 'floor', 'bridge', 'water'];
 const SOLID = ['water', 'rock', 'tree', 'wall', 'roof'];
+/** By an instance's template. */
+const FLOORS = new Map([['arena', 'sand'], ['house', 'floor']]);
 /** @type {Record<string, number[]>} frames of `detail`, each as likely as 1 in 32 */
 const DETAILS = { grass: [0, 0, 0, 0, 1], meadow: [0, 0, 1, 1, 2, 3], forest: [0, 0], path: [4], water: [5, 5, 5, 5] };
 
@@ -39,6 +41,18 @@ export function village() {
   const kinds = [...letters].map((letter) => '.,=:Bf_~T#'.indexOf(letter));
   const [width, height, solid] = [3 * VILLAGE[0].length, 3 * VILLAGE.length, kinds.map((kind) => kind >= 7)];
   return new TileGround({ width, height, tile_m: CELL_M, solid, kinds, kind_names: names });
+}
+
+/**
+ * The map of an instance, of which the page knows only the walls.
+ * @param {import('./index.js').Walls} walls
+ * @param {string} template
+ */
+export function interior(walls, template) {
+  const { wide: width, deep: height, tileM } = walls;
+  const solid = Array.from({ length: width * height }, (_, at) => +walls.isSolid(at % width, Math.floor(at / width)));
+  const names = [FLOORS.get(template) ?? 'path', 'rock'];
+  return new TileGround({ width, height, tile_m: tileM, solid, kinds: solid, kind_names: names });
 }
 
 export class Terrain {

@@ -71,6 +71,19 @@ export class Walker {
     });
   }
 
+  /** Forgets what refers to the old map. Pending moves stay, because the server runs them on the new one. */
+  changeMap() {
+    this.#endTrip(false);
+    this.prediction.restart(0);
+  }
+
+  /** @param {Ground} ground */
+  useGround(ground) {
+    const { prediction } = this;
+    prediction.ground = ground;
+    if (prediction.server) prediction.reconcile(prediction.server);
+  }
+
   /**
    * Forgets a move that the server had no room for.
    * @param {number} seq

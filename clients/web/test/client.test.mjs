@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { deflateSync } from 'node:zlib';
 import { Client, Code, Codec } from '../index.js';
 import { DescribedWorld, SCHEMA } from './described-world.mjs';
 import { startMock } from './mock.mjs';
@@ -138,6 +139,42 @@ test('walking ends when the server has the character there, or at a wall', async
   const blocked = client.walkTo({ x: -9, y: 3 });
   assert.deepEqual([await replaced, await blocked], [false, false]);
   assert.throws(() => client.walk({ x: NaN, y: 0 }), RangeError);
+});
+
+test('a change of map ends the walk, empties the view and replaces the walls', async (t) => {
+  const { client, world } = await setUp(t);
+  await client.enter();
+  const [connection] = world.connections;
+  const { send } = connection;
+  const moveTo = (instance, walls) => {
+    if (walls) send({ walls });
+    connection.send = (message) => send(message.frame?.full ? { frame: { ...message.frame, instance } } : message);
+    connection.started = false;
+    connection.aliases.clear();
+    return next(client, 'instance');
+  };
+  const walls = { content_hash: 1, width: 2, height: 1, tile_m: 50, columns: 1, rows: 1, solid: deflateSync('\x02') };
+  const wolf = client.entities.get(BigInt(world.wolf.id));
+  const trip = client.walkTo({ x: 41, y: 80 });
+
+  const unpacked = next(client, 'walls');
+  assert.deepEqual(await moveTo({ serial: 7, template: 'crypt' }, walls), { serial: 7n, template: 'crypt' });
+  assert.equal(await trip, false);
+  assert.notEqual(client.entities.get(wolf.id) ?? wolf, wolf);
+  assert.equal(await unpacked, client.instanceWalls);
+  assert.deepEqual([0, 1].map((column) => client.instanceWalls.isSolid(column, 0)), [false, true]);
+
+  // The edge does not repeat the walls of the same template.
+  await Promise.all([moveTo({ serial: 8, template: 'crypt' }), next(client, 'walls')]);
+  assert.equal(await moveTo(undefined), null);
+  assert.deepEqual([client.currentInstance, client.instanceWalls], [null, undefined]);
+
+  const failed = next(client, 'error');
+  await moveTo({ serial: 9, template: 'tower' }, { ...walls, width: 99 });
+  assert.match((await failed).message, /walls cannot be read/);
+  const ended = next(client, 'instance');
+  client.leave();
+  assert.equal(await ended, null);
 });
 
 test('the codec names the field that does not fit, and never rounds', () => {

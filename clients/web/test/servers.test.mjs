@@ -30,6 +30,13 @@ test('a handover, a border crossing and the death of an uninvolved node get no n
   assert.equal(note(2, running(1, 2)), '');
 });
 
+test('a node that fails during a pause in an instance is named', () => {
+  const inside = { ...BEFORE, region: 7 };
+  const after = (uptimes) => ({ ...inside, at: 1800, survey: survey(1800, 2, uptimes) });
+  assert.equal(explain(inside, after(running(1, 2))), 'Server 3 failed, back after 0.8 s, nothing lost');
+  assert.equal(explain(inside, after(running(1, 2, 3))), '');
+});
+
 test('no server is blamed for the network, for a planned stop, or if none can be asked', () => {
   const plain = 'Reconnected after 0.8 s, nothing lost';
   assert.equal(note(2, running(1, 2, 3), { resumes: 1 }), plain);
