@@ -11,6 +11,9 @@ const WALK_CYCLE: Array[int] = [1, 0, 2, 0]
 const STEP_MS := 130.0
 ## It keeps walking for this long after it last moved.
 const STRIDE_MS := 120
+const BOSS_NAME := "Cave beast"
+const BOSS_SIZE := 2.0
+const BAR := Rect2(-7, 4, 14, 3)
 
 ## Set by the spawner. The player's own character has none.
 var entity: MarchlandEntity
@@ -22,6 +25,12 @@ var sprite := "player0":
 		queue_redraw()
 ## East, south, west and north have three frames each: standing, and two steps.
 var frame := 0
+## From 0 to 1. A negative value hides the bar.
+var health := -1.0:
+	set(value):
+		if value != health:
+			health = value
+			queue_redraw()
 
 var _walks_until := 0
 
@@ -32,6 +41,8 @@ func _ready() -> void:
 	if entity != null:
 		entity.look_changed.connect(_dress)
 		_dress()
+		if entity.kind == Frontier.Kind.ANIMAL and entity.name == BOSS_NAME:
+			scale = Vector2.ONE * BOSS_SIZE
 
 
 func _process(_delta: float) -> void:
@@ -50,6 +61,10 @@ func _process(_delta: float) -> void:
 
 func _draw() -> void:
 	DemoSprites.draw_standing(self, sprite, frame)
+	if health >= 0.0:
+		var inside := BAR.grow(-1.0)
+		draw_rect(BAR, Color("2b2433"))
+		draw_rect(Rect2(inside.position, inside.size * Vector2(health, 1.0)), Color("e0524a"))
 
 
 func _dress() -> void:

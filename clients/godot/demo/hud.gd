@@ -72,7 +72,13 @@ func show_regions_of(servers: DemoServers) -> void:
 
 
 func toggle_borders() -> void:
-	_borders.button_pressed = not _borders.button_pressed
+	_borders.button_pressed = not _borders.disabled and not _borders.button_pressed
+
+
+## An instance is not on the map of regions, so it has no borders to show.
+func offer_borders(is_offered: bool) -> void:
+	_borders.disabled = not is_offered
+	_borders.button_pressed = _borders.button_pressed and is_offered
 
 
 ## Shows or hides the button that opens [member people].
@@ -156,8 +162,8 @@ func _arrange() -> void:
 	bottom.vertical = is_narrow
 	var chat: Control = %Chat
 	chat.custom_minimum_size.x = 0.0 if is_narrow else 340.0
-	var actions: Control = %Actions
-	actions.size_flags_horizontal = SIZE_FILL if is_narrow else SIZE_EXPAND | SIZE_SHRINK_END
+	var buttons: Control = %Buttons
+	buttons.size_flags_horizontal = SIZE_FILL if is_narrow else SIZE_EXPAND | SIZE_SHRINK_END
 	var messages: Control = %Messages
 	messages.offset_top = CORNER.y if is_narrow else 10.0
 	_items.columns = 3 if is_narrow else 4
@@ -168,7 +174,7 @@ func _arrange() -> void:
 	var top := 120.0 if is_narrow else 10.0
 	people.size = PEOPLE_SIZE.min(size - Vector2(20.0, top + 64.0))
 	people.position = Vector2(size.x - people.size.x - 10.0, top)
-	for button: Button in [%Gather, %PickUp, %Borders, _people_toggle]:
+	for button: Button in [%Gather, %PickUp, %Strike, %Borders, _people_toggle]:
 		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
 		button.text = button.text.get_slice("  ", 0) + key
 

@@ -13,6 +13,8 @@ var _follows_pointer := false
 var _pointer := Vector2.ZERO
 var _is_stalled := false
 var _social: DemoSocial
+var _instances: DemoInstances
+var _world_terrain: DemoTerrain
 
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var spawner: MarchlandSpawner = $MarchlandSpawner
@@ -33,6 +35,12 @@ func _ready() -> void:
 	client.area_event.connect(_on_area_event)
 	_social = DemoSocial.new(client, hud)
 	_social.said_nearby.connect(_on_said_nearby)
+	_instances = DemoInstances.new(client, hud)
+	_instances.fight_changed.connect(_show_health)
+	_instances.fight_ended.connect(_on_fight_ended)
+	spawner.spawned.connect(_show_health_of)
+	client.instance_changed.connect(_on_instance_changed)
+	client.walls.changed.connect(_on_walls_changed)
 	client.notice_received.connect(_announce)
 	sign_in.chosen.connect(enter)
 	sign_in.account_wanted.connect(_open_lobby)
@@ -73,6 +81,8 @@ func _unhandled_input(event: InputEvent) -> void:
 		gather()
 	elif event.is_action_pressed("pick_up"):
 		pick_up()
+	elif event.is_action_pressed("strike"):
+		_instances.strike()
 	elif event.is_action_pressed("speak"):
 		hud.start_speaking()
 	elif event.is_action_pressed("borders"):
@@ -90,8 +100,8 @@ func enter(address: String, character_name: String, sprite := "") -> void:
 	if map == null:
 		_ask(pages.problem)
 		return
-	var terrain := DemoTerrain.new(map)
-	client.units_per_metre = terrain.pixels_per_metre
+	_world_terrain = DemoTerrain.new(map)
+	client.units_per_metre = _world_terrain.pixels_per_metre
 	var credentials := _ask_for_token.bind(character_name.to_lower())
 	if lobby.accounts.is_signed_in():
 		client.edges = lobby.accounts.edges
@@ -102,7 +112,7 @@ func enter(address: String, character_name: String, sprite := "") -> void:
 		result = await client.enter(_ask_for_token.bind(character_name), character_name)
 	if result != OK:
 		return
-	ground.terrain = terrain
+	_show_map()
 	servers.watch(address)
 	player.title = character_name
 	# A client is not sent its own look. By default, the rules derive it from the character's id.
@@ -213,6 +223,47 @@ func _ask(problem: String) -> void:
 func _show_backdrop() -> void:
 	ground.terrain = DemoTerrain.new(DemoMap.village())
 	player.position = ground.terrain.size * DemoTerrain.CELL_PIXELS / 2.0
+
+
+func _show_map() -> void:
+	var terrain := _world_terrain
+	if client.instance != null:
+		var map := DemoMap.interior(client.walls, client.instance.template)
+		var is_known := map != null and client.walls.size != Vector2i.ZERO
+		terrain = DemoTerrain.new(map) if is_known else null
+	ground.terrain = terrain
+	if terrain != null:
+		client.units_per_metre = terrain.pixels_per_metre
+
+
+func _show_health() -> void:
+	player.health = _instances.health_of(client.welcome.self_entity)
+	for entity: MarchlandEntity in client.world.entities.values():
+		_show_health_of(spawner.node_of(entity))
+
+
+func _show_health_of(node: Node) -> void:
+	var figure := node as DemoFigure
+	if figure != null:
+		figure.health = _instances.health_of(figure.entity.id)
+
+
+func _on_instance_changed(instance: MarchlandMessages.InstanceMessage) -> void:
+	_show_map()
+	hud.offer_borders(instance == null)
+	if instance != null:
+		FrontierGame.instance_ready(client, instance.serial)
+
+
+func _on_walls_changed() -> void:
+	if client.instance != null:
+		_show_map()
+
+
+func _on_fight_ended(outcome: String) -> void:
+	_announce(outcome)
+	# The boss leaves ore in the bag.
+	refresh_items()
 
 
 func _announce(note: String) -> void:

@@ -9,6 +9,8 @@ const WALKABLE: Array[String] = [
 	"grass", "meadow", "forest", "field", "path", "sand", "floor", "bridge", "water"
 ]
 const SOLID: Array[String] = ["water", "rock", "tree", "wall", "roof"]
+## By an instance's template.
+const FLOORS: Dictionary[String, String] = {"arena": "sand", "house": "floor"}
 const OPENING_BRACKET := 91
 const CLOSING_BRACKET := 93
 
@@ -61,6 +63,23 @@ static func village() -> DemoMap:
 		"kinds": kinds,
 		"solid": kinds.map(func(kind: int) -> int: return int(kind >= 7)),
 		"kind_names": "grass meadow path sand bridge field floor water tree wall".split(" "),
+	}
+	return parse(JSON.stringify(page).to_utf8_buffer())
+
+
+## The map of an instance, of which the demo knows only the walls.
+static func interior(walls: MarchlandWalls, template: String) -> DemoMap:
+	var solid: Array[int] = []
+	for y in walls.size.y:
+		for x in walls.size.x:
+			solid.append(int(walls.is_solid(Vector2i(x, y))))
+	var page := {
+		"width": walls.size.x,
+		"height": walls.size.y,
+		"tile_m": walls.tile_m,
+		"kinds": solid,
+		"solid": solid,
+		"kind_names": [FLOORS.get(template, "path"), "rock"],
 	}
 	return parse(JSON.stringify(page).to_utf8_buffer())
 

@@ -31,6 +31,8 @@ func explain(before: DemoMoment) -> String:
 	var failed := survey.failed_since(before.survey)
 	var owner := before.survey.owner_of(before.region)
 	var is_affected := has_reconnected or owner in failed or owner != survey.owner_of(before.region)
+	# The survey does not list the region of an instance, so any node may have been its owner.
+	is_affected = is_affected or before.region not in before.survey.regions
 	var note := "Reconnected"
 	if is_affected and not failed.is_empty() and handovers == before.handovers:
 		note = "%s failed, back" % _names(failed)

@@ -16,6 +16,7 @@ func _initialize() -> void:
 		_a_game_that_loads_stays_connected,
 		_a_silent_edge_is_left,
 		_a_stopped_region_is_reported_until_its_next_frame,
+		_a_change_of_map_replaces_the_view_and_the_walls,
 		_nothing_happens_to_a_player_who_left,
 		_entities_are_shown_where_they_are_and_look,
 		_whoever_is_behind_walks_slower_until_the_world_has_caught_up,
@@ -35,6 +36,43 @@ func _a_stopped_region_is_reported_until_its_next_frame() -> void:
 	await _until(1.0, "the stall is reported", func() -> bool: return _client.stalled_ms == 3000)
 	_edge.send_frame(0)
 	await _until(1.0, "the stall has ended", func() -> bool: return _client.stalled_ms == 0)
+
+
+func _a_change_of_map_replaces_the_view_and_the_walls() -> void:
+	await _enter()
+	await _move_to(1, "crypt", 4)
+	var companion := _client.world.entities[9]
+	_check(_client.walls.size.x == 4, "an instance has its walls")
+	await _move_to(2, "crypt", -1)
+	_check(_client.walls.size.x == 4, "which stay for another of its template")
+	_check(_client.world.entities[9] != companion, "an entity that comes along enters again")
+	await _move_to(3, "tower", 0)
+	_check(_client.walls.size.x == 0, "walls of another map are not kept")
+	var changes: Array = []
+	_client.instance_changed.connect(changes.append)
+	_client.leave()
+	_check(changes == [null] and _client.instance == null, "the session's end leaves the instance")
+
+
+## A negative [param width] sends no walls.
+func _move_to(serial: int, template: String, width: int) -> void:
+	var told := MarchlandMessages.ServerMessage.new()
+	told.walls = MarchlandMessages.WallsMessage.new()
+	told.walls.width = width
+	told.walls.height = 1
+	told.walls.tile_m = 50.0
+	told.walls.columns = 1
+	told.walls.rows = 1
+	told.walls.solid = PackedByteArray([0]).compress(FileAccess.COMPRESSION_DEFLATE)
+	if width >= 0:
+		_edge.send(told)
+	var inside := func(frame: MarchlandMessages.FrameMessage) -> void:
+		_with_entity(frame)
+		frame.instance = MarchlandMessages.InstanceMessage.new()
+		frame.instance.serial = serial
+		frame.instance.template = template
+	_edge.send_frame(0, inside)
+	await _client.instance_changed
 
 
 func _a_refusal_arrives() -> void:

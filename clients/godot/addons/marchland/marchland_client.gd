@@ -42,6 +42,10 @@ signal area_event(kind: int, where: Vector2, body: PackedByteArray)
 signal resync
 ## A game master's announcement, or news of a mute. Show it to the player.
 signal notice_received(text: String)
+## [member instance] has changed. All entities of the old map have left the view, and
+## [member position] and [member walls] are those of the new one. A session that ends inside an
+## instance emits it with [code]null[/code].
+signal instance_changed(instance: MarchlandMessages.InstanceMessage)
 
 const _NOTICE_EVENT := 1000002
 
@@ -86,8 +90,10 @@ var position_3d: Vector3:
 	get:
 		var on_ground := position
 		return Vector3(on_ground.x, _height * units_per_metre, on_ground.y)
-## The server's walls. They are known before [signal entered], and movement is predicted against
-## them.
+## The dungeon, room or match that the character is in, or [code]null[/code] in the world.
+var instance: MarchlandMessages.InstanceMessage
+## The server's walls, of the world or of [member instance]. They are known before [signal entered],
+## and movement is predicted against them.
 var walls: MarchlandWalls:
 	get:
 		return _walker.prediction.walls
@@ -131,6 +137,10 @@ var handovers: int:
 var _session := MarchlandSession.new()
 var _walker := MarchlandWalker.new(_session)
 var _height := 0.0
+# The walls of the next frame's map, until they are in use.
+var _next_walls: MarchlandMessages.WallsMessage
+# Whether the newest walls that were sent describe their map.
+var _are_walls_described := false
 var _steering := MarchlandSteering.new()
 var _is_lost := false
 var _has_entered := false
@@ -149,7 +159,7 @@ func _init() -> void:
 	_session.resumed.connect(_restored)
 	_session.lost.connect(_on_lost)
 	_session.ended.connect(_on_ended)
-	_session.walls_received.connect(walls.take)
+	_session.walls_received.connect(_on_walls)
 	_session.frame_received.connect(_on_frame)
 	_session.event_received.connect(own.take_event)
 	_session.event_received.connect(event.emit)
@@ -334,6 +344,11 @@ func _on_ended(code: int, reason: String) -> void:
 	trouble = reason
 	world.clear()
 	own.clear()
+	_next_walls = null
+	if instance != null:
+		instance = null
+		walls.forget()
+		instance_changed.emit(null)
 	session_ended.emit(code, reason)
 
 
@@ -342,9 +357,44 @@ func _take_notice(code: int, body: PackedByteArray) -> void:
 		notice_received.emit(body.get_string_from_utf8())
 
 
+func _on_walls(sent: MarchlandMessages.WallsMessage) -> void:
+	_are_walls_described = sent.width > 0
+	if instance == null:
+		walls.take(sent)
+	else:
+		# A resume begins with the world's walls, even if the character is still inside.
+		_next_walls = sent
+
+
+func _is_on_other_map(frame: MarchlandMessages.FrameMessage) -> bool:
+	var serial := frame.instance.serial if frame.instance != null else 0
+	return frame.full and serial != (instance.serial if instance != null else 0)
+
+
+## Pending moves stay, because the server runs them on the new map.
+func _change_map(to: MarchlandMessages.InstanceMessage) -> void:
+	var is_same_template := instance != null and to != null and instance.template == to.template
+	instance = to
+	_walker.prediction.is_known = false
+	# All maps of a world have one content hash, so the old map's walls would pass for the new one's.
+	if not _are_walls_described and not is_same_template:
+		walls.forget()
+	# Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
+	world.clear()
+
+
 func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
+	var is_on_other_map := _is_on_other_map(frame)
+	if is_on_other_map:
+		_change_map(frame.instance)
+	if _next_walls != null:
+		walls.take(_next_walls)
+		_next_walls = null
 	if not world.apply(frame, _now_ms()):
 		_session.drop()
+		# The full frame after the resume no longer counts as a change.
+		if is_on_other_map:
+			instance_changed.emit(instance)
 		return
 	if not is_connected_to_world():
 		# A handler has ended the session, and the rest of the frame has added entities since.
@@ -357,7 +407,9 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 		self_state = frame.self_value
 		_height = self_state.y
 		_walker.prediction.correct(self_state)
-	if not _has_entered and self_state != null:
+	if is_on_other_map:
+		instance_changed.emit(instance)
+	if not _has_entered and self_state != null and is_connected_to_world():
 		_has_entered = true
 		entered.emit()
 	for near in frame.area_events:

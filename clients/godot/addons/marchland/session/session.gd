@@ -16,7 +16,8 @@ signal lost(why: String)
 ## The session continues on another connection.
 signal resumed
 signal ended(code: int, reason: String)
-## The world's walls arrived: before [signal began] or [signal resumed], and after an upgrade.
+## Walls arrived: before [signal began] or [signal resumed], after an upgrade, and before the first
+## frame on another map.
 signal walls_received(walls: MarchlandMessages.WallsMessage)
 ## The frame's replies are delivered after this signal.
 signal frame_received(frame: MarchlandMessages.FrameMessage)

@@ -6,7 +6,7 @@ extends RefCounted
 ## Positions are in metres: x is east and y is south. A world of several regions has one copy of the
 ## map for each. Where two copies meet, their outermost tiles are free.
 
-## The walls arrived, or an upgrade of the world replaced them.
+## The walls arrived, or an upgrade or a change of map replaced them.
 signal changed
 
 ## Half the side of the square that a character occupies.
@@ -62,7 +62,13 @@ func take(sent: MarchlandMessages.WallsMessage) -> void:
 
 ## Drops the walls if they belong to other content than the world has now.
 func forget_unless_of(content_hash: int) -> void:
-	if content_hash != _content_hash and size != Vector2i.ZERO:
+	if content_hash != _content_hash:
+		forget()
+
+
+## Drops the walls, so that nothing blocks the character.
+func forget() -> void:
+	if size != Vector2i.ZERO:
 		size = Vector2i.ZERO
 		changed.emit()
 
