@@ -24,6 +24,7 @@ export class Instances {
   #isAvailable = false;
   #isQueued = false;
   #fight = NO_FIGHT;
+  #fightEvents = 0;
 
   /**
    * @param {import('./index.js').Client<GameTypes>} client
@@ -40,7 +41,10 @@ export class Instances {
       this.#showButtons();
       if (instance) this.#refresh();
     });
-    client.onEvent('FightState', (fight) => this.#showFight(fight));
+    client.onEvent('FightState', (fight) => {
+      this.#fightEvents++;
+      this.#showFight(fight);
+    });
     client.onEvent('EntryRefused', ({ reason }) => page.hud.line('', `You cannot enter: ${reason}.`));
     client.onEvent('MatchChanged', ({ state }) => {
       this.#isQueued = state === 'Queued';
@@ -94,7 +98,10 @@ export class Instances {
   /** The demo publishes no schema, so only a call shows whether a world has these routes. */
   async #refresh() {
     try {
-      this.#showFight(await this.#client.call('fight.show'));
+      const events = this.#fightEvents;
+      const fight = await this.#client.call('fight.show');
+      // This continues only after the reply's whole frame, which may have had a newer state.
+      if (events === this.#fightEvents) this.#showFight(fight);
       this.#isAvailable = true;
     } catch (error) {
       if (error instanceof RefusedError && error.code === Code.UnknownAction) this.#isAvailable = false;

@@ -108,11 +108,7 @@ func _fights_through_a_failure() -> void:
 	await _owner_that_is_not_the_edge()
 
 	Input.action_press("right")
-	var boss := _figure("Cave beast")
-	var near := 6.0 * _client.units_per_metre
-	await _until(
-		"it nears the boss", func() -> bool: return boss.position.x < _player.position.x + near
-	)
+	await _until("it nears the boss", _is_near_the_boss)
 	Input.action_release("right")
 	await _until(
 		"the boss attacks a player who is ready", func() -> bool: return _player.health < 1.0
@@ -127,13 +123,19 @@ func _fights_through_a_failure() -> void:
 	_cluster.kill(owner)
 	# Only a new owner can answer.
 	await _check("the boss's health survives its node", await _boss_health() == health)
-	await _check("the bar agrees", is_equal_approx(_health("Cave beast"), health / 200.0))
+	await _until("the bar agrees", func() -> bool: return _health("Cave beast") == health / 200.0)
 	await _check("the fight continues", await _strike() == health - 10)
 	await _check("in the same instance", _client.instance.serial == serial)
 	await _press("Leave")
 	await _is_at_the_door()
 	await _check("the socket has stayed open", _losses == losses)
 	await _check("the node returns", await _cluster.recovered(owner))
+
+
+func _is_near_the_boss() -> bool:
+	# After a resume, entities can take a few frames to come into view again.
+	var boss := _figure("Cave beast")
+	return boss != null and boss.position.x < _player.position.x + 6.0 * _client.units_per_metre
 
 
 ## Lands one blow, and returns the boss's health.

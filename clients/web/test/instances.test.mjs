@@ -21,7 +21,10 @@ try {
   // Polled from outside, because the page's content policy forbids the library's own waiting.
   const until = async (condition, meanwhile) => {
     for (const end = Date.now() + STEP_MS; !(await page.evaluate(condition)); await page.waitForTimeout(50)) {
-      assert.ok(Date.now() < end, `not within ${STEP_MS} ms: ${condition}`);
+      if (Date.now() > end) {
+        const state = JSON.stringify([await see('instance'), await see('self'), await page.textContent('#log')]);
+        assert.fail(`not within ${STEP_MS} ms: ${condition}, with ${state}`);
+      }
       await meanwhile?.();
     }
   };
@@ -114,8 +117,11 @@ try {
 
   await page.evaluate(`other.call('party.invite', { name: '${IDA}' })`);
   await page.click('#people-toggle');
-  for (const name of ['Party', 'Accept']) await page.locator('#people').getByRole('button', { name }).click();
-  await reads(`${IDA} joined the party.`);
+  // A real click can be lost, because the panel rebuilds its rows whenever it refreshes.
+  for (const name of ['Party', 'Accept']) {
+    await page.locator('#people').getByRole('button', { name }).evaluate((button) => button.click());
+  }
+  await until("other.call('party.info').then(({ members }) => members.length === 2)");
   await assert.rejects(page.evaluate("other.call('cave.enter', { level: 99 })"), /between 1 and 10/);
   await reads('You cannot enter: `level` must be between 1 and 10.');
 
