@@ -50,6 +50,7 @@ struct Manual;
 #[doc = include_str!("../../docs/social.md")]
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
+#[doc = include_str!("../../docs/instances.md")]
 struct ServicesManual;
 
 /// What most games need.

@@ -12,7 +12,7 @@ use prost::Message;
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
 use crate::replay::{AnyServe, ReplayArgs};
 use crate::seams::Production;
-use crate::served::{AnyServed, Served};
+use crate::served::{AnyServed, Serve, Served};
 use marchland_node::play;
 
 /// [`serve`], for commands that do not know the game's type.
@@ -28,9 +28,11 @@ impl AnyServe for Demo {
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
-        match crate::replay::is_recorded_with(args, serve_social) {
-            true => crate::replay::main(args, serve_social),
-            false => crate::replay::main(args, serve),
+        let with_instances: Serve<Rules> =
+            |world| serve_social(&WorldConfig { social: true, instances: true, ..world.clone() });
+        match [with_instances, serve_social].into_iter().find(|serve| crate::replay::is_recorded_with(args, *serve)) {
+            Some(serve) => crate::replay::main(args, serve),
+            None => crate::replay::main(args, serve),
         }
     }
 }

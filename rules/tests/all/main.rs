@@ -6,6 +6,7 @@ mod borders;
 mod characters;
 mod codec;
 mod handlers;
+mod instances;
 mod limits;
 mod schema_changes;
 mod services;

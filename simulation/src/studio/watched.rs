@@ -1,5 +1,4 @@
-//! A game with someone who looks at every tick. To the cluster it is the game itself: every handler is the game's, and so are version and
-//! hashes.
+//! Wraps a game to check invariants after every tick. Handlers, version and hashes are those of the game.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -7,8 +6,8 @@ use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::service::Services;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Letter, Order,
-    Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Guide, Letter,
+    Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
 };
 
 use super::steady_time::SteadyTime;
@@ -33,6 +32,8 @@ impl<G: Game> Watched<G> {
     }
 }
 
+// A method that is not passed on would silently have its default.
+#[deny(clippy::missing_trait_methods)]
 impl<G: Game> Game for Watched<G> {
     type Ground = G::Ground;
 
@@ -66,6 +67,14 @@ impl<G: Game> Game for Watched<G> {
         self.game.actions()
     }
 
+    fn guide(&self) -> Option<Guide> {
+        self.game.guide()
+    }
+
+    fn schema(&self) -> Option<String> {
+        self.game.schema()
+    }
+
     fn describe(&self, action: Action<'_>) -> Option<String> {
         self.game.describe(action)
     }
@@ -76,6 +85,18 @@ impl<G: Game> Game for Watched<G> {
 
     fn ground(&self, parameters: &[u8]) -> Result<G::Ground, BadParameters> {
         self.game.ground(parameters)
+    }
+
+    fn templates(&self) -> Vec<&'static str> {
+        self.game.templates()
+    }
+
+    fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<G::Ground, BadParameters> {
+        self.game.instance_ground(parameters, template)
+    }
+
+    fn instance_opened(&self, ctx: &mut Context<'_, Self>, body: &[u8]) {
+        self.game.instance_opened(&mut ctx.lend(), body);
     }
 
     fn genesis(&self, ctx: &mut Context<'_, Self>) {
@@ -100,6 +121,22 @@ impl<G: Game> Game for Watched<G> {
 
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn {
         self.game.enter(&mut ctx.lend(), character, name)
+    }
+
+    fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
+        self.game.check_character(name, options)
+    }
+
+    fn created(&self, ctx: &mut Context<'_, Self>, who: EntityId, options: &str) {
+        self.game.created(&mut ctx.lend(), who, options);
+    }
+
+    fn summary(&self, character: &Record) -> Option<String> {
+        self.game.summary(character)
+    }
+
+    fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
+        self.game.component_json(tag, bytes)
     }
 
     fn entered(&self, ctx: &mut Context<'_, Self>, who: EntityId, entrance: Entrance) {

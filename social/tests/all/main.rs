@@ -7,6 +7,7 @@ mod chat;
 mod contacts;
 mod groups;
 mod leaderboards;
+mod matchmaking;
 
 use std::ops::{Deref, DerefMut};
 
