@@ -130,6 +130,9 @@ impl Members {
             return;
         }
         let me = self.learnt.borrow().own;
+        if me.is_some_and(|(_, own)| ![0, own.0].contains(&expected_folder)) {
+            self.doubted.notify_one();
+        }
         if let Some(roster) = roster.filter(|roster| roster.nodes.len() <= ROSTER_MAX) {
             // A world that was founded anew does not know this folder. A restored copy does, but must not end the
             // original: only a survivor may, which has the folder that it always had.
@@ -223,6 +226,15 @@ mod tests {
         assert_eq!(members.greet(OTHER).unwrap().roster, None);
         members.hear(NodeId(8), with(2));
         assert_eq!(members.greet(OTHER).unwrap().roster, with(2).roster);
+    }
+
+    #[test]
+    fn a_node_doubts_its_folder_only_when_a_peer_expects_another() {
+        let members = members();
+        for (expected_folder, is_doubted) in [(0, false), (5, false), (9, true)] {
+            members.hear(OTHER, Greeting { expected_folder, ..from("old:1") });
+            assert_eq!(std::pin::pin!(members.doubted.notified()).enable(), is_doubted, "{expected_folder}");
+        }
     }
 
     #[test]

@@ -250,8 +250,11 @@ async fn ask<S: Seams>(
     }
 }
 
-/// Registers the node with its directory, which then knows its addresses; a node whose folder was replaced by another
-/// one meanwhile learns it here and stops.
+/// Registers the node with its directory, which then knows its addresses. A node whose folder was replaced by another
+/// one learns that here and stops.
+///
+/// It registers again whenever a peer expects another folder. [`stand_down`] is not enough, because a replaced node can
+/// be removed from the directory's group before it has received the entry that replaces it.
 pub(crate) async fn register<S: Seams>(
     peers: Peers<S::Transport>,
     settings: NodeSettings,
@@ -261,10 +264,14 @@ pub(crate) async fn register<S: Seams>(
     fatal: watch::Sender<Option<String>>,
 ) {
     let client = DirectoryClient::new(settings.world, peers, Vec::new(), 0, ClientOptions::default());
+    let mut was_registered = false;
     loop {
         client.set_members(members.addresses(members.anybody()));
         match client.register(registration(&settings, folder, Some(own)), REGISTER_WITHIN).await {
-            Ok(incarnation) if incarnation == own => return,
+            Ok(incarnation) if incarnation == own => {
+                was_registered = true;
+                members.doubted.notified().await;
+            }
             Ok(other) => {
                 fatal.send_replace(Some(format!(
                     "the directory has this data folder as incarnation {other}, but the folder records {own}"
@@ -277,7 +284,7 @@ pub(crate) async fn register<S: Seams>(
             }
             Err(error) => tracing::debug!(%error, "not registered with the directory yet"),
         }
-        if let Some(reason) = outcast(&members) {
+        if !was_registered && let Some(reason) = outcast(&members) {
             fatal.send_replace(Some(reason));
             return;
         }

@@ -24,7 +24,7 @@ use marchland_raft::{AddressBook, FolderTag, Standing};
 use marchland_router::Registry;
 use marchland_router_core::roster::{self, is_inside};
 use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, WorldId};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 pub(crate) use self::hosts::LocalRoutes;
@@ -40,6 +40,8 @@ pub(crate) struct Members {
     learnt: Arc<watch::Sender<Learnt>>,
     /// How many hints were given for each group.
     hinted: Arc<Mutex<BTreeMap<GroupId, usize>>>,
+    /// Notified when a peer expects this node to have another data folder.
+    doubted: Arc<Notify>,
 }
 
 #[derive(Default)]
@@ -87,6 +89,7 @@ impl Members {
             settings,
             learnt: Arc::default(),
             hinted: Arc::default(),
+            doubted: Arc::default(),
         }
     }
 
