@@ -5,8 +5,8 @@
 //! of players who watch, only with the number of edge streams.
 //!
 //! An edge whose stream is full misses batches. It is then owed a full view, which it gets with the first batch that
-//! fits; nothing waits for it in memory. Replies are not lost by that: they are region state, and a full view carries
-//! all that are kept.
+//! fits. Replies are not lost by that: they are region state, and a full view carries all that are kept. Only the
+//! latest end and move of each of its sessions wait in memory, because the region soon forgets a character that left.
 //!
 //! A compromised edge learns no more about other edges' players than nearby players can see. It acts only for sessions
 //! whose secret it has (`proofs`), and receives only the hidden entities that its own clients may see (`hidden`).
@@ -127,6 +127,10 @@ struct Link {
     fresh: BTreeSet<CellId>,
     /// Sessions of which it has no view yet.
     fresh_sessions: BTreeSet<CharacterId>,
+    /// Ends of sessions that were in missed batches.
+    missed_ends: BTreeMap<CharacterId, SessionEnd>,
+    /// Moves to other regions that were in missed batches.
+    missed_moves: BTreeMap<CharacterId, SessionMoved>,
     /// It was told to start over and has not done so: what it says until then was said before it knew.
     unaware: bool,
     /// Its stream was too full to tell it so.
@@ -134,7 +138,11 @@ struct Link {
 }
 
 impl Link {
-    fn owe_everything(&mut self) {
+    fn miss(&mut self, batches: Vec<RegionBatch>) {
+        for batch in batches {
+            self.missed_ends.extend(batch.ended.into_iter().map(|end| (CharacterId(end.character), end)));
+            self.missed_moves.extend(batch.moved.into_iter().map(|moved| (CharacterId(moved.character), moved)));
+        }
         self.fresh = self.cells.clone();
         self.fresh_sessions = self.sessions.characters().collect();
         self.shown.clear();
@@ -158,9 +166,13 @@ impl Link {
         };
         batch.sessions = changes.sessions.iter().filter(|session| speaks_for(session.character)).cloned().collect();
         batch.attached = changes.attached.iter().filter(is_answered).cloned().collect();
-        batch.ended = changes.ended.iter().filter(|end| asked(end.character, end.secret_tag)).cloned().collect();
+        let ended = self.missed_ends.values().chain(&changes.ended);
+        batch.ended = ended.filter(|end| asked(end.character, end.secret_tag)).cloned().collect();
         let follows = |character| self.sessions.follows(character);
-        batch.moved = changes.gone_on.iter().filter(|moved| follows(CharacterId(moved.character))).copied().collect();
+        let moved = self.missed_moves.values().chain(&changes.gone_on);
+        batch.moved = moved.filter(|moved| follows(CharacterId(moved.character))).copied().collect();
+        self.missed_ends.clear();
+        self.missed_moves.clear();
         // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same character.
         self.fresh_sessions.extend(batch.attached.iter().map(|answer| CharacterId(answer.character)));
         self.fresh_sessions.extend(changes.arrived.iter().filter(|character| follows(**character)));
@@ -231,6 +243,8 @@ impl Hub {
             looks: false,
             fresh: BTreeSet::new(),
             fresh_sessions: BTreeSet::new(),
+            missed_ends: BTreeMap::new(),
+            missed_moves: BTreeMap::new(),
             unaware: false,
             missed_gone: false,
         };
@@ -250,6 +264,8 @@ impl Hub {
         link.cells.clear();
         link.fresh.clear();
         link.fresh_sessions.clear();
+        link.missed_ends.clear();
+        link.missed_moves.clear();
         link.shown.clear();
         for character in std::mem::take(&mut link.sessions).characters() {
             forget(&mut self.watchers, character, edge);
@@ -427,9 +443,9 @@ impl Hub {
             link.show_hidden(&mut batch, &owed.0, (&self.hidden, &secrets, &self.guests), source);
             match link.out.try_send(NodeToEdge { regions: vec![batch] }) {
                 Ok(()) => {}
-                Err(TrySendError::Full(_)) => {
+                Err(TrySendError::Full(unsent)) => {
                     self.missed += 1;
-                    link.owe_everything();
+                    link.miss(unsent.regions);
                 }
                 // Its stream ended; `leave` follows.
                 Err(TrySendError::Closed(_)) => {}

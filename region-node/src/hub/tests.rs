@@ -128,6 +128,29 @@ fn an_edge_that_does_not_read_costs_no_memory_and_gets_a_full_view_afterwards() 
 }
 
 #[test]
+fn an_edge_that_missed_the_end_or_the_move_of_a_session_is_told_once() {
+    let mut hub = hub();
+    let mut batches = join(&mut hub, 1);
+    [10, 11].into_iter().for_each(|character| serve(&mut hub, 1, character));
+    let secret_tag = SecretTag::of_hash(&secret_of(10)).0;
+    let end = SessionEnd { character: 10, secret_tag, reason: "banned".into(), ..SessionEnd::default() };
+    let moved = SessionMoved { character: 11, move_number: 2, ..SessionMoved::default() };
+    for tick in 1..=100 {
+        let mut changes = TickChanges::default();
+        if tick == 50 {
+            (changes.ended, changes.gone_on) = (vec![end.clone()], vec![moved]);
+        }
+        hub.publish(stamp(tick), changes, &Place);
+    }
+    while batches.try_recv().is_ok() {}
+    for expected in [(vec![end], vec![moved]), (vec![], vec![])] {
+        hub.publish(stamp(101), TickChanges::default(), &Place);
+        let batch = next(&mut batches);
+        assert_eq!((batch.ended, batch.moved), expected);
+    }
+}
+
+#[test]
 fn two_edges_share_what_both_follow_and_each_gets_its_own_sessions() {
     let mut hub = hub();
     let (mut a, mut b) = (join(&mut hub, 1), join(&mut hub, 2));
