@@ -115,8 +115,8 @@ struct Playing {
     acked_reply_seq: u64,
     /// When the oldest unapplied input was given to the region, or last went again.
     given_at: Duration,
-    /// The region was asked for replies that are missing here.
-    asked_again: bool,
+    /// When the attach was repeated, for missing replies or for a new owner, unless that has been answered.
+    asked_again: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -321,9 +321,10 @@ impl Session {
                     } else {
                         playing.look_for(now, out);
                     }
-                } else if playing.unacked.released().len() > 0 && now.saturating_sub(playing.given_at) >= RESEND_AFTER {
-                    // With the attach: if another one is in force, its answer says so.
+                } else if playing.is_unanswered(now) {
+                    // With the attach: if another one is in force, or the session is over, its answer says so.
                     out.push(playing.attach_effect());
+                    playing.asked_again = playing.asked_again.map(|_| now);
                     playing.resend(now, out);
                 }
             }
@@ -378,6 +379,12 @@ impl Playing {
         }
     }
 
+    /// Whether inputs or a repeated attach have waited too long for the region.
+    fn is_unanswered(&self, now: Duration) -> bool {
+        let given_at = (self.unacked.released().len() > 0).then_some(self.given_at);
+        given_at.into_iter().chain(self.asked_again).any(|at| now.saturating_sub(at) >= RESEND_AFTER)
+    }
+
     fn resend(&mut self, now: Duration, out: &mut Vec<Effect>) {
         self.given_at = now;
         let inputs: Vec<_> = self.unacked.released().cloned().collect();
@@ -397,6 +404,7 @@ impl Playing {
 
     /// To an owner that knows nothing of this edge. One that has not shown the session is not given inputs.
     fn begin_again(&mut self, now: Duration, out: &mut Vec<Effect>) {
+        self.asked_again = Some(now);
         out.push(self.attach_effect());
         match &mut self.transit {
             Some(transit) => transit.asked(now),

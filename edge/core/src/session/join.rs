@@ -413,7 +413,7 @@ impl Session {
             acked_reply_seq: last_reply_seq,
             replies,
             given_at: now,
-            asked_again: false,
+            asked_again: None,
         };
         self.state = State::Playing(playing);
         self.heard_at = now;

@@ -23,7 +23,7 @@ impl Session {
             State::Joining { .. } => self.joined(now, config, answer, out),
             State::Playing(playing) | State::Leaving { playing, .. } => {
                 if answer.code == Code::Ok as u32 {
-                    playing.asked_again = false;
+                    playing.asked_again = None;
                     playing.unacked.applied(answer.next_seq.saturating_sub(1));
                     playing.replies.offer_kept(&answer.replies);
                     self.walls.update(answer.content_hash, config, out);
@@ -87,12 +87,12 @@ impl Session {
         if arrived {
             playing.home = group;
             // What was asked of another region is not answered here.
-            playing.asked_again = false;
+            playing.asked_again = None;
             out.push(Effect::Arrived { group });
         }
         let gap = batch.replies.iter().any(|reply| playing.replies.offer(reply) == Offered::Gap);
-        if gap && !playing.asked_again {
-            playing.asked_again = true;
+        if gap && playing.asked_again.is_none() {
+            playing.asked_again = Some(now);
             out.push(playing.attach_effect());
         }
         if arrived {

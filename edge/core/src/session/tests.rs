@@ -507,6 +507,17 @@ fn inputs_that_nobody_applies_go_again_after_a_second() {
 }
 
 #[test]
+fn an_idle_session_asks_a_new_owner_until_it_answers() {
+    let mut driven = Driven::playing();
+    driven.effects(|s, now, _, out| s.handle_owner_changed(now, group(), out));
+    for at in [1_500, 3_000] {
+        assert!(matches!(driven.at(at)[..], [Effect::Attach { .. }]), "at {at} ms");
+    }
+    driven.attached(AttachAnswer { epoch: 3, attach: 1, next_seq: 1, ..AttachAnswer::default() });
+    assert_eq!(driven.at(4_500), []);
+}
+
+#[test]
 fn goodbye_waits_for_what_came_before_it() {
     let mut driven = Driven::playing();
     driven.say(commands(1..=2));
