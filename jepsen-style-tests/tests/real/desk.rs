@@ -35,7 +35,9 @@ impl<'a> Desk<'a> {
 
     pub async fn fails(&self, line: &str, why: &str) -> anyhow::Result<()> {
         let answer = self.run(line).await;
-        ensure!(answer.as_ref().is_err_and(|error| error.to_string().contains(why)), "{line}: {answer:?}");
+        // The error begins with the command line, which may contain the same words.
+        let has_why = |error: &anyhow::Error| error.to_string().replacen(line, "", 1).contains(why);
+        ensure!(answer.as_ref().is_err_and(has_why), "{line}: {answer:?}");
         Ok(())
     }
 

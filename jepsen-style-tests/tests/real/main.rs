@@ -20,6 +20,7 @@ mod flood;
 mod full_disk;
 mod game_commands;
 mod health;
+mod instances;
 mod kill_all;
 mod launcher;
 mod lost_folder;
@@ -154,6 +155,12 @@ const TESTS: &[Test] = &[
     alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
         Box::pin(stored::accounts(scene))
+    }),
+    shared("stored_instances: a stored world with instances is opened whole", |scene| {
+        Box::pin(stored::instances(scene))
+    }),
+    shared("instances: operators spawn instances, and a backup with players inside restores", |scene| {
+        Box::pin(instances::run(scene))
     }),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))

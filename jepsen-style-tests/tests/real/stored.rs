@@ -79,6 +79,23 @@ pub async fn accounts(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a password, a guest, a renamed character, a ban, a mute and an erased account".into()))
 }
 
+/// One character was in a cave when the world stopped, and one in its house.
+pub async fn instances(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    INSTANCES.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start().await?;
+    INSTANCES.is_in(scene, &cluster).await?;
+    let desk = Desk::of(scene, &cluster);
+    for filter in ["--where boss_health=600", "--template house"] {
+        let listed = desk.admin(&format!("instance list {filter}")).await?;
+        ensure!(listed["instances"].as_array().map(Vec::len) == Some(1), "{filter}: {listed}");
+    }
+    let profile = desk.admin("service query profile --character Ada").await?;
+    ensure!(profile["result"]["items"].as_array().map(Vec::len) == Some(2), "{profile}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a cave, a house and their players".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -250,6 +267,17 @@ const ACCOUNTS: Stored = Stored {
     characters: 2,
     items: 0,
     operations: 4,
+};
+
+/// Made by commit `d31d469`: a world with two open instances.
+const INSTANCES: Stored = Stored {
+    file: "cluster-instances.tar.zst",
+    cluster: "dev-4a459470",
+    nodes: 3,
+    regions: 3,
+    characters: 2,
+    items: 2,
+    operations: 0,
 };
 
 impl Stored {

@@ -118,7 +118,7 @@ async fn play(
         };
         ensure!(reply.code == 0, "a call failed: {}", String::from_utf8_lossy(&reply.body));
         if timed.contains(&sent) {
-            times[kind].saturating_record(sent.elapsed().as_millis() as u64);
+            let _ = times[kind].record(sent.elapsed().as_millis() as u64);
         }
     }
     client.goodbye().await?;

@@ -136,7 +136,7 @@ async fn listen(number: u32, count: u32, mut client: Client, room: Arc<Room>) ->
                 room.line_bytes.store(push.body.len() as u64, Relaxed);
                 let delay_ms =
                     room.began.elapsed().as_millis() as u64 - ChatLine::decode(&push.body)?.text.parse::<u64>()?;
-                room.delays_ms.lock().unwrap_or_else(PoisonError::into_inner).saturating_record(delay_ms);
+                let _ = room.delays_ms.lock().unwrap_or_else(PoisonError::into_inner).record(delay_ms);
             }
         }
     }

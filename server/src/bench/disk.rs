@@ -60,7 +60,7 @@ pub(super) async fn probed<T>(
     drop(running);
     let mut times = histogram();
     for us in probe.await?? {
-        times.saturating_record(us / 1000);
+        let _ = times.record(us / 1000);
     }
     Ok((measured?, Times::of(&times)))
 }

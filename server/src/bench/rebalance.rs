@@ -112,7 +112,7 @@ async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, t
     let (mut kinds, mut took) = (BTreeMap::<Kind, u32>::new(), histogram());
     for operation in &tally.done {
         *kinds.entry(operation.kind).or_default() += 1;
-        took.saturating_record(operation.changed_ms - operation.ordered_ms);
+        let _ = took.record(operation.changed_ms - operation.ordered_ms);
     }
     let to_quiet = |gaps: &Times| gaps.p99 as f64 / quiet.p99.max(1) as f64;
     Ok(Outcome {

@@ -82,7 +82,7 @@ type ByWindow = Mutex<BTreeMap<Window, Histogram<u64>>>;
 fn record(times: &ByWindow, window: u64, time_ms: u64) {
     if window != 0 {
         let mut times = times.lock().unwrap_or_else(PoisonError::into_inner);
-        times.entry(WINDOWS[window as usize % WINDOWS.len()]).or_insert_with(histogram).saturating_record(time_ms);
+        let _ = times.entry(WINDOWS[window as usize % WINDOWS.len()]).or_insert_with(histogram).record(time_ms);
     }
 }
 

@@ -13,7 +13,8 @@ use marchland_edge::client::{Fault, PlayerView};
 /// Gaps between frames of the own region above this are blackouts: three ticks, and room for a busy machine.
 const BLACKOUT: Duration = Duration::from_millis(200);
 
-/// Milliseconds, to three digits.
+/// Milliseconds, to three digits. It grows with `record`, which therefore cannot fail; `saturating_record` would store
+/// any value above 2,047 as 2.
 pub fn histogram() -> Histogram<u64> {
     // Valid by construction: three significant digits is within the library's range.
     Histogram::new(3).expect("three significant digits")

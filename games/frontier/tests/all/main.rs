@@ -4,6 +4,7 @@
 //! Not here: `simulated/`, which forks a process for each seed and must have no other thread.
 
 mod animals;
+mod instances;
 mod restore_midway;
 mod rules;
 mod village;

@@ -60,7 +60,7 @@ pub(super) struct InstancesArgs {
     #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=3600))]
     kill_every: u64,
     /// Time that a party spends in the world between two instances, in milliseconds.
-    #[arg(long, default_value_t = 2000, value_parser = value_parser!(u64).range(..=60_000))]
+    #[arg(long, default_value_t = 7000, value_parser = value_parser!(u64).range(..=60_000))]
     pause_ms: u64,
     /// Number of sleeping instances and of sleeping regions to compare; 0 skips this.
     #[arg(long, default_value_t = 1000, value_parser = value_parser!(u32).range(..=2000))]
@@ -196,7 +196,7 @@ async fn first_entries(parties: &mut [Party]) -> anyhow::Result<Histogram<u64>> 
         party.idle(began + STAGGER * count).await.map(|()| took)
     };
     for took in try_join_all((0..).zip(parties.iter_mut()).map(&enter)).await? {
-        times.saturating_record(took.as_millis() as u64);
+        let _ = times.record(took.as_millis() as u64);
     }
     try_join_all(parties.iter_mut().map(Party::leave)).await?;
     Ok(times)
@@ -210,7 +210,7 @@ async fn round(args: &InstancesArgs, parties: &mut [Party]) -> anyhow::Result<Hi
         party.idle(Instant::now() + pause * at / count).await?;
         while started.replace(started.get() + 1) < args.instances {
             let took = party.enter().await?;
-            times.borrow_mut().saturating_record(took.as_millis() as u64);
+            let _ = times.borrow_mut().record(took.as_millis() as u64);
             party.idle(Instant::now() + STAGGER).await?;
             party.leave().await?;
             party.idle(Instant::now() + pause).await?;
