@@ -156,10 +156,10 @@ const TESTS: &[Test] = &[
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
         Box::pin(stored::accounts(scene))
     }),
-    shared("stored_instances: a stored world with instances is opened whole", |scene| {
+    alone("stored_instances: a stored world with instances is opened whole", |scene| {
         Box::pin(stored::instances(scene))
     }),
-    shared("instances: operators spawn instances, and a backup with players inside restores", |scene| {
+    alone("instances: operators spawn instances, and a backup with players inside restores", |scene| {
         Box::pin(instances::run(scene))
     }),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
