@@ -37,8 +37,11 @@ impl Passed {
         let Some(step_ms) = now_ms.checked_sub(before.now_ms) else {
             return Err(format!("region time went from {} back to {now_ms}", before.now_ms));
         };
-        self.long = if step_ms > LONG_MS { before.long + 1 } else { 0 };
-        let is_at_once = at.saturating_sub(before.at) < Duration::from_millis(SHORT_MS);
+        let passed = at.saturating_sub(before.at);
+        let is_at_once = passed < Duration::from_millis(SHORT_MS);
+        // Owners that each fail after one tick leap again and again, but only by the time that has passed.
+        let outruns = step_ms > LONG_MS && !is_at_once && Duration::from_millis(step_ms) > 2 * passed;
+        self.long = if outruns { before.long + 1 } else { 0 };
         self.short = if step_ms < SHORT_MS && !is_at_once { before.short + 1 } else { 0 };
         match (self.long, self.short) {
             (IN_A_ROW.., _) => Err(format!("region time races: {IN_A_ROW} ticks in a row of more than {LONG_MS} ms")),
@@ -85,6 +88,8 @@ mod tests {
         let every = Duration::from_millis(50);
         assert_eq!(verdict(every, [50, 50, days_ms, 50, 48, 48, 48, 250, 260, 1, 50]), Ok(()));
         assert!(verdict(every, [1_000; 5]).unwrap_err().contains("races"));
+        assert_eq!(verdict(Duration::from_millis(850), [850; 6]), Ok(()), "one failover after the other");
+        assert_eq!(verdict(Duration::ZERO, [850; 6]), Ok(()), "the same ticks, replayed");
         assert!(verdict(every, [1; 5]).unwrap_err().contains("stands still"));
         assert_eq!(verdict(Duration::ZERO, [1; 5]), Ok(()), "no time has passed");
         let mut passed = Passed { tick: Tick(7), now_ms: 1_000, ..Passed::default() };
