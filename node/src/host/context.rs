@@ -13,7 +13,7 @@ use marchland_router::{PeerDelivery, Peers};
 use marchland_router_core::RegionMap;
 use marchland_storage::checkpoint::Checkpoints;
 use marchland_types::{GroupId, RegionId, ReplicaId};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 use super::Replicas;
 use super::front::Front;
@@ -35,6 +35,8 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) first_map: RegionMap,
     /// Whether this replica may bootstrap groups.
     pub(crate) founds: bool,
+    /// See [`found_later`](super::founding::found_later).
+    pub(crate) founding: Arc<Semaphore>,
     pub(crate) raft: RaftNode,
     pub(crate) peers: Peers<S::Transport>,
     pub(crate) members: Members,

@@ -34,8 +34,8 @@ use marchland_router_core::placement::planner::first_table;
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, Incarnation, ReplicaId};
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Context;
 use crate::clocks::NodeClock;
@@ -51,6 +51,10 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Groups that each of three nodes founds at a time. If a thousand were awake at once, votes would come too late, and
 /// be asked for again and again.
 const FOUNDED_AT_ONCE: usize = TURNS / 3;
+/// The same in a placed world, which has more nodes, and on one machine with `up`.
+pub(crate) const FIRST_REGIONS_AT_ONCE: usize = FOUNDED_AT_ONCE / 2;
+/// A new region that is still awake after this time has players.
+const RESTS_WITHIN: Duration = Duration::from_secs(20);
 /// How long the first election of a group is waited for.
 const LED_WITHIN: Duration = Duration::from_secs(1);
 /// How long nothing is seen of other nodes' founding before this node does it in their place.
@@ -246,7 +250,14 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
 }
 
 /// Initialises a placed group, or one that a split made, unless another member does. Members take turns, as above.
-pub(crate) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own: ReplicaId) {
+///
+/// The regions of a placed world's first map are opened together, so they share [`FIRST_REGIONS_AT_ONCE`] `permits`.
+pub(crate) async fn found_later(
+    group: Group,
+    members: BTreeSet<ReplicaId>,
+    own: ReplicaId,
+    permits: Option<Arc<Semaphore>>,
+) {
     let first = group.id().serial() as usize % members.len().max(1);
     // A replica that is not in the plan replaces a lost one, and is taken in by the leader.
     let Some(turn) = members.iter().cycle().skip(first).take(members.len()).position(|member| *member == own) else {
@@ -254,8 +265,17 @@ pub(crate) async fn found_later(group: Group, members: BTreeSet<ReplicaId>, own:
     };
     if is_pristine(&group.status()) {
         sleep(OPENED_WITHIN + LED_WITHIN * turn as u32).await;
+        let permit = OptionFuture::from(permits.map(Semaphore::acquire_owned)).await;
+        if !is_pristine(&group.status()) {
+            return;
+        }
         if let Err(Unfounded(reason)) = initialise(group.clone(), members).await {
             tracing::error!(group = %group.id(), reason, "cannot initialise a new group on this node");
+        }
+        // A region that posts a message at its genesis ticks for some seconds, and is a load until it rests.
+        let end = Instant::now() + RESTS_WITHIN;
+        while permit.is_some() && !group.is_at_rest() && Instant::now() < end {
+            sleep(2 * PAUSE).await;
         }
     }
 }

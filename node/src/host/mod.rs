@@ -6,7 +6,7 @@
 //! - `kinds/`: one file for each kind of group. A new kind takes a file there, and a line in [`start`].
 
 mod context;
-mod founding;
+pub(crate) mod founding;
 pub(crate) mod front;
 mod keeper;
 mod kinds;

@@ -19,13 +19,14 @@ use marchland_storage::raft_log::RaftLog;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::seam::Entropy;
 use marchland_types::{GroupId, Incarnation, LogIndex};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinSet;
 
 use crate::admin::{Groups, NodeAdmin, OPENS_FOLDER};
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
 use crate::game::served::AnyServed;
+use crate::host::founding::FIRST_REGIONS_AT_ONCE;
 use crate::host::front::Front;
 use crate::host::neighbours::Neighbours;
 use crate::host::{self, Context};
@@ -217,6 +218,7 @@ impl<'a, S: Seams> Start<'a, S> {
             first_map,
             // A later incarnation bootstraps nothing: each group's leader adds it.
             founds: raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed(),
+            founding: Arc::new(Semaphore::new(FIRST_REGIONS_AT_ONCE)),
             raft: raft.clone(),
             peers: peers.clone(),
             members: members.clone(),

@@ -114,7 +114,8 @@ impl<S: Seams> Kind for Regions<S> {
                 point!("operation.region_opened");
             }
             if let Some(founders) = founders {
-                tasks.spawn(found_later(group.clone(), founders, context.raft.replica()));
+                let permits = (!is_from_split).then(|| context.founding.clone());
+                tasks.spawn(found_later(group.clone(), founders, context.raft.replica(), permits));
             }
             let keeper = Keeper {
                 raft: context.raft.clone(),

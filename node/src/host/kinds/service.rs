@@ -59,7 +59,7 @@ impl<S: Seams> Kind for Services<S> {
                 })
             }),
         };
-        let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica());
+        let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica(), None);
         let (inbox, work) = services.open(group.group());
         let (run, pump) = (self.0.until_stop(leader.run(work)), group.clone().pump(delivery.clone()));
         Ok(Some(Opened::new(Replica::<S> { group, inbox, hub: services.clone() }, |tasks| {

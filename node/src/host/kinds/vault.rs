@@ -44,7 +44,9 @@ impl<S: Seams> Kind for Vaults<S> {
             opened => opened?,
         };
         let founding = match members.is_placed() {
-            true => Some(found_later(vault.service().group().clone(), self.0.founders(group).await?, raft.replica())),
+            true => {
+                Some(found_later(vault.service().group().clone(), self.0.founders(group).await?, raft.replica(), None))
+            }
             false => None,
         };
         let pump = vault.pump(delivery.clone(), PumpOptions::default());
