@@ -51,6 +51,8 @@ pub(crate) struct Conn<S> {
     pub(crate) ws: WebSocketStream<Inbound<S>>,
     pub(crate) session: Session,
     pub(crate) own: OwnView,
+    /// The serial of the instance in which `own` was last reported.
+    pub(crate) own_instance: Option<u64>,
     pub(crate) viewer: Option<Viewer>,
     /// What it must be shown, until there is a viewer.
     pub(crate) pinned: Vec<u64>,
@@ -238,6 +240,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         ws,
         session,
         own: OwnView::default(),
+        own_instance: None,
         viewer: None,
         pinned: Vec::new(),
         place: None,

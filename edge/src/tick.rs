@@ -173,6 +173,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                                 continue;
                             }
                             conn_mut.own.take(own);
+                            conn_mut.own_instance = batch.instance.as_ref().map(|instance| instance.serial);
                             conn_mut.session.handle_own_state(now, group, &own, &mut effects);
                             after(conn, effects);
                         }
@@ -239,8 +240,9 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
             match conn_mut.is_writable() {
                 Ok(true) => {
                     if let Some(viewer) = conn_mut.viewer.as_mut().filter(|viewer| viewer.is_on_other_map(views)) {
-                        // A client whose character has left must not see the region's next instance.
-                        if !conn_mut.session.is_at(group) {
+                        // A client whose character has left must not see the region's next instance. After a failover,
+                        // the edge may not know yet that it has left.
+                        if conn_mut.own_instance != views[*view].instance().map(|instance| instance.serial) {
                             continue;
                         }
                         viewer.change_map(views);

@@ -330,3 +330,26 @@ async fn a_player_over_tls() {
     client.flush().await.unwrap();
     until(&mut client, "the next answer", |client| client.view.last_reply_seq() == 2).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_player_is_not_shown_an_instance_that_its_character_is_not_in() {
+    let world = World::start(5).await;
+    let edge = world.edge(world.options()).await;
+    let mut client = join(edge.local_addr(), "ada").await.unwrap();
+    let host = |serial, is_deserted| {
+        let mut region = world.lock();
+        (region.instance, region.is_deserted) = (Some(serial), is_deserted);
+        region.tick
+    };
+    let serial = |client: &Client| client.view.instance().map(|instance| instance.serial);
+    host(1, false);
+    until(&mut client, "its own instance", |client| serial(client) == Some(1)).await;
+
+    let tick = host(2, true);
+    while world.lock().tick < tick + 5 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    host(3, false);
+    until(&mut client, "another instance", |client| serial(client) != Some(1)).await;
+    assert_eq!(serial(&client), Some(3));
+}

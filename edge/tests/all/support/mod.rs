@@ -175,6 +175,10 @@ pub struct Inner {
     pub sign_ins: u32,
     /// Nobody publishes while this is set.
     pub paused: bool,
+    /// The serial of the instance that it hosts.
+    pub instance: Option<u64>,
+    /// It reports no character, as if they had left in a tick that the edge missed.
+    pub is_deserted: bool,
     /// Players who come from another region stay on their way while this is set.
     keeps_out: bool,
 }
@@ -240,6 +244,8 @@ impl World {
                 admits_late: 0,
                 sign_ins: 0,
                 paused: false,
+                instance: None,
+                is_deserted: false,
                 keeps_out: false,
             }))
         };
@@ -549,7 +555,9 @@ impl Inner {
         replies: &BTreeMap<u64, Vec<StoredReply>>,
         handed: &[(u32, HandedOff)],
     ) {
-        let Inner { region, edges, ents, sessions, stubs, tick, index, owner, map_epoch, .. } = self;
+        let Inner {
+            region, edges, ents, sessions, stubs, tick, index, owner, map_epoch, instance, is_deserted, ..
+        } = self;
         edges.retain(|edge| !edge.up.is_closed());
         for edge in edges.iter_mut().filter(|edge| edge.wants && edge.node == *owner) {
             let mut parts = BTreeMap::<u32, (Vec<u8>, CellPart)>::new();
@@ -586,7 +594,7 @@ impl Inner {
                 parts.entry(*cell).or_default();
             }
             let mut own = Vec::new();
-            for character in &edge.watched {
+            for character in edge.watched.iter().filter(|_| !*is_deserted) {
                 let Some(session) = sessions.get(character) else { continue };
                 let at = ents[session.slot].as_ref().unwrap().at;
                 OwnState {
@@ -620,7 +628,7 @@ impl Inner {
                 (mine(character) && (since == tick || owed.contains(character))).then_some(*moved)
             };
             let batch = RegionBatch {
-                instance: None,
+                instance: instance.map(|serial| marchland_proto::storage::Instance { serial, ..Default::default() }),
                 group: group_of(*region).0,
                 region: *region,
                 tick: *tick,
