@@ -71,15 +71,25 @@ pub(super) struct InstancesArgs {
 #[derive(Clone, Copy, Default, Serialize)]
 struct Usage {
     rss_bytes: u64,
-    /// Without the raft logs, which grow until `storage.retain_mb`.
+    /// The keyed stores, and the newest checkpoint of each replica.
     state_bytes: u64,
-    log_bytes: u64,
+    /// Raft logs and older checkpoints, which are kept for replay and grow until `storage.retain_mb`.
+    history_bytes: u64,
     descriptors: usize,
     replicas: usize,
     cpu_percent: f64,
 }
 
 pub(super) async fn run(args: &InstancesArgs, dir: &Path) -> anyhow::Result<Outcome> {
+    // The short measurements come first, so that their failure does not waste the long one.
+    let mut sleeping = None;
+    if args.sleepers > 0 {
+        let grid = super::idle::grid_of(args.sleepers)?;
+        let regions = on_placed(args, dir, grid, async |servers| sleepers(0, servers).await).await?;
+        let instances =
+            on_placed(args, dir, GridConfig::default(), async |servers| sleepers(args.sleepers, servers).await).await?;
+        sleeping = Some((instances, regions));
+    }
     let mut results = on_placed(args, dir, GridConfig::default(), async |servers| visit(args, servers).await).await?;
     let second_round = |what: &str| {
         results["after_second_round"][what].as_f64().unwrap_or(0.0)
@@ -89,11 +99,7 @@ pub(super) async fn run(args: &InstancesArgs, dir: &Path) -> anyhow::Result<Outc
         .map(|what| (format!("second_round_{what}"), second_round(what)))
         .into();
     let mut baseline = json!({});
-    if args.sleepers > 0 {
-        let instances =
-            on_placed(args, dir, GridConfig::default(), async |servers| sleepers(args.sleepers, servers).await).await?;
-        let grid = super::idle::grid_of(args.sleepers)?;
-        let regions = on_placed(args, dir, grid, async |servers| sleepers(0, servers).await).await?;
+    if let Some((instances, regions)) = sleeping {
         ratios.push(("sleeping_rss_to_regions".into(), instances.rss_bytes as f64 / regions.rss_bytes as f64));
         ratios.push(("sleeping_cpu_to_regions".into(), instances.cpu_percent / regions.cpu_percent));
         (results["sleeping"], baseline["sleeping"]) = (json!(instances), json!(regions));
@@ -246,14 +252,18 @@ async fn usage(servers: &LocalCluster) -> anyhow::Result<Usage> {
 }
 
 fn add_files(folder: &Path, usage: &mut Usage) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
-        let path = entry?.path();
+    let paths: BTreeSet<_> =
+        std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<std::io::Result<_>>()?;
+    let mut groups = BTreeSet::new();
+    // A checkpoint is named GROUP-INDEX-TERM, so the newest comes first.
+    for path in paths.iter().rev() {
         // A node may have removed it meanwhile.
         let Ok(file) = path.metadata() else { continue };
+        let group = path.file_name().and_then(|name| name.to_str()?.split('-').next());
         if file.is_dir() {
-            add_files(&path, usage)?;
-        } else if folder.ends_with("log") {
-            usage.log_bytes += file.len();
+            add_files(path, usage)?;
+        } else if folder.ends_with("log") || folder.ends_with("checkpoints") && !groups.insert(group) {
+            usage.history_bytes += file.len();
         } else if path.extension().is_none_or(|extension| extension != "log") {
             usage.state_bytes += file.len();
         }
