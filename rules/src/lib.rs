@@ -11,6 +11,7 @@
 //! | `service` | world-wide services, and what their handlers can do |
 //! | [`instances`] | dungeons, rooms and matches |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
+//! | [`drill`] | a game's own bots and invariants |
 //! | [`testing`] | a world for tests of rules |
 
 // The derives refer to `::marchland`.
@@ -20,6 +21,7 @@ mod app;
 mod content;
 mod ctx;
 mod data;
+pub mod drill;
 mod error;
 pub mod filters;
 pub mod instances;
@@ -67,6 +69,7 @@ pub mod prelude {
 
     pub use tracing::{debug, error, info, warn};
 
+    pub use crate::drill::{Bot, Snapshot};
     pub use crate::filters::{cooldown, rate_limit};
     pub use crate::instances::{self, Template};
     pub use crate::testing::TestWorld;

@@ -51,6 +51,7 @@ struct Manual;
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]
+#[doc = include_str!("../../docs/drill.md")]
 struct ServicesManual;
 
 /// What most games need.

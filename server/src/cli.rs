@@ -5,7 +5,7 @@
 use std::process::ExitCode;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, generate, launcher, name_service, new};
+use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, launcher, name_service, new};
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
 
@@ -26,6 +26,20 @@ enum Command {
     New(new::NewArgs),
     /// Run the game in the current folder, and rebuild and reload it on every change.
     Dev(dev::DevArgs),
+    /// Play the game in the current folder on a new cluster while its nodes are killed and paused, and check it.
+    Drill {
+        #[command(flatten)]
+        args: drill::DrillArgs,
+        /// Build the game in release mode.
+        #[arg(long)]
+        release: bool,
+        /// Binary to run, if the project has more than one.
+        #[arg(long, value_name = "NAME")]
+        bin: Option<String>,
+        /// Drill the demo game instead.
+        #[arg(long, conflicts_with_all = ["release", "bin"])]
+        demo: bool,
+    },
     /// Write typed GDScript and TypeScript for the game in the current folder.
     Generate(generate::GenerateArgs),
     /// Publish a game's files for a static web server, from which launchers install and update it.
@@ -54,6 +68,10 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
+        Command::Drill { args, demo: true, .. } => block_on(drill::run(args, &demo::Demo)),
+        Command::Drill { args, release, bin, .. } => {
+            block_on(async { args.run_project(dev::Project::here(release, bin)?).await })
+        }
         Command::Generate(args) => block_on(generate::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Manifest(args) => launcher::manifest::publish(args).map(|()| ExitCode::SUCCESS),
         Command::Launcher(args) => launcher::run(&args).map(|()| ExitCode::SUCCESS),

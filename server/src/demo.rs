@@ -10,6 +10,7 @@ use marchland_rules::Rules;
 use prost::Message;
 
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
+use crate::drill::Drilled;
 use crate::replay::{AnyServe, ReplayArgs};
 use crate::seams::Production;
 use crate::served::{AnyServed, Serve, Served};
@@ -25,6 +26,10 @@ impl AnyServe for Demo {
         }
         // The page `/play` has the demo's own client.
         Ok(AnyServed { guide_json: "null".into(), ..serve_social(world)?.into() })
+    }
+
+    fn drilled(&self, world: &WorldConfig) -> anyhow::Result<Box<dyn Drilled>> {
+        Ok(if world.social { Box::new(serve_social(world)?.game) } else { Box::new(serve(world)?.game) })
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {

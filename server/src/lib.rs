@@ -26,6 +26,7 @@ mod completions;
 #[cfg(feature = "demo")]
 pub mod demo;
 pub mod dev;
+pub mod drill;
 mod fork;
 #[cfg(feature = "demo")]
 mod generate;

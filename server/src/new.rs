@@ -35,6 +35,7 @@ const FILES: &[(&str, &str)] = &[
     ("src/main.rs", include_str!("../../games/meadow/src/main.rs")),
     ("src/purse.rs", include_str!("../../games/meadow/src/purse.rs")),
     ("src/chat.rs", include_str!("../../games/meadow/src/chat.rs")),
+    ("src/drill.rs", include_str!("../../games/meadow/src/drill.rs")),
     ("src/well.rs", include_str!("../../games/meadow/src/well.rs")),
     ("tests/rules.rs", include_str!("../../games/meadow/tests/rules.rs")),
     ("tests/simulated.rs", include_str!("../../games/meadow/tests/simulated.rs")),

@@ -1,9 +1,8 @@
 //! Planted bugs: mistakes that somebody could have made, each a line in the code, which the simulation must find.
 //!
-//! `planted!("vote-not-synced")` is `false`, and costs nothing, unless the feature `planted` is on, which only the
-//! simulation turns on and never the released binary. With it, the bug of that name is in force where a simulator has
-//! [`install`]ed it. Like the hook of [`crate::point!`], what is installed is the thread's: a simulation is one thread
-//! per seed.
+//! `planted!("vote-not-synced")` is `false`, and costs nothing, unless the feature `planted` is on. Only the simulator
+//! and the Jepsen-style tests turn it on, never the released binary. The simulator runs one seed on each thread, so it
+//! installs a bug for a thread. The Jepsen-style tests install one for a whole process.
 
 /// Whether the bug of this name is planted: `false` outside the simulation.
 #[macro_export]
@@ -16,6 +15,9 @@ macro_rules! planted {
 #[cfg(feature = "planted")]
 mod installed {
     use std::cell::Cell;
+    use std::sync::OnceLock;
+
+    static PROCESS_BUG: OnceLock<String> = OnceLock::new();
 
     thread_local! {
         static BUG: Cell<Option<&'static str>> = const { Cell::new(None) };
@@ -26,6 +28,11 @@ mod installed {
     pub fn install(bug: Option<&'static str>) {
         BUG.set(bug);
         REACHED.set(0);
+    }
+
+    /// Puts a bug in force on all threads. Only the first call counts.
+    pub fn install_in_process(bug: String) {
+        let _ = PROCESS_BUG.set(bug);
     }
 
     /// How often the place of the bug in force was reached.
@@ -41,12 +48,12 @@ mod installed {
         if on {
             REACHED.set(REACHED.get() + 1);
         }
-        on
+        on || PROCESS_BUG.get().is_some_and(|bug| bug == name)
     }
 }
 
 #[cfg(feature = "planted")]
-pub use installed::{install, is_on, reached};
+pub use installed::{install, install_in_process, is_on, reached};
 
 /// Called by [`crate::planted!`]: nothing is planted in this build.
 #[cfg(not(feature = "planted"))]

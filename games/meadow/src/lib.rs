@@ -3,6 +3,7 @@
 //! Three replicas run these rules and must agree exactly, so rules take time and randomness only from `Ctx`.
 
 pub mod chat;
+pub mod drill;
 pub mod purse;
 pub mod well;
 
@@ -15,6 +16,7 @@ pub const REACH: f32 = 2.5;
 pub fn game(app: &mut App) {
     app.map(content!("content/map.tmx"));
     app.plugin(chat::plugin);
+    app.plugin(drill::plugin);
     app.plugin(purse::plugin);
     app.plugin(well::plugin);
 }

@@ -3,6 +3,7 @@
 use marchland::prelude::*;
 
 use crate::REACH;
+use crate::drill::Minted;
 use crate::purse::Purse;
 
 pub const FULL: u32 = 5;
@@ -31,6 +32,7 @@ fn draw(ctx: &mut Ctx, who: Entity, _: ()) -> Result<Drawn> {
     let well = ctx.nearest_where(who, REACH, |well: &Well| well.gold > 0).or_refuse("there is no gold within reach")?;
     ctx.get_mut::<Well>(well)?.gold -= 1;
     ctx.after(Duration::from_secs(5), well, Refill)?;
+    ctx.resource_mut::<Minted>()?.gold += u64::from(YIELD);
     let purse = ctx.get_mut::<Purse>(who)?;
     purse.gold += YIELD;
     Ok(Drawn { gold: purse.gold })

@@ -37,5 +37,6 @@ fn wells_never_overflow_whatever_players_do() {
         world.play_randomly(seed, Duration::from_secs(60), |world| {
             assert!(world.all::<Well>().iter().all(|well| world.get::<Well>(*well).gold <= well::FULL));
         });
+        world.check_invariants().unwrap();
     }
 }

@@ -186,7 +186,10 @@ impl<'a, S: Seams> Batch<'a, S> {
     /// The log entry, unless nothing has changed. The cache is ahead of the store from here until it is committed.
     pub(super) fn finish(self, progress: ServiceProgress) -> Option<ServiceBatch> {
         let Self { cache, writes, posts, taken, cut, .. } = self;
-        writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
+        // Planted: the cache keeps the values from before the batch.
+        if !planted!("stale-service-cache") {
+            writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
+        }
         (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
             progress: Some(progress),
             cut,

@@ -7,6 +7,7 @@ use marchland_types::{CharacterId, EntityId, GroupId, limits};
 use crate::checkpoint::StoredState;
 use crate::component::Registry;
 use crate::context::Context;
+use crate::drill::{BotPlayer, WholeWorld};
 use crate::entity::Spawn;
 use crate::ground::Ground;
 use crate::guide::Guide;
@@ -336,5 +337,15 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// Says what is wrong with a world that these rules cannot have made. For tests and audits.
     fn check(&self, _world: &World, _ground: &Self::Ground) -> Result<(), String> {
         Ok(())
+    }
+
+    /// Checks the game's invariants on the whole world, for `marchland drill`. Returns the name and result of each.
+    fn audit(&self, _world: &WholeWorld<'_>) -> Vec<(&'static str, Result<(), String>)> {
+        Vec::new()
+    }
+
+    /// The bot with this number, from 0, for `marchland drill`. By default it wanders and sends random actions.
+    fn bot(&self, _number: usize) -> BotPlayer<'_> {
+        Box::new(|turn| turn.play_randomly(self.actions()))
     }
 }

@@ -19,6 +19,7 @@ mod deed;
 mod doing;
 mod dormant;
 mod dossier;
+mod drill;
 mod effects;
 mod entity;
 mod game;
@@ -57,6 +58,7 @@ pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD
 pub use crate::deed::{Deed, DeedAnswer, DeedOutcome, Holder, ItemMove};
 pub use crate::doing::{Doing, Handler};
 pub use crate::dossier::Dossier;
+pub use crate::drill::{BotPlayer, Sighted, Turn, WholeWorld};
 pub use crate::effects::{
     Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, OrderOutcome, SessionReply, TakenCut,
 };

@@ -44,6 +44,7 @@ pub struct App {
     pub(crate) filters: Vec<Filter>,
     pub(crate) commands: BTreeMap<&'static str, Command>,
     pub(crate) hooks: Hooks,
+    pub(crate) drill: crate::drill::Drill,
     pub(crate) creation: Option<characters::Creation>,
     pub(crate) summary: Option<characters::Summarise>,
     pub(crate) services: Catalogue,

@@ -4,6 +4,8 @@
 //! events, which are reliable and ordered with replies. Both are protobuf messages whose field numbers are the codes of
 //! components. `proto/README.md` specifies them.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use marchland_region_core::{REPLY_MAX_BYTES, Writer, hash};
 
@@ -11,18 +13,27 @@ use super::Ctx;
 use super::transaction::Touch;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::limits::{OWNED_MAX_BYTES, PUBLIC_MAX_BYTES};
-use crate::wire::{self, Field};
+use crate::wire::{self, DecodeError, Field, Input, Source};
 use crate::{Entity, Error, Message, Result};
 
 /// The field with the code of a removed component.
-pub(crate) const REMOVED: u32 = 1;
+const REMOVED: u32 = 1;
 /// The field that makes a client forget all components.
-pub(crate) const RESET: u32 = 2;
+const RESET: u32 = 2;
 
 /// Marks a character whose client has missed a change, because it had too many unacknowledged events.
 #[derive(Message)]
 #[message(name = "MarchlandStale")]
 pub(crate) struct Stale;
+
+/// Applies a look, or an event with a player's own components, as a client does.
+pub(crate) fn apply_components(components: &mut BTreeMap<u32, Bytes>, body: &Bytes) -> Result<(), DecodeError> {
+    Input::new(body, Source::Other).fields(|key, input| match key.number {
+        RESET => input.varint().map(|_| components.clear()),
+        REMOVED => input.varint().map(|code| drop(components.remove(&(code as u32)))),
+        code => input.delimited().map(|value| drop(components.insert(code, body.slice_ref(value.rest())))),
+    })
+}
 
 impl Ctx<'_> {
     /// Appends a component as a field. Returns its size, or `None` if the entity does not have it.

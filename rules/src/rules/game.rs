@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use marchland_region_core::service::{MESSAGE_CODE, Services};
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, Entrance, Game, GroupId, Guide, LINGER_DEFAULT_MS,
-    Letter, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, Entrance, Game, GroupId, Guide,
+    LINGER_DEFAULT_MS, Letter, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, WholeWorld, World,
 };
 
 use super::calls::Moves;
@@ -320,5 +320,13 @@ impl Game for Rules {
 
     fn check(&self, world: &World, ground: &AnyGround) -> Result<(), String> {
         self.wrapped().filter(|_| !world.is_pooled()).map_or(Ok(()), |game| game.check(world, ground))
+    }
+
+    fn audit(&self, world: &WholeWorld<'_>) -> Vec<(&'static str, Result<(), String>)> {
+        self.check_invariants(world)
+    }
+
+    fn bot(&self, number: usize) -> BotPlayer<'_> {
+        self.bot_player(number)
     }
 }

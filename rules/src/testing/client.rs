@@ -10,9 +10,8 @@ use marchland_proto::storage::{Admit, SessionInputs, StoredInput, stored_input};
 use marchland_region_core::testing::Country;
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M};
 
-use crate::ctx::replicate::{REMOVED, RESET};
+use crate::ctx::replicate::apply_components;
 use crate::data::FRAMEWORK_CODE;
-use crate::wire::{DecodeError, Input, Source};
 use crate::{CharacterId, Rules};
 
 /// A test that never looks at events must not run out of memory.
@@ -72,7 +71,7 @@ impl Client {
         let seen = std::mem::replace(&mut self.last_reply_seq, session.session.last_reply_seq.0);
         for reply in session.session.replies.iter().filter(|reply| reply.reply_seq > seen) {
             match (reply.command_seq, reply.code) {
-                (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &reply.body),
+                (0, FRAMEWORK_CODE) => apply_components(&mut self.own, &reply.body).expect("valid components"),
                 (0, code) => self.events.push_back((code, reply.body.clone())),
                 (seq, _) => drop(self.replies.insert(seq, reply.clone())),
             }
@@ -89,14 +88,4 @@ impl Client {
         }
         self.events.drain(..self.events.len().saturating_sub(EVENTS_MAX));
     }
-}
-
-/// Applies a look, or an event with a player's own components, as a client does.
-pub(super) fn apply_components(components: &mut BTreeMap<u32, Bytes>, body: &Bytes) {
-    let applied: Result<(), DecodeError> = Input::new(body, Source::Other).fields(|key, input| match key.number {
-        RESET => input.varint().map(|_| components.clear()),
-        REMOVED => input.varint().map(|code| drop(components.remove(&(code as u32)))),
-        code => input.delimited().map(|value| drop(components.insert(code, body.slice_ref(value.rest())))),
-    });
-    applied.expect("the server sends valid components");
 }

@@ -9,8 +9,9 @@ use marchland_types::SecretTag;
 use marchland_types::limits::TICK_MS;
 use serde_json::Value as Json;
 
-use super::client::{Client, apply_components};
+use super::client::Client;
 use super::{PATIENCE_TICKS, Refused, TestWorld};
+use crate::ctx::replicate::apply_components;
 use crate::data::code_of;
 use crate::limits::REQUEST_MAX_BYTES;
 use crate::{CharacterId, Component, Entity, Error, Message};
@@ -204,7 +205,7 @@ impl TestWorld {
             let identity = self.world_of(entity).own(entity)?.identity;
             let character = CharacterId(self.clients[&player].character);
             if identity.audience == crate::Audience::Public || identity.audience.characters().contains(&character) {
-                apply_components(&mut components, &identity.look);
+                apply_components(&mut components, &identity.look).expect("valid components");
             }
         }
         components.get(&C::CODE).map(|bytes| C::decode(bytes).expect("a valid component"))

@@ -1,17 +1,24 @@
-//! Players who do everything at random.
+//! Players who do everything at random, and the invariants that must hold whatever they do.
 
 use std::f32::consts::TAU;
 use std::time::Duration;
 
 use glam::Vec2;
 use marchland_proto::storage::{StoredAction, stored_input::What};
+use marchland_region_core::WholeWorld;
 
-use super::TestWorld;
+use super::{Refused, TestWorld};
 use crate::{Entity, Pcg};
 
 const PLAYERS: usize = 6;
 
 impl TestWorld {
+    /// Checks the game's [invariants](crate::App::invariant) on the world as it is now.
+    pub fn check_invariants(&self) -> Result<(), Refused> {
+        let results = self.rules.check_invariants(&WholeWorld::of(self.country.regions()));
+        results.into_iter().try_for_each(|(name, result)| result.map_err(|why| Refused(format!("{name}: {why}"))))
+    }
+
     /// Lets six players walk, call every route with random requests, and sign out and in. This finds panics, failing
     /// systems and non-determinism. `check` runs after every tick; the same seed gives the same game.
     pub fn play_randomly(&mut self, seed: u64, duration: Duration, mut check: impl FnMut(&Self)) {

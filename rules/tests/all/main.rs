@@ -5,6 +5,7 @@ extern crate marchland_rules as marchland;
 mod borders;
 mod characters;
 mod codec;
+mod drill;
 mod handlers;
 mod instances;
 mod limits;

@@ -22,7 +22,6 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Outcome;
-use super::ports::free_base_port;
 use super::process::rss_bytes;
 use crate::bots::{Target, Times, fetch_token, histogram};
 use crate::cluster::Cluster;
@@ -30,6 +29,7 @@ use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// Beginning of the sleepers' names.

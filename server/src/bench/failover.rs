@@ -15,7 +15,6 @@ use marchland_types::RegionId;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ports::free_base_port;
 use super::{Outcome, owner};
 use crate::bots::{BotOptions, Bots, Times, Window};
 use crate::cluster::Cluster;
@@ -23,6 +22,7 @@ use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// The demo world's region.

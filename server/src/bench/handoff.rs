@@ -23,13 +23,13 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::Outcome;
-use super::ports::free_base_port;
 use crate::bots::{Behaviour, BotOptions, Bots, Report, Times, histogram};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// How long all players may take to join.

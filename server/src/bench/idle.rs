@@ -22,7 +22,6 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ports::free_base_port;
 use super::process::{cpu_us, rss_bytes};
 use super::{Outcome, owners_now, pass, settled_owners};
 use crate::bots::{Behaviour, BotOptions, Bots, Target, Times, fetch_token, histogram};
@@ -31,6 +30,7 @@ use crate::config::{GridConfig, GroundConfig, REGIONS_MAX};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// Side of a region, in metres: those around a player's are few.

@@ -22,13 +22,13 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Outcome;
-use super::ports::free_base_port;
 use crate::bots::{BotOptions, Bots, Target, Times, Window, fetch_token, histogram};
 use crate::cluster::Cluster;
 use crate::config::{GridConfig, GroundConfig};
 use crate::seams::SystemEntropy;
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// Within this time everybody is to be in.

@@ -19,7 +19,6 @@ mod login;
 mod login_accounts;
 mod login_client;
 mod npc;
-mod ports;
 mod process;
 mod rebalance;
 mod scale;

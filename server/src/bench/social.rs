@@ -19,11 +19,11 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::login_client::connect;
-use super::ports::free_base_port;
 use crate::bots::fetch_token;
 use crate::config::{DemoEdition, GroundConfig};
 use crate::up::LocalCluster;
 use crate::up::layout::Asked;
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 pub(super) type Client = PlayerClient<TcpStream>;

@@ -29,6 +29,7 @@ use self::output::{Header, Json, Output, Text};
 use self::report::{Hash, Summary};
 use self::source::{Source, Start};
 use crate::config::{Reader, WorldConfig};
+use crate::drill::Drilled;
 use crate::seams::{Production, SystemClock};
 use crate::served::{AnyServed, Serve};
 
@@ -79,6 +80,13 @@ pub trait AnyServe {
     /// # Errors
     /// Those of [`main`].
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode>;
+    /// Makes the game for `marchland drill`.
+    ///
+    /// # Errors
+    /// Those of [`Serve`].
+    fn drilled(&self, _world: &WorldConfig) -> anyhow::Result<Box<dyn Drilled>> {
+        anyhow::bail!("this server does not support drills")
+    }
 }
 
 impl<G: Game> AnyServe for Serve<G> {
@@ -88,6 +96,10 @@ impl<G: Game> AnyServe for Serve<G> {
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
         main(args, *self)
+    }
+
+    fn drilled(&self, world: &WorldConfig) -> anyhow::Result<Box<dyn Drilled>> {
+        Ok(Box::new(self(world)?.game))
     }
 }
 

@@ -10,6 +10,7 @@ mod first_start;
 mod grow;
 pub mod layout;
 mod plan;
+pub(crate) mod ports;
 pub mod ready;
 mod reasons;
 mod rules;

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::service::Services;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Guide, Letter,
-    Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
+    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Guide,
+    Letter, Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, WholeWorld, World,
 };
 
 use super::steady_time::SteadyTime;
@@ -214,5 +214,13 @@ impl<G: Game> Game for Watched<G> {
 
     fn check(&self, world: &World, ground: &G::Ground) -> Result<(), String> {
         self.game.check(world, ground)
+    }
+
+    fn audit(&self, world: &WholeWorld<'_>) -> Vec<(&'static str, Result<(), String>)> {
+        self.game.audit(world)
+    }
+
+    fn bot(&self, number: usize) -> BotPlayer<'_> {
+        self.game.bot(number)
     }
 }

@@ -166,6 +166,11 @@ impl<G: Game> Country<G> {
         &self.parts[&RegionId(number)].region
     }
 
+    /// All regions, by number.
+    pub fn regions(&self) -> impl Iterator<Item = &Region<G>> {
+        self.parts.values().map(|part| &part.region)
+    }
+
     /// A region loses its owner, or has one again.
     pub fn stop(&mut self, number: u32, stopped: bool) {
         if let Some(part) = self.parts.get_mut(&RegionId(number)) {

@@ -14,8 +14,8 @@ use tokio::time::sleep;
 use super::bare;
 use super::walker::Counts;
 use crate::bench::pass;
-use crate::bench::ports::free_base_port;
 use crate::bench::process::cpu_us;
+use crate::up::ports::free_base_port;
 
 /// The clients of the bare server.
 #[derive(Clone, Copy)]

@@ -23,7 +23,6 @@ use super::judge::judge_all;
 use super::observer::{Observer, follow};
 use super::truth::{Shown, World, Wrong};
 use super::walker::{Counts, Walker, side_m};
-use crate::bench::ports::free_base_port;
 use crate::bench::process::{cpu_us, rss_bytes};
 use crate::bench::spread::ticks;
 use crate::bench::{pass, settled_owners};
@@ -33,6 +32,7 @@ use crate::config::{GridConfig, GroundConfig};
 use crate::seams::{SystemClock, SystemEntropy};
 use crate::up::LocalCluster;
 use crate::up::layout::{ClusterPlan, Layout};
+use crate::up::ports::free_base_port;
 use crate::up::ready::ReadyNode;
 
 /// Frames that wait to be judged.

@@ -1,4 +1,4 @@
-//! Free ports for what is measured: two measurements can run at once, and a cluster of `up` beside them.
+//! Free ports for benchmarks and drills, so that several can run at once, next to a cluster of `up`.
 
 use std::net::{Ipv4Addr, TcpListener};
 
@@ -13,7 +13,7 @@ const BLOCK: u16 = 500;
 const NODES: u16 = crate::config::NODES_MAX as u16;
 
 /// A base port whose block is free: the port itself, and those of a cluster's nodes.
-pub(super) fn free_base_port() -> anyhow::Result<u16> {
+pub(crate) fn free_base_port() -> anyhow::Result<u16> {
     // Measurements that start at the same moment begin their search in different places.
     let first = (std::process::id() % u32::from(BLOCKS)) as u16;
     (0..BLOCKS)

@@ -1,0 +1,138 @@
+//! [`Bot`]: what a bot's behaviour sees and can do.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use glam::Vec2;
+use marchland_region_core::{Game, Turn};
+
+use crate::ctx::replicate::apply_components;
+use crate::data::FRAMEWORK_CODE;
+use crate::limits::REQUEST_MAX_BYTES;
+use crate::{Component, Entity, Message, Pcg, Rules, code_of};
+
+/// A bot that has moved less than a centimetre for so many turns is at a wall.
+const STUCK_TURNS: u32 = 5;
+/// Random requests name entities within this distance, in metres.
+const NEAR_M: f32 = 10.0;
+
+#[derive(Default)]
+pub(super) struct Memory {
+    own: BTreeMap<u32, Bytes>,
+    last_position: Vec2,
+    stuck_turns: u32,
+    detour_turns: u32,
+}
+
+/// One turn of a bot. It knows only what a client knows. See [`App::bot`](crate::App::bot).
+pub struct Bot<'a> {
+    rules: &'a Rules,
+    turn: &'a mut Turn,
+    memory: &'a mut Memory,
+}
+
+/// Reads a component that everyone sees from an entity's look, as a client receives it.
+#[must_use]
+pub fn component_in_look<C: Component>(look: &Bytes) -> Option<C> {
+    let mut components = BTreeMap::new();
+    apply_components(&mut components, look).ok()?;
+    C::decode(components.get(&C::CODE)?).ok()
+}
+
+impl<'a> Bot<'a> {
+    pub(super) fn new(rules: &'a Rules, turn: &'a mut Turn, memory: &'a mut Memory) -> Self {
+        for (_, body) in turn.events.iter().filter(|(code, _)| *code == FRAMEWORK_CODE) {
+            apply_components(&mut memory.own, body).expect("the server sends valid components");
+        }
+        Self { rules, turn, memory }
+    }
+
+    /// Where its character is.
+    #[must_use]
+    pub fn position(&self) -> Vec2 {
+        self.turn.position.into()
+    }
+
+    /// A component of its character, if its owner or everyone sees it.
+    #[must_use]
+    pub fn get<C: Component>(&self) -> Option<C> {
+        C::decode(self.memory.own.get(&C::CODE)?).ok()
+    }
+
+    /// The nearest entity in view whose component passes `test`, and its position. Everyone must see the component.
+    pub fn nearest_where<C: Component>(&self, test: impl Fn(&C) -> bool) -> Option<(Entity, Vec2)> {
+        let passing = self.turn.others.iter().filter(|it| component_in_look(&it.look).is_some_and(|it| test(&it)));
+        let distance = |(_, at): &(Entity, Vec2)| at.distance(self.position());
+        passing.map(|it| (it.entity, it.position.into())).min_by(|a, b| distance(a).total_cmp(&distance(b)))
+    }
+
+    /// The events of this type since its last turn.
+    pub fn events<E: Message>(&self) -> impl Iterator<Item = E> {
+        self.turn.events.iter().filter(|(code, _)| *code == E::CODE).filter_map(|(_, body)| E::decode(body).ok())
+    }
+
+    /// Its own generator, which the drill's seed determines.
+    pub fn random(&mut self) -> &mut Pcg {
+        &mut self.turn.random
+    }
+
+    /// Calls a route.
+    ///
+    /// # Panics
+    /// If the game has no such route, or the route takes another type.
+    pub fn call<M: Message>(&mut self, route: &str, request: M) {
+        let found = self.rules.app.routes.get(&code_of(route));
+        let found = found.unwrap_or_else(|| panic!("a bot calls {route:?}, which is not a route"));
+        assert!(found.request.is::<M>(), "a bot calls {route} with {}, but it takes {}", M::NAME, found.request.name);
+        self.turn.actions.push((code_of(route), request.encode().into()));
+    }
+
+    /// Walks straight towards a place, and takes a random detour at a wall. Call it in every turn of the walk.
+    pub fn walk_to(&mut self, target: Vec2) {
+        let (position, memory) = (self.position(), &mut *self.memory);
+        let has_moved = std::mem::replace(&mut memory.last_position, position).distance(position) > 0.01;
+        memory.stuck_turns = if has_moved { 0 } else { memory.stuck_turns + 1 };
+        if position.distance(target) < 0.5 {
+            self.stop();
+        } else if memory.stuck_turns > STUCK_TURNS {
+            (memory.stuck_turns, memory.detour_turns) = (0, 5 + self.turn.random.below(15));
+            self.turn.turn_randomly();
+        } else if memory.detour_turns > 0 {
+            memory.detour_turns -= 1;
+        } else {
+            self.turn.heading = (target - position).clamp_length_max(1.0).into();
+        }
+    }
+
+    /// Walks on, and turns about every two seconds.
+    pub fn wander(&mut self) {
+        self.turn.wander();
+    }
+
+    /// Stops walking.
+    pub fn stop(&mut self) {
+        (self.turn.heading, self.memory.stuck_turns) = ([0.0; 2], 0);
+    }
+
+    /// Calls any route with a random request, whose entities are mostly nearby.
+    pub fn call_randomly(&mut self) {
+        let (schema, position) = (self.rules.client_schema(), self.position());
+        let near = self.turn.others.iter().filter(|other| position.distance(other.position.into()) < NEAR_M);
+        let (near, actions) = (Vec::from_iter(near.map(|other| other.entity)), self.rules.actions());
+        let choice = self.turn.random.below((schema.routes.len() + actions.len()) as u32) as usize;
+        let action = match schema.routes.get(choice) {
+            Some(route) => Some((route.code, schema.types.sample(&route.request, &mut self.turn.random, Some(&near)))),
+            // Those of a wrapped game.
+            None => actions.get(choice - schema.routes.len()).map(|action| (action.code, Vec::new())),
+        };
+        let action = action.filter(|(_, body)| body.len() <= REQUEST_MAX_BYTES);
+        self.turn.actions.extend(action.map(|(code, body)| (code, body.into())));
+    }
+
+    pub(super) fn play_randomly(&mut self) {
+        self.wander();
+        if self.random().below(3) == 0 {
+            self.call_randomly();
+        }
+    }
+}
