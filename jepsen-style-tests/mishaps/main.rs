@@ -1,17 +1,5 @@
-//! Random operator's mishaps: see `marchland_jepsen::mishaps`.
+//! The chaos test: the runner with the demo's players, and one long fault at a time.
 
-use std::process::ExitCode;
-
-use clap::Parser;
-use marchland_jepsen::mishaps::{Wanted, run};
-
-#[tokio::main(worker_threads = 2)]
-async fn main() -> ExitCode {
-    match run(&Wanted::parse()).await {
-        Ok(code) => code,
-        Err(error) => {
-            eprintln!("marchland-mishaps: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+fn main() -> std::process::ExitCode {
+    marchland_jepsen::runner::chaos::main()
 }

@@ -13,14 +13,15 @@ use marchland_proto::client::input::What;
 use marchland_proto::client::{Action, Move};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
+use marchland_server::bots::fetch_token;
 use prost::Message;
+use rand::{RngExt, SeedableRng};
+use rand_pcg::Pcg64Mcg;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
-use crate::chance::Chance;
 use crate::history::{Fact, History, Op};
-use crate::web;
 
 /// Between two commands of a player.
 const COMMAND_EVERY: Duration = Duration::from_millis(100);
@@ -64,7 +65,7 @@ pub async fn play(
 ) -> anyhow::Result<()> {
     let mut player = Player {
         name,
-        chance: Chance::new(number),
+        random: Pcg64Mcg::seed_from_u64(number),
         doors,
         history,
         phase,
@@ -109,7 +110,7 @@ type Client = PlayerClient<TcpStream>;
 
 struct Player {
     name: String,
-    chance: Chance,
+    random: Pcg64Mcg,
     doors: Vec<Door>,
     history: History,
     phase: watch::Receiver<Phase>,
@@ -136,10 +137,7 @@ impl Player {
         let login = match &self.key {
             Some(key) => Login::Resume(key.clone()),
             None => {
-                let (code, body) = web::get(&door.http, &format!("/play/token?name={}", self.name)).await?;
-                anyhow::ensure!(code == 200, "no token: {code} {body}");
-                let answer: serde_json::Value = serde_json::from_str(&body)?;
-                let token = answer["token"].as_str().context("an answer without a token")?.to_owned();
+                let token = fetch_token(&door.http, &self.name).await?;
                 Login::SignIn { token, character_name: self.name.clone() }
             }
         };
@@ -297,7 +295,7 @@ impl Player {
     /// The next command: mostly towards ore and gathering it, sometimes anything else.
     fn choose(&mut self, client: &Client) -> (Op, What, u32) {
         let act = |op: Op, code: u32, body: Vec<u8>| (op, What::Action(Action { code, body: body.into() }), 0);
-        let dice = self.chance.below(100);
+        let dice = self.random.random_range(0..100u64);
         if dice < 2 {
             return act(Op::Inventory, action::INVENTORY, Vec::new());
         }
@@ -319,7 +317,7 @@ impl Player {
                 self.heading = (way.0 / length(way), way.1 / length(way))
             }
             _ if dice.is_multiple_of(10) => {
-                let turn = self.chance.below(628) as f32 / 100.0;
+                let turn = self.random.random_range(0.0..std::f32::consts::TAU);
                 self.heading = (turn.cos(), turn.sin());
             }
             _ => {}

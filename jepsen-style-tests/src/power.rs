@@ -41,8 +41,13 @@ pub fn permitted(folder: &Path) -> Result<(), String> {
 impl Disk {
     /// Makes a file system in `image` and mounts it on `mount`, whose contents it takes along.
     pub fn make(image: &Path, mount: &Path) -> anyhow::Result<Self> {
+        Self::make_with(image, mount, &[])
+    }
+
+    /// The same with more options for `mkfs.ext4`.
+    pub fn make_with(image: &Path, mount: &Path, options: &[&str]) -> anyhow::Result<Self> {
         File::create(image)?.set_len(SIZE_BYTES)?;
-        run(Command::new("mkfs.ext4").args(["-q", "-F"]).arg(image))?;
+        run(Command::new("mkfs.ext4").args(["-q", "-F"]).args(options).arg(image))?;
         let aside = mount.with_extension("before");
         let taken = mount.exists();
         if taken {
@@ -61,7 +66,7 @@ impl Disk {
 
     /// By a device of its own each time. Another mount namespace of this machine may still have the file system as the power cut left it,
     /// and a device that is in use would be that one's.
-    fn mount(&self) -> anyhow::Result<()> {
+    pub fn mount(&self) -> anyhow::Result<()> {
         let device = run(Command::new("losetup").args(["--find", "--show"]).arg(&self.image))?;
         let device = device.trim();
         let mounted = run(Command::new("mount").arg(device).arg(&self.mount));
@@ -96,8 +101,13 @@ impl Disk {
 
     /// Power is back: the file system is mounted anew and replays its journal. Whoever had files open must be gone.
     pub fn restore(&self) -> anyhow::Result<()> {
-        run(Command::new("umount").arg(&self.mount))?;
+        self.unmount()?;
         self.mount()
+    }
+
+    /// Leaves an empty folder in its place, until [`Disk::mount`].
+    pub fn unmount(&self) -> anyhow::Result<()> {
+        run(Command::new("umount").arg(&self.mount)).map(drop)
     }
 }
 
@@ -107,8 +117,8 @@ impl Drop for Disk {
     }
 }
 
-/// What it said.
-fn run(command: &mut Command) -> anyhow::Result<String> {
+/// Runs a command to its end, and returns its output.
+pub(crate) fn run(command: &mut Command) -> anyhow::Result<String> {
     let output = command.stdin(Stdio::null()).output().with_context(|| format!("{command:?}"))?;
     ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr).trim());
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())

@@ -1,53 +1,42 @@
-//! Just enough HTTP to ask a node's pages: one request, one answer, closed.
+//! Requests to a node's HTTP port.
 
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use anyhow::Context;
+use ureq::Agent;
+use ureq::http::Request;
 
-/// Longest time for an answer.
 const WITHIN: Duration = Duration::from_secs(6);
-/// Largest answer that is read.
-const ANSWER_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Asks `base` (`http://host:port`) for `path`; returns status and body.
+/// Asks `base` (`http://host:port`) for `path`, and returns the status and the body.
 pub async fn get(base: &str, path: &str) -> anyhow::Result<(u16, String)> {
     call(base, path, "", None).await
 }
 
 /// The same with a ticket for the API. With a JSON body it is a POST.
 pub async fn call(base: &str, path: &str, ticket: &str, body: Option<&str>) -> anyhow::Result<(u16, String)> {
-    call_with(base, path, ticket, "", body).await
+    call_with(base, path, ticket, &[], body).await
 }
 
-/// The same with more header lines, each ending in CRLF.
+/// The same with more headers.
 pub async fn call_with(
     base: &str,
     path: &str,
     ticket: &str,
-    headers: &str,
+    headers: &[(&str, &str)],
     body: Option<&str>,
 ) -> anyhow::Result<(u16, String)> {
-    let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
-    let fields =
-        format!("authorization: Bearer {ticket}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
-    let host = base.strip_prefix("http://").with_context(|| format!("{base} is not an http:// address"))?;
-    let ask = async {
-        let mut stream = TcpStream::connect(host).await?;
-        let request =
-            format!("{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{headers}{fields}\r\n\r\n{body}");
-        stream.write_all(request.as_bytes()).await?;
-        let mut answer = Vec::new();
-        stream.take(ANSWER_MAX_BYTES).read_to_end(&mut answer).await?;
-        anyhow::Ok(String::from_utf8(answer)?)
-    };
-    let answer = timeout(WITHIN, ask).await.with_context(|| format!("{base}{path} gave no answer"))??;
-    let Some((head, body)) = answer.split_once("\r\n\r\n") else {
-        bail!("{base}{path}: not an HTTP answer: {answer:?}")
-    };
-    let code = head.split(' ').nth(1).and_then(|code| code.parse().ok());
-    ensure!(!head.to_ascii_lowercase().contains("transfer-encoding"), "{base}{path}: chunked");
-    Ok((code.with_context(|| format!("{base}{path}: {head}"))?, body.to_owned()))
+    let request = Request::builder().method(if body.is_some() { "POST" } else { "GET" }).uri(format!("{base}{path}"));
+    let request =
+        request.header("authorization", format!("Bearer {ticket}")).header("content-type", "application/json");
+    let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    let request = request.body(body.unwrap_or_default().to_owned())?;
+    let config = Agent::config_builder().timeout_global(Some(WITHIN)).http_status_as_error(false);
+    let agent = Agent::from(config.proxy(None).max_redirects(0).build());
+    #[allow(clippy::disallowed_methods, reason = "the client blocks")]
+    let answer = tokio::task::spawn_blocking(move || {
+        let mut response = agent.run(request)?;
+        anyhow::Ok((response.status().as_u16(), response.body_mut().read_to_string()?))
+    });
+    answer.await?.with_context(|| format!("{base}{path}"))
 }

@@ -1,6 +1,6 @@
 //! Runs the tests against real processes. Latency tests run one at a time; the others run [`AT_ONCE`] at a time.
 //!
-//! This is a custom runner, because a test that the machine does not permit must be reported as skipped. By default only
+//! A test that the machine does not permit is reported as ignored, which libtest cannot do at run time. By default only
 //! the [`QUICK`] tests run. Pass `--include-ignored` for all, or a filter to choose:
 //! `cargo test -p marchland-jepsen --test real -- kill`. `docs/testing.md` lists the environment variables.
 
@@ -53,10 +53,11 @@ mod website;
 
 use std::env::VarError;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, RwLock};
 
 use failover::Fate;
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
+use marchland_jepsen::run::Run;
 use scene::{Outcome, Scene};
 use tokio::time::Instant;
 
@@ -253,99 +254,61 @@ const TESTS: &[Test] = &[
     shared("rubbish: random bytes at every port crash nothing", |scene| Box::pin(rubbish::run(scene))),
 ];
 
-fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let filters: Vec<&String> = arguments.iter().filter(|argument| !argument.starts_with('-')).collect();
+fn main() -> anyhow::Result<ExitCode> {
+    let (mut arguments, filters) = arguments();
     let kinds: &[Beside] = match std::env::var("MARCHLAND_REAL").as_deref() {
         Err(VarError::NotPresent) => &[Beside::Anything, Beside::Others, Beside::Nobody],
         Ok("waiting") => &[Beside::Anything],
         Ok("shared") => &[Beside::Others],
         Ok("alone") => &[Beside::Nobody],
         Ok("none") => &[],
-        _ => {
-            println!("cannot run: MARCHLAND_REAL is one of waiting, shared, alone and none");
-            return ExitCode::FAILURE;
-        }
+        _ => anyhow::bail!("MARCHLAND_REAL is one of waiting, shared, alone and none"),
     };
-    let wants_all = marchland_types::soak::is_requested() || std::env::var_os("MARCHLAND_REAL").is_some();
-    let is_named = |test: &Test| filters.is_empty() || filters.iter().any(|f| test.name.contains(f.as_str()));
-    let (chosen, ignored): (Vec<&Test>, Vec<&Test>) = TESTS
-        .iter()
-        .filter(|test| kinds.contains(&test.beside) && is_named(test))
-        .partition(|test| wants_all || !filters.is_empty() || QUICK.contains(&test.short_name()));
-    if arguments.iter().any(|argument| argument == "--list") {
-        chosen.iter().chain(&ignored).for_each(|test| println!("{}: test", test.name));
-        return ExitCode::SUCCESS;
-    }
-    println!("\nrunning {} tests against real processes", chosen.len());
-    if !ignored.is_empty() {
-        println!("{} slow tests are ignored; `-- --include-ignored` runs them", ignored.len());
-    }
-    match run(&chosen) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => {
-            println!("cannot run: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    arguments.include_ignored |= !filters.is_empty() || std::env::var_os("MARCHLAND_REAL").is_some();
+    arguments.test_threads.get_or_insert(AT_ONCE);
+    let is_named = |test: &&Test| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
+    let mut tests = Vec::from_iter(TESTS.iter().filter(|test| kinds.contains(&test.beside)).filter(is_named));
+    tests.sort_by_key(|test| test.beside == Beside::Nobody);
+    let (run, machine) = (Arc::new(Run::begin()?), Arc::new(RwLock::new(())));
+    let trial = |test: &'static Test| {
+        let (run, machine) = (run.clone(), machine.clone());
+        let runner = move || {
+            let _alone = (test.beside == Beside::Nobody).then(|| machine.write());
+            let _shared = (test.beside != Beside::Nobody).then(|| machine.read());
+            complete(test, &run)
+        };
+        Trial::ignorable_test(test.name, runner).with_ignored_flag(!QUICK.contains(&test.short_name()))
+    };
+    let conclusion = libtest_mimic::run(&arguments, tests.into_iter().map(trial).collect());
+    let keep = conclusion.has_failed() || std::env::var_os("MARCHLAND_KEEP").is_some();
+    Arc::into_inner(run).into_iter().for_each(|run| run.finish(keep));
+    Ok(conclusion.exit_code())
 }
 
-#[derive(Default)]
-struct Tally {
-    failed: AtomicUsize,
-    skipped: AtomicUsize,
+/// The library takes only one filter, so the filters are split off.
+fn arguments() -> (Arguments, Vec<String>) {
+    let (mut options, mut filters) = (vec!["real".to_owned()], Vec::new());
+    for word in std::env::args().skip(1) {
+        let with_value = ["--skip", "--test-threads", "--color", "--format", "--logfile", "-Z"];
+        let is_value = options.last().is_some_and(|last| with_value.contains(&last.as_str()));
+        if is_value || word.starts_with('-') { options.push(word) } else { filters.push(word) }
+    }
+    (Arguments::from_iter(options), filters)
 }
 
-fn run(tests: &[&Test]) -> anyhow::Result<bool> {
-    let run = marchland_jepsen::run::Run::begin()?;
-    let (tally, begun) = (Tally::default(), Instant::now());
-    let (shared, alone): (Vec<_>, Vec<_>) = tests.iter().partition(|test| test.beside != Beside::Nobody);
-    let queue = Mutex::new(shared.into_iter());
-    let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-    std::thread::scope(|scope| {
-        for _ in 0..AT_ONCE {
-            scope.spawn(|| {
-                while let Some(test) = next() {
-                    one(test, &run, &tally);
-                }
-            });
+fn complete(test: &Test, run: &Run) -> Result<Completion, Failed> {
+    let (begun, name) = (Instant::now(), test.short_name());
+    match outcome(test, run) {
+        Ok(Outcome::Shown(what)) => {
+            println!("{name} ({:.1} s): {what}", begun.elapsed().as_secs_f32());
+            Ok(Completion::Completed)
         }
-    });
-    alone.into_iter().for_each(|test| one(test, &run, &tally));
-    let (failed, skipped) = (tally.failed.into_inner(), tally.skipped.into_inner());
-    println!(
-        "\n{} ok, {failed} failed, {skipped} skipped, {} s\n",
-        tests.len() - failed - skipped,
-        begun.elapsed().as_secs()
-    );
-    run.finish(failed > 0 || std::env::var_os("MARCHLAND_KEEP").is_some());
-    Ok(failed == 0)
-}
-
-/// Runs a test to its end, and says how it went. A panic is a failure like others.
-fn one(test: &Test, run: &marchland_jepsen::run::Run, tally: &Tally) {
-    let begun = Instant::now();
-    let outcome =
-        std::panic::catch_unwind(|| outcome(test, run)).unwrap_or_else(|_| Err(anyhow::anyhow!("it panicked")));
-    let (name, seconds) = (test.name, begun.elapsed().as_secs_f32());
-    match outcome {
-        Ok(Outcome::Shown(what)) => println!("test {name}\n  ok ({seconds:.1} s): {what}"),
-        Ok(Outcome::Skipped(why)) => {
-            tally.skipped.fetch_add(1, Ordering::Relaxed);
-            println!("test {name}\n  SKIPPED: {why}");
-        }
-        Err(error) => {
-            tally.failed.fetch_add(1, Ordering::Relaxed);
-            let short = test.short_name();
-            println!(
-                "test {name}\n  FAILED ({seconds:.1} s): {error:#}\n  again: cargo test -p marchland-jepsen --test real -- {short}"
-            );
-        }
+        Ok(Outcome::Skipped(why)) => Ok(Completion::ignored_with(why)),
+        Err(error) => Err(format!("{error:#}\nagain: cargo test -p marchland-jepsen --test real -- {name}:").into()),
     }
 }
 
-fn outcome(test: &Test, run: &marchland_jepsen::run::Run) -> anyhow::Result<Outcome> {
+fn outcome(test: &Test, run: &Run) -> anyhow::Result<Outcome> {
     let folder = run.folder(test.short_name())?;
     let scene = Scene::new(env!("CARGO_BIN_EXE_marchland-under-test"), folder)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;

@@ -8,6 +8,8 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use marchland_proto::client::{ClientMessage, Hello, SignIn, client_message::Body, hello::How};
 use prost::Message;
+use rand::{Rng, SeedableRng};
+use rand_pcg::Pcg64Mcg;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -27,7 +29,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.start().await?;
     let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
     load.until_acknowledged(2 * PLAYERS).await?;
-    let mut chance = Chance(0x2545_f491_4f6c_dd1d);
+    let mut random = Pcg64Mcg::seed_from_u64(1);
     let (mut connections, mut sent) = (0_u64, 0_u64);
     for node in cluster.ready()?.nodes.clone() {
         let http = node.http.strip_prefix("http://").context("an http address")?.to_owned();
@@ -37,10 +39,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
             let mut under_way = JoinSet::new();
             while left > 0 || !under_way.is_empty() {
                 if left > 0 && under_way.len() < AT_ONCE {
-                    let size = (1 + chance.next() % largest).min(left);
+                    let size = (1 + random.next_u64() % largest).min(left);
                     left -= size;
-                    let rubbish: Vec<u8> = (0..size).map(|_| chance.next() as u8).collect();
-                    under_way.spawn(send(address.clone(), beginning(&mut chance), rubbish));
+                    let rubbish: Vec<u8> = (0..size).map(|_| random.next_u64() as u8).collect();
+                    under_way.spawn(send(address.clone(), beginning(&mut random), rubbish));
                     connections += 1;
                 } else if let Some(ended) = under_way.join_next().await {
                     ended?.with_context(|| format!("rubbish at {address}"))?;
@@ -61,21 +63,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(format!("{sent} bytes over {connections} connections to 9 ports; meanwhile {verdict}")))
 }
 
-/// xorshift: the same bytes in every run.
-struct Chance(u64);
-
-impl Chance {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 >> 11
-    }
-}
-
 /// Something that a server takes, up to a point.
-fn beginning(chance: &mut Chance) -> Vec<u8> {
-    match chance.next() % 6 {
+fn beginning(random: &mut Pcg64Mcg) -> Vec<u8> {
+    match random.next_u64() % 6 {
         // A TLS handshake record with a length that the rubbish fills or not.
         0 => vec![0x16, 0x03, 0x01, 0x01, 0x00],
         1 => b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(),
@@ -86,7 +76,7 @@ fn beginning(chance: &mut Chance) -> Vec<u8> {
             let sign_in = SignIn { token: "x".repeat(60), character_name: "nobody".into() };
             let hello = Hello { protocol_version: 1, how: Some(How::SignIn(sign_in)), ..Hello::default() };
             let message = ClientMessage { body: Some(Body::Hello(hello)) }.encode_to_vec();
-            let cut = &message[..chance.next() as usize % message.len()];
+            let cut = &message[..random.next_u64() as usize % message.len()];
             let mut bytes = UPGRADE.as_bytes().to_vec();
             bytes.extend([0x82, 0x80 | cut.len() as u8, 0, 0, 0, 0]);
             bytes.extend(cut);

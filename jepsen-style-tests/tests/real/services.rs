@@ -50,7 +50,7 @@ async fn add(desk: &Desk<'_>, key: &str, count: u32) -> anyhow::Result<Value> {
 async fn add_once(cluster: &Cluster) -> anyhow::Result<Value> {
     let (http, secret) =
         (&cluster.ready()?.nodes[0].http, std::fs::read_to_string(cluster.data().join("website.key"))?);
-    let (header, body) = ("idempotency-key: first\r\n", Some(r#"{"count":1}"#));
+    let (header, body) = (&[("idempotency-key", "first")], Some(r#"{"count":1}"#));
     let (_, reply) = web::call_with(http, "/api/v1/services/add/a", secret.trim(), header, body).await?;
     Ok(serde_json::from_str::<Value>(&reply)?["result"]["count"].clone())
 }

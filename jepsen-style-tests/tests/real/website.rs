@@ -80,7 +80,8 @@ fn header<'a>(head: &'a str, name: &str) -> anyhow::Result<&'a str> {
 /// Sends each order to every running node, until that node says that it is done.
 async fn grant(cluster: &Cluster, secret: &str, turn: &str, down: u32) -> anyhow::Result<()> {
     for order in 0..GRANTS_PER_TURN {
-        let key = format!("idempotency-key: {turn} {order}\r\n");
+        let key = format!("{turn} {order}");
+        let key = [("idempotency-key", key.as_str())];
         for node in cluster.ready()?.nodes.iter().filter(|node| node.id != down) {
             let post =
                 || web::call_with(&node.http, "/api/v1/characters/id:1/shop.grant", secret, &key, Some(r#"{"ore":1}"#));

@@ -1,0 +1,145 @@
+//! The chaos test, `marchland-mishaps`: the demo's server and players, and one long fault at a time.
+//!
+//! Any build of the server can run it. It also checks that `admin health` names each cause.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::ensure;
+use clap::Parser;
+use marchland_server::bots::Target;
+use marchland_server::command::{block_on, report};
+use marchland_server::drill::history::{Anomaly, Kind, Line, Op, Outcome, Recorder};
+use marchland_server::drill::report_unsoundness;
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use super::rounds::{self, Schedule};
+use super::{players, seed_or_time};
+use crate::checker::check;
+use crate::cluster::{Binary, at_the_end, region};
+use crate::load::Load;
+use crate::nemesis::{self, NAMED_WITHIN_S};
+use crate::player::Door;
+use crate::testbed::{PATIENCE, Setup, Testbed};
+
+pub(crate) const WORKLOAD: &str = "demo";
+/// The names that `--only` matches, and their nemeses.
+const FAULTS: [(&str, &[&str]); 10] = [
+    ("disk full", &["full-disk"]),
+    ("descriptors short", &["descriptors"]),
+    ("clock wrong", &["clock-jump"]),
+    ("mounts missing", &["lost-mounts"]),
+    ("disk replaced", &["new-disk"]),
+    ("partition", &["partition", "one-way", "ring"]),
+    ("certificate renewed", &["certificate-renewal"]),
+    ("certificate ended", &["certificate-expiry"]),
+    ("process frozen", &["pause"]),
+    ("no power", &["power-loss"]),
+];
+
+/// Chaos test: injects random operational faults into a three-node world with connected players. It skips those that
+/// the machine does not permit; most need root.
+#[derive(Parser)]
+#[command(after_help = "Example: MARCHLAND_BIN=target/release/marchland target/debug/marchland-mishaps --minutes 10")]
+struct Args {
+    /// How long to run, in minutes. A fault that has started always runs to completion.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(..=100_000))]
+    minutes: u64,
+    /// Seed that selects the faults and their order. Defaults to the current time.
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// Number of players.
+    #[arg(long, value_name = "N", default_value_t = 50)]
+    players: usize,
+    /// Inject only faults whose name contains this text, such as "partition" or "disk".
+    #[arg(long, value_name = "WORD", default_value = "", hide_default_value = true)]
+    only: String,
+    /// Folder for the history, the logs and the report.
+    #[arg(long, value_name = "DIR", default_value = "target/chaos")]
+    out: PathBuf,
+}
+
+/// Runs the command line of `marchland-mishaps`.
+#[must_use]
+pub fn main() -> ExitCode {
+    report(block_on(run(Args::parse())))
+}
+
+async fn run(Args { minutes, seed, players, only, out }: Args) -> anyhow::Result<ExitCode> {
+    let names = Vec::from_iter(FAULTS.iter().filter(|(name, _)| name.contains(&only)).flat_map(|(_, names)| *names));
+    ensure!(!names.is_empty(), "no fault has such a name; there are {:?}", FAULTS.map(|(name, _)| name));
+    let binary = Binary::find(&std::env::current_exe()?.with_file_name("marchland-under-test").to_string_lossy())?;
+    let seed = seed_or_time(seed);
+    let schedule = Schedule {
+        command: format!("marchland-mishaps --minutes {minutes} --seed {seed} --players {players} --only {only:?}"),
+        seed,
+        players: players::Kind::Demo(players),
+        nemeses: nemesis::ALL.iter().filter(|nemesis| names.contains(&&nemesis.name)).collect(),
+        may_skip: true,
+        minutes: minutes as f64,
+        rounds: 1,
+        at_once: 1,
+        fault_seconds: (NAMED_WITHIN_S, (minutes * 5).clamp(NAMED_WITHIN_S, 300)),
+        recover_within_s: 30,
+        json: false,
+    };
+    rounds::run(schedule, Setup { binary, nodes: 3, is_placed: false, grid: 1, plant: None, needs: [].into(), out })
+        .await
+}
+
+/// The demo's players. Their checker needs their sessions, so each round has new ones.
+pub(crate) struct Crowd {
+    count: usize,
+    load: Load,
+    /// Those that existed after the previous round.
+    items: BTreeSet<u64>,
+}
+
+impl Crowd {
+    pub(super) async fn start(count: usize, bed: &Testbed) -> anyhow::Result<Self> {
+        let door = |edge: &Target| Door { players: edge.address.clone(), http: edge.http.clone() };
+        let doors = Vec::from_iter(bed.edges().iter().map(door));
+        let crowd =
+            Self { count, load: Load::at(&doors, count, &bed.setup.out.join("players.jsonl"))?, items: [].into() };
+        ensure!(crowd.until_served(None).await, "not all players could sign in");
+        Ok(crowd)
+    }
+
+    /// Waits until every player has got a new acknowledgement, and records that as one operation.
+    pub(super) async fn until_served(&self, recorder: Option<&Recorder>) -> bool {
+        let (known, end, start_ns) =
+            (self.load.history.length(), Instant::now() + PATIENCE, recorder.map(Recorder::now_ns));
+        while self.load.served_since(known) < self.count {
+            if Instant::now() > end {
+                return false;
+            }
+            sleep(Duration::from_millis(100)).await;
+        }
+        if let Some((recorder, start_ns)) = recorder.zip(start_ns) {
+            let [workload, client, name] = [WORKLOAD, "every player", "all served"].map(str::to_owned);
+            let (end_ns, outcome, input, output) = (recorder.now_ns(), Outcome::Ok, Value::Null, Value::Null);
+            recorder.add(Line::Op(Op { workload, client, name, start_ns, end_ns, outcome, input, output }));
+        }
+        true
+    }
+
+    /// Compares what the players were told with the world, and signs in new ones.
+    pub(super) async fn check_and_replace(&mut self, bed: &Testbed, recorder: &Recorder) -> anyhow::Result<()> {
+        self.load.settle().await?;
+        let admin = bed.admin_cluster()?;
+        // At once, because players who have left do not stay in the region for long.
+        let end = at_the_end(region(&admin).await?);
+        report_unsoundness(recorder, &admin).await;
+        let (verdict, items) = (check(&self.load.history.events(), &end, &["move"]), BTreeSet::from_iter(end.items));
+        let gone = self.items.difference(&items).map(|item| (Kind::Lost, format!("item {item} is gone")));
+        let found = Vec::from_iter(verdict.violations.into_iter().map(|what| (Kind::Invariant, what)).chain(gone));
+        let has_failed = !found.is_empty();
+        found.into_iter().for_each(|(kind, what)| recorder.add(Line::Anomaly(Anomaly::new(WORKLOAD, kind, what))));
+        ensure!(!has_failed, "players.jsonl has the history of the last round");
+        *self = Self { items, ..Self::start(self.count, bed).await? };
+        Ok(())
+    }
+}
