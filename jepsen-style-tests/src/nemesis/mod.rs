@@ -62,16 +62,16 @@ nemeses! {
     "power-loss" disk::power_loss, [Process, Disk], [Disks], "kills some nodes, and discards what they have not synced";
     "power-cut" disk::power_cut, [Process, Disk], [Disks], "does that to all nodes at once";
     "full-disk" disk::full, [Disk], [Disks], "fills the disks of some nodes";
-    "slow-disk" disk::slow, [Process, Disk], [Disks, Throttling], "limits the disks of some nodes to a few writes a second";
+    "slow-disk" disk::slow, [Process, Disk], [Disks, Throttling], "limits some disks to a few writes a second";
     "new-disk" disk::replace, [Process, Disk, Operation], [], "replaces a node's disk with an empty one";
     "lost-mounts" disk::lose_mounts, [Process, Disk], [Disks], "restarts most nodes without their disks";
     "clock-jump" host::clock_jump, [Clock], [Clocks], "sets a node's clock wrong by up to a day";
     "descriptors" host::descriptors, [Process], [], "leaves some nodes hardly any file descriptors";
     "certificate-renewal" host::renewal, [Process], [], "renews a certificate that is about to expire";
     "certificate-expiry" host::expiry, [Process, Clock], [], "lets a node's certificate expire";
-    "node-change" operations::node_change, [Process, Disk, Operation], [SpareNode], "removes a node, and adds an empty one";
+    "node-change" operations::node_change, [Process, Disk, Operation], [SpareNode], "replaces a node";
     "replica-move" operations::replica_move, [Operation], [SpareNode], "moves a region's replica to another node";
-    "degraded-move" operations::degraded_move, [Process, Operation], [SpareNode], "does that while another host is down";
+    "degraded-move" operations::degraded_move, [Process, Operation], [SpareNode], "does that with a host down";
     "split" operations::split, [Operation], [Borders], "splits a region";
     "merge" operations::merge, [Operation], [Borders], "merges two regions";
 }

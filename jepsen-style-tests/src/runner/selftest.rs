@@ -27,7 +27,7 @@ pub struct Case {
 pub const CASES: [Case; 6] = [
     Case {
         name: "stale read",
-        bug: "stale-service-cache",
+        bug: "stale-service-read",
         workload: "service-register",
         faults: "--nemesis kill --rounds 2",
         kinds: &[Kind::NotLinearizable],

@@ -61,12 +61,12 @@ async fn play(clients: &mut [Client]) {
                     let amount = client.random.random_range(1..=OPENING / 4);
                     client.call::<()>("bank.transfer", Transfer { entity, to, amount }).await;
                 }
-                _ => drop(client.call::<Account>("bank.balance", ()).await),
+                _ => _ = client.call::<Account>("bank.balance", ()).await,
             }
         }
     })
     .await;
-    each(clients, async |client| drop(client.read::<Account>("bank.balance").await)).await;
+    each(clients, async |client| _ = client.read::<Account>("bank.balance").await).await;
 }
 
 fn check(ops: &Ops<'_>) -> Checked {

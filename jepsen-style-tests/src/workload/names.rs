@@ -26,6 +26,9 @@ struct Claim {
     name: String,
 }
 
+/// The accounts that got a name, with their characters, and those that were refused it.
+type Claimants = (BTreeSet<(String, u64)>, BTreeSet<String>);
+
 async fn play(client: &mut Client) {
     let mut claims = Vec::<Claim>::new();
     while client.continues().await {
@@ -46,7 +49,7 @@ async fn play(client: &mut Client) {
 }
 
 fn check(ops: &Ops<'_>) -> Checked {
-    let mut names = BTreeMap::<String, (BTreeSet<(String, u64)>, BTreeSet<String>)>::new();
+    let mut names = BTreeMap::<String, Claimants>::new();
     for it in ops.typed::<Claim, u64>(&["names.claim", "names.return"])? {
         let (owners, refused) = names.entry(it.input.name.to_lowercase()).or_default();
         match it.output {
@@ -55,7 +58,7 @@ fn check(ops: &Ops<'_>) -> Checked {
         };
     }
     let mut characters = BTreeSet::new();
-    let judge = |(name, (owners, refused)): (String, (BTreeSet<(String, u64)>, BTreeSet<String>))| {
+    let judge = |(name, (owners, refused)): (String, Claimants)| {
         let kind = match owners.first() {
             None => Kind::Lost,
             Some((_, character)) if owners.len() > 1 || !characters.insert(*character) => Kind::Duplicated,

@@ -158,7 +158,9 @@ impl<'a, S: Seams> Batch<'a, S> {
         let Leader { group, directory, catch_up, .. } = self.leader;
         let found = match query {
             Query::Get(key) => {
-                let known = self.writes.0.get(key).or(self.cache.records.get(key)).cloned();
+                // Planted: a handler does not see what earlier ones of its batch have written.
+                let written = self.writes.0.get(key).filter(|_| !planted!("stale-service-read"));
+                let known = written.or(self.cache.records.get(key)).cloned();
                 let value = match known {
                     Some(value) => value,
                     None => {
@@ -186,10 +188,7 @@ impl<'a, S: Seams> Batch<'a, S> {
     /// The log entry, unless nothing has changed. The cache is ahead of the store from here until it is committed.
     pub(super) fn finish(self, progress: ServiceProgress) -> Option<ServiceBatch> {
         let Self { cache, writes, posts, taken, cut, .. } = self;
-        // Planted: the cache keeps the values from before the batch.
-        if !planted!("stale-service-cache") {
-            writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
-        }
+        writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
         (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
             progress: Some(progress),
             cut,

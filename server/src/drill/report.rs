@@ -10,7 +10,7 @@ const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 100.0;
 /// The latency axis spans this many powers of ten, from 10 ms.
 const DECADES: f64 = 4.0;
-const STYLE: &str = "body{font:15px/1.45 system-ui,sans-serif;max-width:1020px;margin:2em auto;padding:0 1em;color:#222}\
+const STYLE: &str = "body{font:15px/1.45 system-ui,sans-serif;max-width:1020px;margin:2em auto;padding:0 1em}\
     table{border-collapse:collapse}td,th{padding:2px 14px 2px 0;text-align:left;vertical-align:top}\
     th{border-bottom:1px solid #999}svg{width:100%}text{font-size:11px;fill:#555}h3{margin:.6em 0 0}\
     .passed{color:#17752f}.failed{color:#b3261e}.band{fill:#e8a33d;opacity:.28}.grid{stroke:#ddd}path{fill:none}\
@@ -41,7 +41,8 @@ pub(super) fn html(history: &History, verdict: &Verdict) -> String {
         "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content=\"width=device-width\">\
          <title>{title}: Marchland under faults</title><style>{STYLE}</style>\n\
          <h1 class={class}>{title}</h1><p><code>{}</code><p>In {}, {ok} operations succeeded, {fail} were refused and \
-         {info} had an unknown outcome. {} of {} faults had an effect. The slowest recovery took {} ms. Anomalies: {}.\n",
+         {info} had an unknown outcome. {} of {} faults had an effect. \
+         The slowest recovery took {} ms. Anomalies: {}.\n",
         escaped(&verdict.command),
         seconds(end_ns),
         verdict.faults.effective,

@@ -138,7 +138,7 @@ pub const ALL: &[Bug] = &[
     bug("orphan-after-crash", "placement", 100, "a node does not delete what it stopped hosting before a crash"),
     bug("zombie-stays-open", "placement", 20, "a replica stays open after it has left its group"),
     bug("service-message-twice", "services", 100, "a service group handles a message again when it is sent again"),
-    bug("stale-service-cache", "services", 20, "a service group's leader reads values that it has since overwritten"),
+    bug("stale-service-read", "services", 20, "a handler misses what earlier ones of its batch have written"),
     bug("letters-not-resent", "services", 100, "a home does not send a letter again that missed its character"),
     bug("calls-overtake", "services", 100, "a call is sent while an earlier one is on its way from another region"),
     bug("name-given-twice", "accounts", 20, "a character is created with a name that another one has"),
