@@ -135,8 +135,10 @@ impl<W: Write> Terminal<'_, W> {
             }
             InstanceCommand::Standbys { count } => {
                 self.ask_instances::<Value>("standbys", json!({ "count": count }), None).await?;
-                return self.print(&json!({ "standbys_wanted": count }), |_| {
-                    "done: `instance list` shows the standbys\n".into()
+                return self.print(&json!({ "standbys_wanted": count }), |done| {
+                    let count = done["standbys_wanted"].as_u64();
+                    let wanted = count.map_or("as many standbys as the game sets".into(), |n| format!("{n} standbys"));
+                    format!("the world now keeps {wanted}; `instance list` shows how many there are\n")
                 });
             }
             InstanceCommand::List { template, filter } => return self.list_instances(template, filter).await,
@@ -156,7 +158,7 @@ impl<W: Write> Terminal<'_, W> {
             }
         }
         self.print(&all, |all| {
-            let listed = if all.instances.is_empty() { "no instances\n".into() } else { rows(&all.instances) };
+            let listed = if all.instances.is_empty() { "no instances match\n".into() } else { rows(&all.instances) };
             format!("{listed}\n{} regions for instances, {} on standby\n", all.regions, all.standbys)
         })
     }

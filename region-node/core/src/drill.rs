@@ -31,6 +31,8 @@ pub struct Sighted {
 pub struct Turn {
     /// East and south, in metres.
     pub position: [f32; 2],
+    /// The template of the instance that it is in, or `None` in the world.
+    pub instance: Option<String>,
     /// The entities in view.
     pub others: Vec<Sighted>,
     /// The codes and bodies of the events since the last turn.
@@ -47,8 +49,8 @@ impl Turn {
     /// The first turn of a bot.
     #[must_use]
     pub fn new(random: Pcg) -> Self {
-        let (position, others, events, heading, actions) = Default::default();
-        Self { position, others, events, random, heading, actions }
+        let (position, instance, others, events, heading, actions) = Default::default();
+        Self { position, instance, others, events, random, heading, actions }
     }
 
     /// Walks on, and turns about every two seconds.

@@ -53,6 +53,12 @@ impl<'a> Bot<'a> {
         self.turn.position.into()
     }
 
+    /// The template of the instance that it is in, or `None` in the world.
+    #[must_use]
+    pub fn instance(&self) -> Option<&str> {
+        self.turn.instance.as_deref()
+    }
+
     /// A component of its character, if its owner or everyone sees it.
     #[must_use]
     pub fn get<C: Component>(&self) -> Option<C> {

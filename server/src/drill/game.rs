@@ -60,6 +60,7 @@ fn route_names(schema: Option<String>) -> Vec<(u32, String)> {
 /// Shows a bot what its client sees.
 pub fn observe(turn: &mut Turn, view: &PlayerView) {
     turn.position = [view.own().x, view.own().z];
+    turn.instance = view.instance().map(|instance| instance.template.clone());
     turn.others.clear();
     turn.others.extend(view.others().map(|(_, other)| {
         let [x, _, z] = other.position();
