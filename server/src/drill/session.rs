@@ -282,6 +282,8 @@ impl Session {
             match reply.command_seq {
                 0 => self.events.push((reply.code, reply.body)),
                 seq if self.awaited.take_if(|awaited| *awaited == seq).is_some() => self.reply = Some(reply),
+                // After a stall, the steps that do not fit the region's queue are refused.
+                _ if reply.code == Code::TooMany as u32 => {}
                 seq => self.alarm(Kind::Duplicated, format!("call {seq} was answered twice")),
             }
         }
