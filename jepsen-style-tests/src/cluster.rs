@@ -204,7 +204,7 @@ impl Cluster {
     }
 
     /// Lets `up` make the cluster.
-    async fn make(&mut self) -> anyhow::Result<()> {
+    pub async fn make(&mut self) -> anyhow::Result<()> {
         self.start().await?;
         let (ready, file) = (self.ready.clone(), std::fs::read(self.ready_file())?);
         self.stop().await?;
@@ -214,7 +214,8 @@ impl Cluster {
         Ok(())
     }
 
-    async fn start_all_by_hand(&mut self) -> anyhow::Result<()> {
+    /// Starts the nodes that [`Cluster::make`] has made, and waits until they are ready.
+    pub async fn start_all_by_hand(&mut self) -> anyhow::Result<()> {
         for node in self.numbers()? {
             self.start_node(node)?;
         }

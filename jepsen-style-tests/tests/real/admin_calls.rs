@@ -16,7 +16,7 @@ const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--open-ground-m", "256"])?;
-    cluster.start_by_hand().await?;
+    start_without_accounts(&mut cluster).await?;
     let desk = Desk::of(scene, &cluster);
     desk.until_well(&cluster, 3).await?;
     one_endpoint(&desk, &cluster).await?;
@@ -26,6 +26,20 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     move_is_recorded_late(&desk, &mut cluster).await?;
     backups(&desk, &mut cluster).await?;
     Ok(Outcome::Shown("3 of 3 nodes through one endpoint; one record for a move with a node down".into()))
+}
+
+/// A world with built-in accounts checks the versions of its nodes as soon as it starts, and `up` makes only those.
+async fn start_without_accounts(cluster: &mut Cluster) -> anyhow::Result<()> {
+    cluster.make().await?;
+    for node in 1..=3 {
+        let path = cluster.node_config(node);
+        let mut config: toml::Table = std::fs::read_to_string(&path)?.parse()?;
+        config.remove("built_in_accounts").context("no accounts")?;
+        std::fs::write(&path, toml::to_string(&config)?)?;
+        std::fs::remove_file(path.with_extension("world"))?;
+        std::fs::remove_dir_all(cluster.node_data(node))?;
+    }
+    cluster.start_all_by_hand().await
 }
 
 async fn one_endpoint(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
