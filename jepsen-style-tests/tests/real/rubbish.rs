@@ -41,8 +41,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
                 if left > 0 && under_way.len() < AT_ONCE {
                     let size = (1 + random.next_u64() % largest).min(left);
                     left -= size;
-                    let rubbish: Vec<u8> = (0..size).map(|_| random.next_u64() as u8).collect();
-                    under_way.spawn(send(address.clone(), beginning(&mut random), rubbish));
+                    let bytes: Vec<u8> = (0..size).map(|_| random.next_u64() as u8).collect();
+                    under_way.spawn(send(address.clone(), beginning(&mut random), bytes));
                     connections += 1;
                 } else if let Some(ended) = under_way.join_next().await {
                     ended?.with_context(|| format!("rubbish at {address}"))?;
