@@ -11,7 +11,7 @@ use anyhow::ensure;
 use clap::Parser;
 use marchland_server::bots::Target;
 use marchland_server::command::{block_on, report};
-use marchland_server::drill::history::{Anomaly, Kind, Line, Op, Outcome, Recorder};
+use marchland_server::drill::history::{Anomaly, Fault, Kind, Line, Op, Outcome, Recorder};
 use marchland_server::drill::report_unsoundness;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -90,6 +90,20 @@ async fn run(Args { minutes, seed, players, only, out }: Args) -> anyhow::Result
         .await
 }
 
+/// For each nemesis, the longest times until health named the cause, and until it found nothing after the repair.
+pub(super) fn table(faults: &[Fault]) -> String {
+    let row = |name: &str, named: &str, well: &str| format!("{name:<32} {named:>12} {well:>12}\n");
+    let longest = |name: &str, time_ms: fn(&Fault) -> Option<u64>| {
+        let times = faults.iter().filter(|fault| fault.nemesis == name).map(time_ms);
+        let longest = times.max_by_key(|ms| ms.unwrap_or(u64::MAX)).flatten();
+        longest.map_or("never".into(), |ms| format!("{:.1} s", ms as f64 / 1000.0))
+    };
+    let names = BTreeSet::from_iter(faults.iter().map(|fault| &fault.nemesis)).into_iter();
+    let rows =
+        names.map(|it| row(it, &longest(it, |fault| fault.named_after_ms), &longest(it, |fault| fault.well_after_ms)));
+    row("fault", "named after", "well after") + &String::from_iter(rows)
+}
+
 /// The demo's players. Their checker needs their sessions, so each round has new ones.
 pub(crate) struct Crowd {
     count: usize,
@@ -141,5 +155,32 @@ impl Crowd {
         ensure!(!has_failed, "players.jsonl has the history of the last round");
         *self = Self { items, ..Self::start(self.count, bed).await? };
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_has_the_longest_time_of_each_kind_and_never_is_longest() {
+        let fault = |named_after_ms, well_after_ms| Fault {
+            nemesis: "pause".into(),
+            named_after_ms,
+            well_after_ms,
+            ..Fault::default()
+        };
+        let table = table(&[fault(Some(1_000), Some(2_000)), fault(None, Some(500))]);
+        assert_eq!(
+            Vec::from_iter(table.lines().skip(1).flat_map(str::split_whitespace)),
+            ["pause", "never", "2.0", "s"]
+        );
+    }
+
+    #[test]
+    fn every_fault_is_a_nemesis() {
+        for name in FAULTS.iter().flat_map(|(_, names)| *names) {
+            assert!(nemesis::ALL.iter().any(|nemesis| nemesis.name == *name), "{name}");
+        }
     }
 }

@@ -90,6 +90,9 @@ pub async fn run(mut schedule: Schedule, mut setup: Setup) -> anyhow::Result<Exi
         };
         bed.stop(result.is_ok(), &recorder).await;
         let history = recorder.finish(result)?;
+        if schedule.is_chaos() {
+            println!("\n{}", super::chaos::table(&history.faults));
+        }
         Verdict::of(&history, workload::check(&history)).publish(&history, Some(&bed.setup.out), schedule.json)
     })
     .await
@@ -151,6 +154,9 @@ async fn play_round(
     let log_bytes = bed.log_bytes().await - log_bytes;
     let (served, well) = tokio::join!(players.until_served(recorder), bed.until_well());
     for mut fault in faults {
+        if schedule.is_chaos() && fault.named_after_ms.is_none() {
+            recorder.alarm(Kind::Unhealthy, format!("health never named the cause of \"{}\"", fault.what));
+        }
         fault.well_after_ms = well.as_ref().ok().map(|after| after.as_millis() as u64);
         let seconds = |ms: Option<u64>| ms.map_or("never".into(), |ms| format!("after {:.1} s", ms as f64 / 1000.0));
         let named = fault.named_after_ms.map(|ms| format!("named {}, ", seconds(Some(ms)))).unwrap_or_default();
