@@ -64,9 +64,14 @@ impl Disk {
         Ok(disk)
     }
 
-    /// By a device of its own each time. Another mount namespace of this machine may still have the file system as the power cut left it,
-    /// and a device that is in use would be that one's.
+    /// Mounts it through a new loop device.
     pub fn mount(&self) -> anyhow::Result<()> {
+        // Another mount namespace may still have the old mount, which writes stale blocks when it finally goes.
+        if !run(Command::new("losetup").arg("--associated").arg(&self.image))?.is_empty() {
+            let copy = self.image.with_extension("copy");
+            run(Command::new("cp").arg("--sparse=always").arg(&self.image).arg(&copy))?;
+            std::fs::rename(copy, &self.image)?;
+        }
         let device = run(Command::new("losetup").args(["--find", "--show"]).arg(&self.image))?;
         let device = device.trim();
         let mounted = run(Command::new("mount").arg(device).arg(&self.mount));

@@ -59,7 +59,8 @@ impl Machine {
         ensure!(self.node.is_none(), "node {} is already running", self.number);
         let mut command = Command::new("env");
         if self.setup.needs.contains(&Need::Network) {
-            command.args(["ip", "netns", "exec", &namespace(self.number), "env"]);
+            // `ip netns exec` would also copy the mounts, and keep other machines' disks mounted after a power cut.
+            command.args(["nsenter", &format!("--net=/run/netns/{}", namespace(self.number)), "env"]);
         }
         if self.setup.needs.contains(&Need::Clocks) {
             // Setting a real clock does not change how long a process sleeps.

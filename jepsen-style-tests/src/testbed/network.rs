@@ -43,7 +43,7 @@ pub fn address(machine: u32) -> String {
     format!("10.77.0.{machine}")
 }
 
-/// A machine's namespace, for `ip netns exec`.
+/// A machine's namespace, as `ip netns` names it.
 pub fn namespace(machine: u32) -> String {
     format!("machine-{machine}")
 }
