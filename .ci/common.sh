@@ -61,3 +61,14 @@ browser_tests() {
   local name
   for name in social instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
 }
+
+# test_deployments BINARY [PYTEST-ARGUMENT...]
+test_deployments() {
+  if ! unshare --net true || ! command -v micromamba >/dev/null; then
+    echo "SKIPPED: the deployment tests need root and micromamba"
+    return
+  fi
+  need iproute2:ip nodejs:node openssl
+  python3 -c 'import ensurepip' || need python3-venv
+  deploy/test/run "$@"
+}

@@ -178,6 +178,15 @@ pub enum Action {
         #[arg(long, value_name = "NUMBER")]
         to: u32,
     },
+    /// Let an account play during `world maintenance`. Requires the admin role.
+    Staff {
+        #[command(flatten)]
+        target: Target,
+        /// Take that right away.
+        #[arg(long)]
+        #[serde(default)]
+        revoke: bool,
+    },
     /// Issue a code with which a player can set a new password once, within a day. Requires the admin role.
     #[serde(alias = "reset-code")]
     ResetCode {
@@ -216,6 +225,7 @@ impl Action {
             | Self::Rename { target, .. }
             | Self::Undelete { target }
             | Self::Slots { target, .. }
+            | Self::Staff { target, .. }
             | Self::ResetCode { target }
             | Self::Export { target }
             | Self::Erase { target, .. } => Some(target),
@@ -258,6 +268,7 @@ impl fmt::Display for Action {
             Self::Rename { target, to } => write!(f, "rename {target} --to {to:?}"),
             Self::Undelete { target } => write!(f, "undelete {target}"),
             Self::Slots { target, to } => write!(f, "slots {target} --to {to}"),
+            Self::Staff { target, revoke } => write!(f, "staff {target}{}", if *revoke { " --revoke" } else { "" }),
             Self::ResetCode { target } => write!(f, "reset-code {target}"),
             Self::Export { target } => write!(f, "export {target}"),
             // The record must not keep a name that the action erases.

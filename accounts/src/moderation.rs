@@ -34,7 +34,7 @@ impl Subject {
     }
 }
 
-fn one_line<'a>(what: &str, text: &'a str, max_bytes: usize) -> Answer<&'a str> {
+pub(crate) fn one_line<'a>(what: &str, text: &'a str, max_bytes: usize) -> Answer<&'a str> {
     match text.trim() {
         text if (1..=max_bytes).contains(&text.len()) && !text.contains(char::is_control) => Ok(text),
         _ => Err(ProblemCode::Malformed.because(format!("the {what} must be one line of 1 to {max_bytes} bytes"))),
@@ -149,6 +149,7 @@ impl Api {
                     .because(format!("an account has at most {CHARACTERS_PER_ACCOUNT_MAX} slots")));
             }
             Action::Slots { to, .. } => change(0, What::GrantSlots(to)).await?,
+            Action::Staff { revoke, .. } => change(0, What::Staff(!revoke)).await?,
             Action::ResetCode { .. } => {
                 let user = self.user_named(&subject.account).await?;
                 let user = user.ok_or_else(|| ProblemCode::Refused.because("this is not a built-in account"))?;
@@ -257,6 +258,7 @@ impl Api {
             "account": subject.account,
             "built_in": user.ok().flatten().map(built_in),
             "slots": slots_of(&subject.record, self.rules.slots),
+            "staff": subject.record.staff,
             "ban": SanctionView::of(&subject.record.ban, now_ms),
             "mute": SanctionView::of(&subject.record.mute, now_ms),
             "characters": characters,

@@ -76,6 +76,7 @@ impl Api {
         match Code::from_u32(reply.code) {
             Some(Code::Ok | Code::Gap | Code::NameTaken) => Ok(reply),
             Some(Code::TooMany) => Err(Problem::too_many(&reply.reason, reply.retry_after_ms.into())),
+            Some(Code::Refused) => Err(ProblemCode::Refused.because(reply.reason)),
             _ => Err(ProblemCode::Unavailable.because(format!("the account store cannot be used: {}", reply.reason))),
         }
     }

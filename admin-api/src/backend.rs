@@ -101,6 +101,11 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Orders or lists operations, or shows the regions. The caller has checked the operator.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
+    /// Replaces the node's certificate file, or says why it does not.
+    fn renew_certificate(&self, _pem: String) -> Answer<'_, Result<(), String>> {
+        Box::pin(std::future::ready(Err("this node has no certificate file".into())))
+    }
+
     /// The addresses at which players connect.
     fn edges(&self) -> Vec<String> {
         Vec::new()

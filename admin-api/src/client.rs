@@ -14,7 +14,7 @@ use futures::future::{BoxFuture, FutureExt, Shared, join_all};
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply,
-    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply,
+    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, SeedCharactersReply,
     SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
     TicketReply, TicketRequest,
 };
@@ -74,6 +74,26 @@ pub enum EndpointError {
         /// What is wrong.
         reason: String,
     },
+    /// The file is not an operator profile.
+    #[error("{path} is not a valid profile: {reason}")]
+    NotProfile {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        reason: String,
+    },
+    /// No cluster was named, and none was found.
+    #[error(
+        "no cluster was named: use --profile <PATH>, --ready-file <PATH> or --endpoint <HOST:PORT>, set \
+         MARCHLAND_PROFILE, or run this in a folder that has admin.toml or in which `up` is running"
+    )]
+    NoProfile,
+    /// `MARCHLAND_PROFILE` names nothing.
+    #[error("MARCHLAND_PROFILE is {0:?}, which does not exist")]
+    ProfileVariable(PathBuf),
+    /// `up` runs more than once in this folder.
+    #[error("several clusters are running here: choose one of {0:?} with --profile")]
+    WhichProfile(Vec<PathBuf>),
     /// There is no world of that name.
     #[error("there is no world {named:?}; available worlds: {worlds}")]
     NoWorld {
@@ -305,6 +325,13 @@ impl AdminNode {
     pub async fn read_cut(&self, group: GroupId, cut: CutNumber) -> Result<Streaming<CutPiece>, CallError> {
         let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
         self.within(CALL_TIMEOUT, self.grpc.clone().read_cut(request)).await
+    }
+
+    /// Gives it a new certificate for its key.
+    pub async fn renew_certificate(&self, certificate: String) -> Result<(), CallError> {
+        let request = self.request(Renewal { certificate });
+        let reason = self.within(CALL_TIMEOUT, self.grpc.clone().renew_certificate(request)).await?.refusal;
+        if reason.is_empty() { Ok(()) } else { Err(CallError::Refused { address: self.address.clone(), reason }) }
     }
 
     /// Reports a complete backup.

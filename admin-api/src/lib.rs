@@ -14,6 +14,7 @@ pub mod map;
 mod moderation;
 pub mod operations;
 mod operator;
+pub mod profile;
 pub mod relocate;
 pub mod seed;
 mod service;
@@ -24,6 +25,7 @@ mod tickets;
 mod token;
 pub mod upgrade;
 pub mod verify;
+pub mod worlds;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};
 pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces};

@@ -28,6 +28,7 @@ pub(crate) async fn moderate(
             Some(format!("{} is a viewer: this requires the game-master role", operator.name()))
         }
         Action::ResetCode { .. } if !operator.gives_orders => Some(operator.lacks_admin("a reset code requires")),
+        Action::Staff { .. } if !operator.gives_orders => Some(operator.lacks_admin("changing the staff requires")),
         _ => None,
     };
     if let Some(refusal) = refusal {
@@ -63,9 +64,11 @@ pub(crate) async fn reply(
     };
     match result {
         Ok(result) => OperateReply { moderated: result.to_string(), ..OperateReply::default() },
-        Err(Problem { code, error, .. }) => {
-            let code = if code == ProblemCode::Unavailable { Code::Unavailable } else { Code::Refused };
-            OperateReply { code: code as u32, reason: error, ..OperateReply::default() }
-        }
+        Err(problem) => refusal(problem),
     }
+}
+
+pub(crate) fn refusal(Problem { code, error, .. }: Problem) -> OperateReply {
+    let code = if code == ProblemCode::Unavailable { Code::Unavailable } else { Code::Refused };
+    OperateReply { code: code as u32, reason: error, ..OperateReply::default() }
 }

@@ -8,6 +8,8 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerCertificate, Role};
+use marchland_proto::trace::Span;
+use marchland_types::WorldId;
 
 use crate::AdminBackend;
 use crate::audit::{self, NODE_KEY};
@@ -39,6 +41,12 @@ impl Operator {
     /// As it stands in the audit, and in what an order leaves behind.
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether the certificate is valid for a world.
+    pub(crate) fn is_for(&self, world: WorldId) -> bool {
+        // `certs node --roles admin` lists no world by default, and earlier releases accepted such a certificate.
+        self.certificate.identity.worlds.as_ref().is_none_or(|worlds| worlds.is_empty() || worlds.contains(&world))
     }
 
     /// Why this operator may not do something, such as "changes require".
@@ -95,7 +103,15 @@ impl Operator {
         if change.is_some() && !self.gives_orders {
             return refuse(Code::Forbidden, self.lacks_admin("calls require"));
         }
-        let reply = backend.operate(OperateRequest { what: Some(What::Service(request)) }).await;
+        let answer = backend.operate(OperateRequest { what: Some(What::Service(request)) });
+        let reply = match &change {
+            Some(call) => {
+                let span = Span::root("service.call", None);
+                span.set("marchland.call", format_args!("{:.64}", call.name));
+                span.around(answer).await
+            }
+            None => answer.await,
+        };
         // The caller repeats its request while the call runs.
         let outcome = reply.service.as_ref().map(ServiceReply::outcome).filter(|it| *it != ServiceOutcome::Running);
         if let (Some(OutsideCall { name, target, arguments, idempotency_key: key, .. }), Some(outcome)) =

@@ -12,12 +12,12 @@ use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply,
-    InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
-    TicketReply, TicketRequest,
+    InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RenewalReply,
+    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
+    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
-use marchland_proto::net::{Role, certificate_of};
+use marchland_proto::net::certificate_of;
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::{EntrySkipped, RegionMove, RulesChanged};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
@@ -29,7 +29,7 @@ use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
 use crate::verify::pages;
-use crate::{AdminBackend, AdminToken, moderation};
+use crate::{AdminBackend, AdminToken, moderation, worlds};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
 const REQUEST_MAX_BYTES: usize = 256 * 1024;
@@ -65,13 +65,7 @@ impl AdminService {
             )));
         };
         let world = self.backend.world();
-        // `certs node --roles admin` lists no world by default, and earlier releases accepted such a certificate.
-        let is_unlimited = certificate.identity.worlds.as_ref().is_some_and(|worlds| worlds.is_empty());
-        if !is_unlimited
-            && ![Role::Admin, Role::GameMaster, Role::Viewer]
-                .into_iter()
-                .any(|role| certificate.identity.may(role, world))
-        {
+        if !operator.is_for(world) {
             tracing::warn!(%operator, "audit: refused, the certificate is for other worlds");
             return Err(Status::permission_denied(format!("{} is not valid for world {world}", certificate.identity)));
         }
@@ -141,6 +135,13 @@ impl Admin for AdminService {
     async fn note_backup(&self, request: Request<BackupNote>) -> Result<Response<BackupNote>, Status> {
         self.commander(&request, "creating a backup")?;
         Ok(Response::new(BackupNote { taken_ms: self.backend.note_backup(request.get_ref().taken_ms) }))
+    }
+
+    async fn renew_certificate(&self, request: Request<Renewal>) -> Result<Response<RenewalReply>, Status> {
+        let operator = self.commander(&request, "renewing a certificate")?;
+        let refusal = self.backend.renew_certificate(request.into_inner().certificate).await.err();
+        tracing::warn!(%operator, refusal, "audit: certificate renewal");
+        Ok(Response::new(RenewalReply { refusal: refusal.unwrap_or_default() }))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
@@ -291,6 +292,9 @@ impl Admin for AdminService {
             Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
             Some(Ask::Moderate(json)) => {
                 moderation::reply(self.backend.clone(), self.audit.clone(), operator, &json).await
+            }
+            Some(Ask::Worlds(request)) => {
+                return self.change(|backend, audit| worlds::reply(backend, audit, operator, request)).await;
             }
             what => operator.operate(&*self.backend, OperateRequest { what }).await,
         }))

@@ -90,6 +90,8 @@ export const Code = Object.freeze({
   Kicked: 34,
   // The account has no such character, or has deleted it.
   NoCharacter: 35,
+  // The world is closed for maintenance, or was removed.
+  Maintenance: 36,
 });
 
 // Why a message could not be read or written. Nothing else is thrown by this module.

@@ -225,6 +225,8 @@ export interface World {
   id: number;
   name: string;
   status: 'online' | 'offline';
+  /** The notice for players, while only staff may enter. */
+  maintenance: string | null;
   players: number;
   edges: string[];
   /** Whether this is the world that was asked. */
@@ -343,7 +345,7 @@ export const Code: Readonly<{
   Superseded: 9; BadResume: 10; Full: 11; GoingAway: 12; IdleTimeout: 13; SequenceGap: 14; UnknownAction: 15;
   Refused: 16; Internal: 17; Unavailable: 18; NotAdmitted: 19; NotLeader: 20; Gap: 21; Forbidden: 22; Goodbye: 23;
   Unborn: 24; Moved: 25; TooManyCharacters: 26; TokenExpired: 27; TokenNotYetValid: 28; TokenAudience: 29;
-  TokenIssuer: 30; TokenKey: 31; TokenSignature: 32; Banned: 33; Kicked: 34; NoCharacter: 35;
+  TokenIssuer: 30; TokenKey: 31; TokenSignature: 32; Banned: 33; Kicked: 34; NoCharacter: 35; Maintenance: 36;
 }>;
 
 /** The server's collision rule: where a character ends up if it tries to move by `way`. Both are `[east, south]`. */

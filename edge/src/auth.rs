@@ -17,6 +17,7 @@ use hyper_util::rt::TokioIo;
 use marchland_proto::cluster::auth_client::AuthClient;
 use marchland_proto::cluster::{AuthReply, AuthRequest};
 use marchland_proto::net::{ClusterClient, Transport};
+use marchland_proto::trace::{Span, traced};
 use marchland_types::NodeId;
 use marchland_types::seam::{Clock, Entropy};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
@@ -63,8 +64,14 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     pub(crate) async fn serve_auth(&self, start: Vec<u8>, stream: impl AsyncRead + AsyncWrite, client: IpAddr) {
         let (read, write) = tokio::io::split(stream);
         let stream = TokioIo::new(tokio::io::join(start.as_slice().chain(read), write));
-        let service =
-            service_fn(|request| async move { Ok::<_, Infallible>(response(self.reply(request, client).await)) });
+        let service = service_fn(|request| async move {
+            // A player's `traceparent` is ignored, or anybody could override the sampling.
+            let span = Span::root("edge.auth", None);
+            let reply = span.around(self.reply(request, client)).await;
+            span.set("marchland.status", reply.status);
+            span.fail_if(reply.status >= 500);
+            Ok::<_, Infallible>(response(reply))
+        });
         let mut http = http1::Builder::new();
         http.keep_alive(false).half_close(true).auto_date_header(false).max_buf_size(HEAD_MAX_BYTES);
         if let Ok(Err(error)) = timeout(CONNECTION_LIFE, http.serve_connection(stream, service)).await {
@@ -91,7 +98,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         };
         let unavailable = |why| AuthReply { retry_after_s: 1, ..problem(503, "unavailable", why) };
         let Some(node) = self.node_for(client) else { return unavailable("this edge cannot reach the world") };
-        match timeout(ANSWER_WITHIN, AuthClient::over(self.channel(node)).http(request)).await {
+        match timeout(ANSWER_WITHIN, AuthClient::over(self.channel(node)).http(traced(request))).await {
             Ok(Ok(reply)) => reply.into_inner(),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
                 unavailable("the world's nodes run a release without this API")

@@ -15,6 +15,7 @@ use marchland_proto::cluster::{LocateReply, LocateRequest, SignInReply, SignInRe
 use marchland_proto::codes::Code;
 use marchland_proto::net::{Backoff, ClusterClient, GroupMembers, NoAnswer, Transport};
 use marchland_proto::storage::SignInAnswer;
+use marchland_proto::trace::{Span, traced};
 use marchland_types::limits::JOIN_DEADLINE_MS;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{CharacterId, GroupId, GroupKind, NodeId, RegionId};
@@ -76,6 +77,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         wanted: impl Fn() -> bool,
         tell: impl Fn(Outlook),
     ) -> Result<SignInAnswer, SignInRefused> {
+        let span = Span::root("edge.sign_in", None);
         let place = self.line.enter(Errand::SignIn);
         while tokio::time::timeout(TELL_EVERY, place.called()).await.is_err() {
             tell(place.outlook());
@@ -83,9 +85,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let _turn = place.take_turn();
         let call = |channel| {
             let request = request.clone();
-            async move { DirectoryClient::over(channel).sign_in(request).await }
+            async move { DirectoryClient::over(channel).sign_in(traced(request)).await }
         };
-        let reply = self.directory.ask(&**self, Duration::from_millis(SIGN_IN_MS), wanted, call).await;
+        let reply = span.around(self.directory.ask(&**self, Duration::from_millis(SIGN_IN_MS), wanted, call)).await;
+        span.answered(reply.as_ref().map_or(Code::Unavailable as u32, |reply| reply.code));
         let SignInReply { code, cause, reason, answer, .. } = reply.map_err(|none| {
             let reason = match none.unavailable.as_str() {
                 "" => "the directory is not responding".to_owned(),

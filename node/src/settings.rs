@@ -48,6 +48,8 @@ pub struct NodeSettings {
     pub members: BTreeMap<NodeId, Member>,
     /// It comes to a world that exists, and waits to be added.
     pub joins: bool,
+    /// It adds itself.
+    pub is_invited: bool,
     /// What it shares failures with; may be empty.
     pub zone: String,
     /// The section `[world]` of its configuration, for backups.
@@ -171,6 +173,7 @@ impl NodeSettings {
             shard: config.is_shard(),
             members: config.members.iter().map(|m| (NodeId(m.node), member(m))).collect(),
             joins: config.join,
+            is_invited: config.invited,
             zone: config.zone.clone(),
             world_section: toml::to_string(&config.world).map_err(SettingsError::World)?,
             realm: config.realm_hosts(),

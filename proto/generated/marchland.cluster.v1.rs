@@ -898,17 +898,17 @@ pub struct AuthReply {
     #[prost(string, tag = "4")]
     pub allow: ::prost::alloc::string::String,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AccountRequest {
     /// with `put`: a `guess` at this handle was right, and does not count
     #[prost(string, tag = "8")]
     pub forgive: ::prost::alloc::string::String,
-    #[prost(oneof = "account_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 9")]
+    #[prost(oneof = "account_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 9, 10")]
     pub what: ::core::option::Option<account_request::What>,
 }
 /// Nested message and enum types in `AccountRequest`.
 pub mod account_request {
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum What {
         #[prost(bool, tag = "1")]
         Enable(bool),
@@ -932,6 +932,9 @@ pub mod account_request {
         /// the next few from this number on, erased ones too
         #[prost(uint64, tag = "9")]
         Page(u64),
+        /// from a node of a world that hosts the realm
+        #[prost(uint32, tag = "10")]
+        RemoveWorld(u32),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -949,8 +952,11 @@ pub struct AccountReply {
     pub accounts: ::prost::alloc::vec::Vec<super::super::storage::v1::StoredAccount>,
     #[prost(message, repeated, tag = "6")]
     pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
+    /// in the answer to an empty request: this host knows that entry
+    #[prost(bool, tag = "7")]
+    pub removes_worlds: bool,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldStatus {
     #[prost(uint32, tag = "1")]
     pub world: u32,
@@ -961,6 +967,16 @@ pub struct WorldStatus {
     pub edges: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(uint32, tag = "4")]
     pub players: u32,
+    #[prost(message, optional, tag = "5")]
+    pub maintenance: ::core::option::Option<super::super::storage::v1::Maintenance>,
+    #[prost(bool, tag = "6")]
+    pub removed: bool,
+    /// its founders, if it has not reported recently
+    #[prost(uint32, repeated, tag = "7")]
+    pub nodes: ::prost::alloc::vec::Vec<u32>,
+    /// those of its nodes, with their advertised `grpc`
+    #[prost(message, repeated, tag = "8")]
+    pub realm_hosts: ::prost::alloc::vec::Vec<super::super::storage::v1::NodeCard>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RecordWorldRequest {
@@ -986,7 +1002,7 @@ pub struct RegisterNodeRequest {
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1041,7 +1057,45 @@ pub mod operate_request {
         /// between nodes: creates regions for instances until there are this many
         #[prost(uint32, tag = "17")]
         Pool(u32),
+        #[prost(message, tag = "18")]
+        Worlds(super::WorldRequest),
     }
+}
+/// Without a change, it lists the worlds.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WorldRequest {
+    /// random; repeating a request changes nothing again
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// for the audit log
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(oneof = "world_request::Change", tags = "3, 4")]
+    pub change: ::core::option::Option<world_request::Change>,
+}
+/// Nested message and enum types in `WorldRequest`.
+pub mod world_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Change {
+        /// of the answering node's world: the notice, or empty to end it
+        #[prost(string, tag = "3")]
+        Maintenance(::prost::alloc::string::String),
+        /// another world; the answering node's world must host the realm
+        #[prost(uint32, tag = "4")]
+        Remove(u32),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Renewal {
+    /// PEM
+    #[prost(string, tag = "1")]
+    pub certificate: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RenewalReply {
+    /// empty: the file was replaced
+    #[prost(string, tag = "1")]
+    pub refusal: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CharacterQuery {
@@ -1214,6 +1268,9 @@ pub struct OperateReply {
     /// JSON
     #[prost(string, tag = "15")]
     pub moderated: ::prost::alloc::string::String,
+    /// including removed ones
+    #[prost(message, repeated, tag = "16")]
+    pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -1475,8 +1532,10 @@ pub struct StatusReply {
     /// they are configured on this node; absent before version 5 of orders
     #[prost(bool, optional, tag = "47")]
     pub built_in_accounts: ::core::option::Option<bool>,
+    #[prost(string, tag = "48")]
+    pub world_name: ::prost::alloc::string::String,
 }
-/// Something in a game's services or background tasks that needs a person.
+/// Something in a game's services, background tasks or discovery that needs a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Trouble {
     #[prost(enumeration = "TroubleKind", tag = "1")]
@@ -2233,6 +2292,7 @@ pub enum TroubleKind {
     TaskFails = 2,
     /// no host of a service group has the world's rules
     LacksRules = 3,
+    Discovery = 4,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2245,6 +2305,7 @@ impl TroubleKind {
             Self::HandlerHangs => "TROUBLE_KIND_HANDLER_HANGS",
             Self::TaskFails => "TROUBLE_KIND_TASK_FAILS",
             Self::LacksRules => "TROUBLE_KIND_LACKS_RULES",
+            Self::Discovery => "TROUBLE_KIND_DISCOVERY",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2254,6 +2315,7 @@ impl TroubleKind {
             "TROUBLE_KIND_HANDLER_HANGS" => Some(Self::HandlerHangs),
             "TROUBLE_KIND_TASK_FAILS" => Some(Self::TaskFails),
             "TROUBLE_KIND_LACKS_RULES" => Some(Self::LacksRules),
+            "TROUBLE_KIND_DISCOVERY" => Some(Self::Discovery),
             _ => None,
         }
     }
@@ -5508,6 +5570,30 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "NoteBackup"));
             self.inner.unary(req, path, codec).await
         }
+        /// Replaces this node's certificate file with a certificate for the same key and identity.
+        pub async fn renew_certificate(
+            &mut self,
+            request: impl tonic::IntoRequest<super::Renewal>,
+        ) -> std::result::Result<tonic::Response<super::RenewalReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/RenewCertificate",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Admin", "RenewCertificate"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -5609,6 +5695,11 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::BackupNote>,
         ) -> std::result::Result<tonic::Response<super::BackupNote>, tonic::Status>;
+        /// Replaces this node's certificate file with a certificate for the same key and identity.
+        async fn renew_certificate(
+            &self,
+            request: tonic::Request<super::Renewal>,
+        ) -> std::result::Result<tonic::Response<super::RenewalReply>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct AdminServer<T> {
@@ -6238,6 +6329,49 @@ pub mod admin_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = NoteBackupSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Admin/RenewCertificate" => {
+                    #[allow(non_camel_case_types)]
+                    struct RenewCertificateSvc<T: Admin>(pub Arc<T>);
+                    impl<T: Admin> tonic::server::UnaryService<super::Renewal>
+                    for RenewCertificateSvc<T> {
+                        type Response = super::RenewalReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::Renewal>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::renew_certificate(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RenewCertificateSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

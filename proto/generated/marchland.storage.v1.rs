@@ -594,7 +594,7 @@ pub struct CharacterOrder {
     pub by_player: bool,
     #[prost(
         oneof = "character_order::What",
-        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
+        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
     )]
     pub what: ::core::option::Option<character_order::What>,
 }
@@ -635,6 +635,15 @@ pub mod character_order {
         /// 0: back to the default
         #[prost(uint32, tag = "18")]
         GrantSlots(u32),
+        /// needs orders of version 7
+        #[prost(bool, tag = "19")]
+        Staff(bool),
+        /// needs orders of version 7; an empty notice ends it
+        #[prost(message, tag = "20")]
+        Maintenance(super::Maintenance),
+        /// like `enable`, for version 7
+        #[prost(bool, tag = "21")]
+        EnableMaintenance(bool),
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -930,6 +939,9 @@ pub struct DirectoryAccount {
     pub ban: ::core::option::Option<Sanction>,
     #[prost(message, optional, tag = "6")]
     pub mute: ::core::option::Option<Sanction>,
+    /// may play during maintenance
+    #[prost(bool, tag = "7")]
+    pub staff: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DirectoryNode {
@@ -1554,7 +1566,7 @@ pub struct RealmEntry {
     pub format: u32,
     #[prost(uint64, tag = "2")]
     pub now_ms: u64,
-    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6, 7, 8, 9")]
     pub body: ::core::option::Option<realm_entry::Body>,
 }
 /// Nested message and enum types in `RealmEntry`.
@@ -1575,6 +1587,9 @@ pub mod realm_entry {
         /// stored if its revision is the next one and its handles are free
         #[prost(message, tag = "8")]
         Account(super::StoredAccount),
+        /// by a node: it has found that all hosts of the realm know this entry
+        #[prost(uint32, tag = "9")]
+        RemoveWorld(u32),
     }
 }
 /// A built-in account. The realm keeps its handles unique, and does not read its body.
@@ -1930,6 +1945,16 @@ pub struct RecordPage {
     pub keys: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub values: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// While the directory has this record, only staff may play.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Maintenance {
+    /// for everybody else
+    #[prost(string, tag = "1")]
+    pub notice: ::prost::alloc::string::String,
+    /// staff may not play either, because the world was removed
+    #[prost(bool, tag = "2")]
+    pub is_closed: bool,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

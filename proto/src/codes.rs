@@ -77,11 +77,13 @@ pub enum Code {
     Kicked = 34,
     /// The account has no such character, or has deleted it. Remedy: create or undelete the character.
     NoCharacter = 35,
+    /// The world is closed for maintenance, or was removed. Remedy: show the reason, and sign in later.
+    Maintenance = 36,
 }
 
 impl Code {
     /// Every code, for documentation and tests.
-    pub const ALL: [Code; 36] = [
+    pub const ALL: [Code; 37] = [
         Code::Ok,
         Code::WrongState,
         Code::Malformed,
@@ -118,6 +120,7 @@ impl Code {
         Code::Banned,
         Code::Kicked,
         Code::NoCharacter,
+        Code::Maintenance,
     ];
 
     /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those are
@@ -173,7 +176,7 @@ mod tests {
         for code in Code::ALL {
             let (outer, cause) = (code.outer() as u32, code.cause());
             // Older clients stop at a code that they do not know, and show its reason. That is right for these.
-            let is_final = matches!(code, Code::Banned | Code::Kicked | Code::NoCharacter);
+            let is_final = matches!(code, Code::Banned | Code::Kicked | Code::NoCharacter | Code::Maintenance);
             assert!(
                 outer <= Code::TooManyCharacters as u32 || is_final,
                 "{code:?} would be sent to older clients that do not know it"

@@ -4,6 +4,7 @@
 //! - [`records`]: the packed little-endian records inside the envelopes.
 //! - [`codes`]: stable refusal codes, each with its remedy.
 //! - [`net`]: the [`net::Transport`] seam, cluster identities, and tonic channels and servers over both.
+//! - [`trace`]: OpenTelemetry spans that follow a request between nodes.
 
 mod generated {
     #![allow(missing_docs, clippy::all, rustdoc::all)]
@@ -33,6 +34,7 @@ pub mod net;
 mod placement;
 pub mod records;
 pub mod role;
+pub mod trace;
 
 /// The schema of the cluster port as a `FileDescriptorSet`, for gRPC reflection.
 pub const CLUSTER_SCHEMA: &[u8] = include_bytes!("../generated/cluster.bin");

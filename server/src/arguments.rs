@@ -9,7 +9,7 @@ use clap::{ArgMatches, Parser};
 use crate::config::{BadPath, PathKind, check_path};
 
 /// Options that name an existing file, and that a secret could be given to by mistake.
-const CREDENTIALS: [&str; 5] = ["authority", "certificate", "config", "key", "token_file"];
+const CREDENTIALS: [&str; 6] = ["authority", "certificate", "config", "consul_token_file", "key", "token_file"];
 
 /// Exits with a usage error if the arguments are not acceptable.
 pub(crate) fn parse<P: Parser>(arguments: impl IntoIterator<Item = OsString>) -> P {

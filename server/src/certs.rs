@@ -21,7 +21,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// By how much another machine's clock may be behind when it sees a new certificate.
 const CLOCKS_APART: Duration = Duration::from_secs(3600);
 /// After so many days a certificate ends, unless another number is given.
-const DAYS: u32 = 365;
+pub(crate) const DAYS: u32 = 365;
 
 /// Arguments of `marchland certs`.
 #[derive(Args, Clone, Debug)]
@@ -49,9 +49,6 @@ enum What {
             --authority certs --out certs/node-1"
     )]
     Node {
-        /// Name of the cluster.
-        #[arg(long)]
-        cluster: String,
         /// Node ID, or 0 for an admin tool.
         #[arg(long)]
         node: u32,
@@ -68,9 +65,6 @@ enum What {
     #[command(after_help = "Example: marchland certs operator --cluster live --name ada --role viewer \\\n  \
             --authority certs --out ada")]
     Operator {
-        /// Name of the cluster.
-        #[arg(long)]
-        cluster: String,
         /// The operator's name: letters, digits and any of . _ @ -
         #[arg(long)]
         name: String,
@@ -120,6 +114,9 @@ impl OperatorRole {
 /// Who signs a certificate, for how long, and where it goes.
 #[derive(Args, Clone, Debug)]
 struct Signing {
+    /// Name of the cluster. [default: that of the authority]
+    #[arg(long)]
+    cluster: Option<String>,
     /// Folder with authority.pem and authority.key.
     #[arg(long)]
     authority: PathBuf,
@@ -143,19 +140,20 @@ pub fn run(args: CertsArgs) -> anyhow::Result<()> {
             put(&out.join("authority.key"), &made.key_pem, 0o600)?;
             put(&out.join("authority.pem"), &made.certificate_pem, 0o644)
         }
-        What::Node { cluster, node, roles, worlds, signing } => {
+        What::Node { node, roles, worlds, signing } => {
             let roles = roles.iter().map(|r| r.parse::<Role>()).collect::<Result<BTreeSet<_>, _>>()?;
             if roles.is_empty() {
                 bail!("--roles must list at least one role");
             }
+            let (authority, cluster) = signing.authority()?;
             let identity = PeerIdentity { cluster, node: NodeId(node), roles, worlds: numbers(&worlds)? };
-            signing.sign(&identity, |authority, lifetime| make_node_certificate_for(authority, &identity, lifetime))
+            signing.sign(&identity, |lifetime| make_node_certificate_for(&authority, &identity, lifetime))
         }
-        What::Operator { cluster, name, role, worlds, signing } => {
+        What::Operator { name, role, worlds, signing } => {
+            let (authority, cluster) = signing.authority()?;
             let identity =
                 PeerIdentity { cluster, node: NodeId(0), roles: [role.role()].into(), worlds: numbers(&worlds)? };
-            signing
-                .sign(&identity, |authority, lifetime| make_operator_certificate(authority, &identity, &name, lifetime))
+            signing.sign(&identity, |lifetime| make_operator_certificate(&authority, &identity, &name, lifetime))
         }
         What::Deny { certificate, node } => {
             let line = match (certificate, node) {
@@ -184,21 +182,30 @@ fn numbers(worlds: &[String]) -> anyhow::Result<Option<BTreeSet<WorldId>>> {
 }
 
 impl Signing {
-    /// Writes certificate and key, which `make` makes.
-    fn sign(
-        &self,
-        identity: &PeerIdentity,
-        make: impl FnOnce(&Authority, Option<Lifetime>) -> Result<(String, String), SecurityError>,
-    ) -> anyhow::Result<()> {
-        // What is signed must be what every peer can read.
-        identity.to_string().parse::<PeerIdentity>()?;
+    /// The authority, and the name of the cluster to sign for.
+    fn authority(&self) -> anyhow::Result<(Authority, String)> {
         let read = |name: &str| {
             let path = self.authority.join(name);
             text::read(&path).with_context(|| format!("cannot read {}", path.display()))
         };
         let authority = Authority { certificate_pem: read("authority.pem")?, key_pem: read("authority.key")? };
-        let lifetime = Lifetime { not_before: now().saturating_sub(CLOCKS_APART), not_after: now() + DAY * self.days };
-        let (certificate, key) = make(&authority, Some(lifetime))?;
+        let own = authority.cluster();
+        let cluster = self.cluster.clone().or(own.clone()).context("the authority names no cluster: add --cluster")?;
+        if let Some(own) = own.filter(|own| *own != cluster) {
+            eprintln!("warning: the authority is for the cluster {own:?}, which rejects certificates for {cluster:?}");
+        }
+        Ok((authority, cluster))
+    }
+
+    /// Writes certificate and key, which `make` makes.
+    fn sign(
+        &self,
+        identity: &PeerIdentity,
+        make: impl FnOnce(Option<Lifetime>) -> Result<(String, String), SecurityError>,
+    ) -> anyhow::Result<()> {
+        // What is signed must be what every peer can read.
+        identity.to_string().parse::<PeerIdentity>()?;
+        let (certificate, key) = make(Some(lifetime(self.days)))?;
         for path in ["key", "pem"].map(|extension| self.out.with_extension(extension)) {
             ensure!(
                 self.replace || !path.exists(),
@@ -213,6 +220,10 @@ impl Signing {
         println!("expires in {} days", self.days);
         Ok(())
     }
+}
+
+pub(crate) fn lifetime(days: u32) -> Lifetime {
+    Lifetime { not_before: now().saturating_sub(CLOCKS_APART), not_after: now() + DAY * days }
 }
 
 fn now() -> Duration {

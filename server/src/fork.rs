@@ -21,7 +21,7 @@ pub struct ForkArgs {
 
 pub(crate) fn run(args: &ForkArgs) -> anyhow::Result<()> {
     keep_files_private();
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::load_with_environment(&args.config)?;
     let lineage = block_on(async { revival::fork(Production::start()?, NodeSettings::from_config(&config)?).await })?;
     let members: Vec<_> = config.members.iter().map(|member| format!("{} at {}", member.node, member.grpc)).collect();
     println!(

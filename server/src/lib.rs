@@ -25,6 +25,7 @@ pub mod command;
 mod completions;
 #[cfg(feature = "demo")]
 pub mod demo;
+mod deployment;
 pub mod dev;
 pub mod drill;
 mod fork;

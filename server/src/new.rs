@@ -42,6 +42,8 @@ const FILES: &[(&str, &str)] = &[
     ("clippy.toml", include_str!("../../games/meadow/clippy.toml")),
     ("rustfmt.toml", include_str!("../../rustfmt.toml")),
     (".cargo/config.toml", include_str!("../../.cargo/config.toml")),
+    ("Containerfile", include_str!("../../games/meadow/Containerfile")),
+    (".dockerignore", "*\n!target/release/meadow\n"),
     (".gitignore", "/target\n/marchland-data\n/godot/.godot\n/web/node_modules\n"),
 ];
 
@@ -121,6 +123,8 @@ fn path_for(path: &str, name: &str) -> String {
 
 fn text_for(text: &str, name: &str, sources: &str) -> String {
     let package = format!("name = \"{TEMPLATE}\"");
+    let rename = |text: String, before| text.replace(&format!("{before}{TEMPLATE}"), &format!("{before}{name}"));
+    let text = ["--bin ", "--tag ", "release/"].into_iter().fold(text.to_owned(), rename);
     text.replace(&class_name(TEMPLATE), &class_name(name))
         .replace(SOURCES, sources)
         .replace(&package, &format!("name = \"{name}\""))
@@ -193,6 +197,7 @@ mod tests {
         }
         assert!(read("godot/my-game.gd").contains("class_name MyGame\n") && read("godot/main.gd").contains("MyGame."));
         assert!(read("godot/addons/marchland/session/world.gd").contains("entities"));
+        assert!(["Containerfile", ".dockerignore"].map(read).iter().all(|text| !text.contains(TEMPLATE)));
         // Whatever the template has.
         let template = sources.join("games/meadow");
         for part in ["src", "tests", "content", "godot"] {

@@ -67,7 +67,7 @@ pub struct RecoverArgs {
 pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
     keep_files_private();
     let shelf = Shelf::at(&args.from);
-    let config = args.config.as_deref().map(NodeConfig::load).transpose()?;
+    let config = args.config.as_deref().map(NodeConfig::load_with_environment).transpose()?;
     let number = args.backup.map_or_else(|| shelf.choose(config.as_ref().map(configured).as_ref()), Ok)?;
     let backup = shelf.manifest(number)?;
     let warnings = config.as_ref().map_or_else(Vec::new, |config| differences(&backup, config));
@@ -183,7 +183,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
 
 pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     keep_files_private();
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::load_with_environment(&args.config)?;
     let (lost, sources) = block_on(revival::recover_with(&config, &args.survivor, args.accept_loss))?;
     let lost: Vec<_> = lost.iter().map(ToString::to_string).collect();
     if !args.survivor.is_empty() {

@@ -20,9 +20,7 @@ use crate::operations::OperateError;
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum InstanceCommand {
     /// Open an instance, unless one with this template and id is open, and wait until it is ready.
-    #[command(
-        after_help = "Example:\n  marchland admin --ready-file r.json instance spawn cave --param level=3 --id test"
-    )]
+    #[command(after_help = "Example:\n  marchland admin instance spawn cave --param level=3 --id test")]
     Spawn {
         /// Name of the template.
         template: String,
@@ -37,9 +35,7 @@ pub(super) enum InstanceCommand {
         once: Option<String>,
     },
     /// List the open instances.
-    #[command(
-        after_help = "Example:\n  marchland admin --ready-file r.json instance list --template cave --where boss=alive"
-    )]
+    #[command(after_help = "Example:\n  marchland admin instance list --template cave --where boss=alive")]
     List {
         /// Only the instances of this template.
         #[arg(long, value_name = "NAME")]

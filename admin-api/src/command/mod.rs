@@ -6,33 +6,37 @@
 mod backups;
 mod call;
 mod direct;
+mod endpoint;
+mod folders;
 mod instances;
 mod nodes;
 mod operations;
 mod output;
 mod players;
 mod services;
+mod worlds;
 
 use std::io::Write;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
+use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
-use marchland_proto::storage::{RegionMove, ReplicaCount};
-use marchland_types::text;
 
 use self::backups::{BackupArgs, BackupCommand};
 use self::call::CallArgs;
-use self::direct::{MapArgs, reason};
+use self::direct::MapArgs;
+use self::endpoint::EndpointArgs;
+use self::folders::CertsCommand;
+pub use self::folders::{FolderCommand, FolderRequest, InviteArgs, NewWorldArgs};
 use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
 use self::output::{overview, put, verdict, wellness};
 use self::services::{EventsCommand, ServiceCommand};
+use self::worlds::WorldCommand;
 use crate::backup::{BackupError, ShelfError};
 use crate::call::CallGameError;
-use crate::client::{AdminCluster, AdminEndpoint, CallError, EndpointError, Worlds, ask_all, cluster_status};
+use crate::client::{CallError, EndpointError, Worlds, ask_all, cluster_status};
 use crate::health::Rejection;
 use crate::map::MapError;
 use crate::operations::OperateError;
@@ -48,6 +52,9 @@ pub enum CommandError {
     /// The nodes cannot be asked.
     #[error(transparent)]
     Endpoint(#[from] EndpointError),
+    /// A [`FolderCommand`] was given no profile.
+    #[error("this command needs the folder that `marchland init` wrote: name it with --profile")]
+    NoFolder,
     /// No node lets this caller in.
     #[error("{}. {}", .0, .0.rejection().map_or("", Rejection::remedy))]
     Refused(CallError),
@@ -101,10 +108,9 @@ pub enum Outcome {
 /// Arguments of `marchland verify`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Example:\n  \
-    marchland verify --ready-file r.json --json\n\n\
+    marchland verify --json\n\n\
     Exit code 0: replicas agree, no item is missing or duplicated. 1: something is wrong, or a replica did not \
     respond.")]
-#[command(mut_arg("ready_file", |arg| arg.required_unless_present("endpoint")))]
 pub struct VerifyArgs {
     #[command(flatten)]
     endpoint: EndpointArgs,
@@ -118,7 +124,7 @@ pub struct VerifyArgs {
 
 /// Arguments of `marchland admin`.
 #[derive(Clone, Debug, Args)]
-#[command(after_help = "Examples:\n  marchland admin --ready-file r.json cluster status\n  \
+#[command(after_help = "Examples:\n  marchland admin cluster status\n  \
     marchland admin --endpoint 10.0.0.1:7101 --authority ca.pem --certificate admin.pem \\\n    \
     --key admin.key --token-file admin.token --json cluster status")]
 pub struct AdminArgs {
@@ -135,8 +141,8 @@ pub struct AdminArgs {
 enum AdminCommand {
     /// Check the health of all nodes, and show the cause and remedy of each problem.
     #[command(after_help = "Examples:\n  \
-        marchland admin --ready-file r.json health\n  \
-        marchland admin --ready-file r.json health --json\n\n\
+        marchland admin health\n  \
+        marchland admin health --json\n\n\
         Exit code 0: healthy. 1: something needs attention, or a node is not responding.")]
     Health,
     /// Inspect the cluster.
@@ -147,8 +153,8 @@ enum AdminCommand {
     /// Run one of the game's own admin commands, or list them. Without --character and --region, the command runs once
     /// in every region.
     #[command(after_help = "Examples:\n  \
-        marchland admin --ready-file r.json call\n  \
-        marchland admin --ready-file r.json call purse.grant '{\"gold\": 5}' --character Ada\n\n\
+        marchland admin call\n  \
+        marchland admin call purse.grant '{\"gold\": 5}' --character Ada\n\n\
         Exit code 0: done in every region that it was meant for. 1: refused, failed, or the outcome is unknown.")]
     Call(CallArgs),
     /// Call the game's services, and characters wherever they are.
@@ -165,8 +171,8 @@ enum AdminCommand {
     #[command(
         subcommand,
         after_help = "Examples:\n  \
-        marchland admin --ready-file r.json player show Ada\n  \
-        marchland admin --ready-file r.json player ban Ada --for 7d --reason 'selling gold'\n\n\
+        marchland admin player show Ada\n  \
+        marchland admin player ban Ada --for 7d --reason 'selling gold'\n\n\
         Exit code 0: done. 1: refused, or the outcome is unknown."
     )]
     Player(marchland_accounts::Action),
@@ -180,13 +186,16 @@ enum AdminCommand {
         #[command(subcommand)]
         command: RegionCommand,
     },
-    /// Nodes: list, add, drain, remove, replace.
+    /// Renew the cluster's certificates.
+    #[command(subcommand)]
+    Certs(CertsCommand),
+    /// Nodes: list, invite, add, drain, remove, replace.
     #[command(subcommand)]
     Node(NodeCommand),
     /// Back up a consistent cut of the whole world to a folder while it is running. Use `marchland restore` to restore
     /// it.
     #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json backup --out backups\n\n\
+        marchland admin backup --out backups\n\n\
         Exit code 0: written and checked. 1: not written; or written, but the world is not sound or old backups \
         could not be removed.")]
     Backup(BackupArgs),
@@ -199,7 +208,7 @@ enum AdminCommand {
     /// Manage access to the dashboard (`/`) and the HTTP API.
     #[command(subcommand)]
     Dashboard(DashboardCommand),
-    /// Manage the world.
+    /// Worlds: list, create, remove, maintenance, replicas, upgrade.
     World {
         #[command(subcommand)]
         command: WorldCommand,
@@ -207,51 +216,18 @@ enum AdminCommand {
     /// Show the area of each region. With `--change` or `--border`, move the borders and wait until every region has
     /// applied the new map. The total area must stay the same. Players stay connected.
     #[command(after_help = "Examples:\n  \
-        marchland admin --ready-file r.json map --border 5,6 --by 40\n  \
-        marchland admin --ready-file r.json map --json > map.json\n  \
-        marchland admin --ready-file r.json map --change map.json\n\n\
+        marchland admin map --border 5,6 --by 40\n  \
+        marchland admin map --json > map.json\n  \
+        marchland admin map --change map.json\n\n\
         Exit code 0: every region uses the new map. 1: not changed, outcome unknown, or some regions are pending.")]
     Map(MapArgs),
-}
-
-#[derive(Clone, Debug, Subcommand)]
-enum WorldCommand {
-    /// Keep this many replicas of each region and vault, instead of one on every node. The world can then grow to 64
-    /// nodes. Replicas are moved while people play. Every node must be running a release that has this command.
-    #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json world replicas 3\n\n\
-        Three replicas tolerate one failed node, five tolerate two, and seven tolerate three.")]
-    Replicas {
-        /// 3, 5 or 7.
-        replicas: u32,
-        /// Rebuild a silent node's replicas elsewhere after this time, such as 30s or 1h, and at least 10s.
-        /// [default: 5m, or as set before]
-        #[arg(long, value_name = "TIME", value_parser = operations::seconds)]
-        repair_after: Option<u32>,
-        #[command(flatten)]
-        order: OrderArgs,
-    },
-    /// Upgrade a running world to the rules and content of another build. At least one node must be running that build,
-    /// started with `--await-rules`. The new rules are first tested on a copy of every region; then each region in turn
-    /// pauses briefly and resumes with them. Players stay connected.
-    #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json world upgrade --json\n\n\
-        Exit code 0: every region has the new rules. 1: nothing was changed, or some regions kept the old rules.")]
-    Upgrade {
-        /// A node that runs the target build. Required when the nodes run more than one candidate build.
-        #[arg(long, value_name = "NODE")]
-        like: Option<u32>,
-        /// Reason to record in the audit log.
-        #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
-        reason: String,
-    },
 }
 
 #[derive(Clone, Debug, Subcommand)]
 enum CharacterCommand {
     /// Create logged-out characters in bulk, for scale tests. Character n and its account are both named PREFIXn.
     #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json character seed --count 1000000\n\n\
+        marchland admin character seed --count 1000000\n\n\
         Exit code 0: all characters were created. 1: not all were created; any that were are kept.")]
     Seed {
         /// Number of characters to create.
@@ -271,7 +247,7 @@ enum RegionCommand {
     /// --reason, --key, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request goes
     /// directly to the owner.
     #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json region move --region 1 --to 3\n\n\
+        marchland admin region move --region 1 --to 3\n\n\
         Exit code 0: the target node owns the region. 1: it does not, or the outcome is unknown.")]
     Move {
         /// Region number.
@@ -286,7 +262,7 @@ enum RegionCommand {
     /// Skip the log entry at which a region is halted. The entry has no effect: its commands fail with `Internal`, and
     /// its messages become dead letters. This cannot be undone.
     #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json region skip-entry --region 1 --index 4711 --reason 'panics'\n\n\
+        marchland admin region skip-entry --region 1 --index 4711 --reason 'panics'\n\n\
         `cluster status` shows the entry's index.\n\
         Exit code 0: skipped, and the region resumed. 1: not skipped, or the outcome is unknown.")]
     SkipEntry {
@@ -306,71 +282,23 @@ enum RegionCommand {
 enum ClusterCommand {
     /// Show every node and replica: roles, terms, ticks, and applied and durable indexes.
     #[command(after_help = "Example:\n  \
-        marchland admin --ready-file r.json cluster status\n\n\
+        marchland admin cluster status\n\n\
         Exit code 0: every node responded and is ready. 1: at least one node is unreachable or not ready.")]
     Status,
 }
 
-/// Cluster address and credentials. Secrets are read from files, never from the command line.
-#[derive(Clone, Debug, Args)]
-struct EndpointArgs {
-    /// File written by `marchland up --ready-file`.
-    #[arg(long, value_name = "PATH", conflicts_with = "endpoint")]
-    ready_file: Option<PathBuf>,
-    /// World to use from the ready file. Required if there are several, except that `cluster status` and `health` cover
-    /// all worlds by default.
-    #[arg(long, value_name = "NAME", requires = "ready_file", conflicts_with = "endpoint")]
-    world: Option<String>,
-    /// Cluster address of a node. Repeat for each node; all must belong to the same world.
-    #[arg(long, value_name = "HOST:PORT", requires_all = ["authority", "certificate", "key", "token_file"])]
-    endpoint: Vec<String>,
-    /// Cluster CA certificate (PEM).
-    #[arg(long, value_name = "PATH", requires = "endpoint")]
-    authority: Option<PathBuf>,
-    /// Client certificate with the `admin` role (PEM).
-    #[arg(long, value_name = "PATH", requires = "endpoint")]
-    certificate: Option<PathBuf>,
-    /// Private key of the client certificate (PEM).
-    #[arg(long, value_name = "PATH", requires = "endpoint")]
-    key: Option<PathBuf>,
-    /// File with the admin token.
-    #[arg(long, value_name = "PATH", requires = "endpoint")]
-    token_file: Option<PathBuf>,
-}
-
-impl EndpointArgs {
-    /// Clients of the nodes of the world that is named; `unnamed` are those that are meant otherwise.
-    fn connect(&self, unnamed: Worlds<'static>) -> Result<AdminCluster, EndpointError> {
-        let worlds = self.world.as_deref().map_or(unnamed, Worlds::Named);
-        let endpoint = match (&self.ready_file, &self.authority, &self.certificate, &self.key, &self.token_file) {
-            (Some(path), ..) => AdminEndpoint::from_ready_file(path, worlds)?,
-            (None, Some(authority), Some(certificate), Some(key), Some(token_file)) => AdminEndpoint {
-                addresses: self.endpoint.clone(),
-                security: ClusterSecurity::load(&TlsFiles {
-                    authority: authority.clone(),
-                    certificate: certificate.clone(),
-                    key: key.clone(),
-                    denied: None,
-                })?,
-                token: text::read(token_file)
-                    .map_err(|error| EndpointError::Unreadable { path: token_file.clone(), error })?,
-            },
-            // clap has asked for all of them together.
-            _ => return Err(EndpointError::NoAddress),
-        };
-        endpoint.connect(&TokioTransport)
+/// Only the search for a profile shows that an option is missing.
+fn exit_if_usage(error: CommandError) -> CommandError {
+    if let CommandError::Endpoint(EndpointError::NoProfile | EndpointError::WhichProfile(_)) = error {
+        clap::Error::raw(clap::error::ErrorKind::MissingRequiredArgument, format!("{error}\n")).exit();
     }
-
-    /// Clients of the nodes that one world has now.
-    async fn world(&self) -> Result<AdminCluster, CommandError> {
-        self.connect(Worlds::Only)?.admitted().await.map_err(CommandError::Refused)
-    }
+    error
 }
 
 impl VerifyArgs {
     /// Verifies the cluster, and prints the verdict to standard output.
     pub async fn print(&self) -> Result<Outcome, CommandError> {
-        self.run(&mut marchland_types::output::Stdout).await
+        self.run(&mut marchland_types::output::Stdout).await.map_err(exit_if_usage)
     }
 
     /// Verifies the cluster and writes the verdict.
@@ -385,13 +313,21 @@ impl VerifyArgs {
 impl AdminArgs {
     /// Runs the command, and prints its answer to standard output.
     pub async fn print(&self) -> Result<Outcome, CommandError> {
-        // clap cannot exempt a single subcommand from a required argument.
-        let is_offline = matches!(self.command, AdminCommand::Backup(BackupArgs { command: Some(_), .. }));
-        if !is_offline && self.endpoint.ready_file.is_none() && self.endpoint.endpoint.is_empty() {
-            let missing = "either --ready-file <PATH> or --endpoint <HOST:PORT> is required\n";
-            clap::Error::raw(clap::error::ErrorKind::MissingRequiredArgument, missing).exit();
-        }
-        self.run(&mut marchland_types::output::Stdout).await
+        self.run(&mut marchland_types::output::Stdout).await.map_err(exit_if_usage)
+    }
+
+    /// The request, if this is a [`FolderCommand`], which [`AdminArgs::run`] refuses.
+    pub fn folder_request(&self) -> Result<Option<FolderRequest<'_>>, CommandError> {
+        let command = match &self.command {
+            AdminCommand::Node(NodeCommand::Invite(args)) => FolderCommand::Invite(args),
+            AdminCommand::World { command: WorldCommand::Create { name, args } } => {
+                FolderCommand::CreateWorld(name, args)
+            }
+            AdminCommand::Certs(CertsCommand::Renew { days }) => FolderCommand::Renew(*days),
+            _ => return Ok(None),
+        };
+        let profile = self.endpoint.profile().map_err(|it| exit_if_usage(it.into()))?.ok_or(CommandError::NoFolder)?;
+        Ok(Some(FolderRequest { command, profile, world: self.endpoint.named_or(Worlds::Only), json: self.json }))
     }
 
     /// Runs the command and writes its answer.
@@ -400,7 +336,12 @@ impl AdminArgs {
             AdminCommand::Backup(BackupArgs { command: Some(BackupCommand::List { from }), .. }) => {
                 return backups::list(from, self.json, out);
             }
-            AdminCommand::Cluster { .. } | AdminCommand::Health => self.endpoint.connect(Worlds::All)?,
+            AdminCommand::Cluster { .. } | AdminCommand::Health => {
+                self.endpoint.connect(self.endpoint.named_or(Worlds::All)).await?
+            }
+            AdminCommand::World { command: WorldCommand::List | WorldCommand::Remove(_) } => {
+                worlds::any_world(&self.endpoint).await?
+            }
             AdminCommand::Character { .. }
             | AdminCommand::Region { .. }
             | AdminCommand::World { .. }
@@ -413,6 +354,7 @@ impl AdminArgs {
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
             | AdminCommand::Dashboard(_)
+            | AdminCommand::Certs(_)
             | AdminCommand::Node(_)
             | AdminCommand::Backup(_) => self.endpoint.world().await?,
         };
@@ -455,12 +397,8 @@ impl AdminArgs {
             AdminCommand::Region { command: RegionCommand::SkipEntry { region, index, reason } } => {
                 terminal.skip_entry(*region, *index, reason).await
             }
-            AdminCommand::World { command: WorldCommand::Upgrade { like, reason } } => {
-                terminal.upgrade(*like, reason).await
-            }
-            AdminCommand::World { command: WorldCommand::Replicas { replicas, repair_after, order } } => {
-                terminal.replicas(ReplicaCount { replicas: *replicas, repair_after_s: *repair_after }, order).await
-            }
+            AdminCommand::World { command } => terminal.world(command, &self.endpoint).await,
+            AdminCommand::Certs(_) => Err(CommandError::NoFolder),
             AdminCommand::Map(args) => terminal.map(args).await,
         }
     }
@@ -523,7 +461,10 @@ mod tests {
         assert!(!parses("x verify --endpoint a:1 --authority a --certificate b --key c --token-file d --world a"));
         assert!(parses("x admin backup list --from b --json"));
         assert!(!parses("x admin --ready-file r.json backup --keep 1"));
-        assert!(!parses("x verify"));
+        assert!(parses("x verify") && parses("x verify --profile p --endpoint a:1"));
+        assert!(
+            !parses("x verify --profile p --ready-file r.json") && !parses("x verify --endpoint a:1 --authority a")
+        );
         assert!(!parses("x verify --endpoint a:1"));
         assert!(!parses("x verify --ready-file r.json --timeout-s 0"));
         assert!(!parses("x admin --ready-file r.json cluster"));

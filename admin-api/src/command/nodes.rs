@@ -8,18 +8,21 @@ use clap::{Args, Subcommand};
 use marchland_proto::storage::NodeChange;
 use marchland_proto::storage::operation_order::Change;
 
-use super::Outcome;
 use super::operations::{Ended, OrderArgs, Terminal};
 use super::output::{put, table};
+use super::{CommandError, InviteArgs, Outcome};
 use crate::operations::{self, MemberView, Membership};
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum NodeCommand {
     /// List the world's nodes, and running nodes that can be added.
     List,
+    /// Write the folder for one more machine. Its node adds itself to the world when it starts.
+    #[command(after_help = "Example:\n  marchland admin --profile live node invite 10.0.0.4")]
+    Invite(InviteArgs),
     /// Add a node, which must be running with `join = true`. It gets a replica of every group, or its share of them
     /// after `world replicas`. Also undoes a drain.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json node add 4")]
+    #[command(after_help = "Example:\n  marchland admin node add 4")]
     Add {
         node: NonZeroU32,
         #[command(flatten)]
@@ -30,7 +33,7 @@ pub(super) enum NodeCommand {
     /// Drain a node and remove it from the world. The node does not have to be running.
     Remove(Leaver),
     /// Add a node, and then remove another one.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json node replace 3 --with 4")]
+    #[command(after_help = "Example:\n  marchland admin node replace 3 --with 4")]
     Replace {
         #[command(flatten)]
         old: Leaver,
@@ -65,6 +68,7 @@ impl<W: Write> Terminal<'_, W> {
                 put(self.out, self.json, &nodes, |nodes| listed(nodes, replicas))?;
                 return Ok(Outcome::Well);
             }
+            NodeCommand::Invite(_) => return Err(CommandError::NoFolder),
             NodeCommand::Add { node, order } => (NodeChange { add: node.get(), ..NodeChange::default() }, order),
             NodeCommand::Drain(old) => old.change(0, false),
             NodeCommand::Remove(old) => old.change(0, true),

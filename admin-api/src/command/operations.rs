@@ -45,7 +45,7 @@ pub(super) enum ShapeCommand {
     /// List every region with its area, owner, hosts and load.
     List,
     /// Split off part of a region's area into another region. Without --x or --z, divide the load evenly.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json region split --region 1 --x 96 --dry-run")]
+    #[command(after_help = "Example:\n  marchland admin region split --region 1 --x 96 --dry-run")]
     Split {
         /// Region to split. It keeps the western or northern part.
         #[arg(long)]
@@ -60,9 +60,7 @@ pub(super) enum ShapeCommand {
         order: OrderArgs,
     },
     /// Move one replica of a region to another node, in a world with `world replicas`. Players stay connected.
-    #[command(
-        after_help = "Example:\n  marchland admin --ready-file r.json region move-replica --region 1 --from 2 --to 5"
-    )]
+    #[command(after_help = "Example:\n  marchland admin region move-replica --region 1 --from 2 --to 5")]
     MoveReplica {
         /// Region number.
         #[arg(long)]
@@ -77,7 +75,7 @@ pub(super) enum ShapeCommand {
         order: OrderArgs,
     },
     /// Merge a region into a neighbour with which it shares a whole edge.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json region merge --region 2 --into 1")]
+    #[command(after_help = "Example:\n  marchland admin region merge --region 2 --into 1")]
     Merge {
         /// Region to remove from the map.
         #[arg(long)]

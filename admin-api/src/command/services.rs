@@ -28,8 +28,8 @@ pub(super) enum ServiceCommand {
     /// Run a service command on a key, or a character command. For an offline character, the command waits until the
     /// character signs in.
     #[command(after_help = "Examples:\n  \
-        marchland admin --ready-file r.json service call leaderboard.page --on ore\n  \
-        marchland admin --ready-file r.json service call shop.grant '{\"ore\": 3}' --character Ada\n\n\
+        marchland admin service call leaderboard.page --on ore\n  \
+        marchland admin service call shop.grant '{\"ore\": 3}' --character Ada\n\n\
         Exit code 0: done or queued. 1: refused, failed, or still running.")]
     #[command(group = clap::ArgGroup::new("target").args(["on", "character"]).required(true))]
     Call {
@@ -61,7 +61,7 @@ pub(super) enum ServiceCommand {
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum EventsCommand {
     /// Print the newest events, one line of JSON each. With --json and without --follow, print one document.
-    #[command(after_help = "Example:\n  marchland admin --ready-file r.json events tail --follow")]
+    #[command(after_help = "Example:\n  marchland admin events tail --follow")]
     Tail {
         /// Print all events after the one with this id.
         #[arg(long, value_name = "ID", conflicts_with = "count")]

@@ -267,6 +267,11 @@ pub enum Finding {
         /// How many, and what follows from it.
         detail: String,
     },
+    /// DNS or Consul fails, or lists addresses that are not those of this cluster's nodes.
+    Discovery {
+        /// What is wrong.
+        reason: String,
+    },
     /// A background task or a webhook has failed, and has not worked since.
     TaskFails {
         /// Its name.
@@ -331,6 +336,7 @@ impl Finding {
             | Self::DescriptorsLow { .. }
             | Self::CertificateEnds { .. }
             | Self::HandlerHangs { .. }
+            | Self::Discovery { .. }
             | Self::TaskFails { .. }
             | Self::ServicesLackRules { .. }
             | Self::Rot { .. } => Level::AtRisk,
@@ -376,6 +382,7 @@ impl Finding {
             Self::DescriptorsLow { .. } => "nearly all file descriptors are in use".into(),
             Self::Rot { .. } => "stored data is corrupt".into(),
             Self::HandlerHangs { .. } => "a service's handler hangs".into(),
+            Self::Discovery { .. } => "discovery has a problem".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::NotReady { .. } => "the node is not ready".into(),
@@ -450,6 +457,7 @@ impl Finding {
                 format!("data corruption was detected on disk {times} times since the node started")
             }
             Self::HandlerHangs { handler, detail } => format!("the service handler {handler} hangs: {detail}"),
+            Self::Discovery { reason } => format!("discovery: {reason}"),
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
@@ -529,14 +537,14 @@ impl Finding {
                 "Check the system clock. If it is correct, issue a new certificate.".into()
             }
             Self::MixedLineages { .. } => format!(
-                "If one of them is a staging copy, clear nothing: correct --endpoint, and the copy's [[members]]. \
-                 {KEEP_ONE}"
+                "If one of them is a staging copy, clear nothing: correct --endpoint or the profile, and the copy's \
+                 [[members]]. {KEEP_ONE}"
             ),
             Self::Stranger(refusal) => refusal.remedy(),
             Self::RealmAway => "Start the nodes listed in realm.nodes.".into(),
             Self::Silent { .. } => {
                 "Start the node, or repair the network between it and this machine. If it has moved or was replaced, \
-                 correct --endpoint instead."
+                 correct --endpoint or the profile instead."
                     .into()
             }
             Self::Refused { rejection, .. } => rejection.remedy().into(),
@@ -558,6 +566,9 @@ impl Finding {
             Self::Rot { .. } => "Check the disk. The node's log lists the affected files.".into(),
             Self::HandlerHangs { .. } => {
                 "Fix the loop or the blocking call in the handler. Restarting the node frees its threads.".into()
+            }
+            Self::Discovery { .. } => {
+                "Repair the DNS records or Consul. Running nodes keep the addresses that they know.".into()
             }
             Self::TaskFails { .. } => {
                 "Repair what it connects to. It is retried automatically, and continues where it stopped.".into()

@@ -206,7 +206,8 @@ async fn token(
             (StatusCode::FORBIDDEN, reason).into_response()
         }
         Some(minted) => Json(minted).into_response(),
-        None => (StatusCode::NOT_FOUND, "tokens are issued in development clusters only\n").into_response(),
+        None => (StatusCode::NOT_FOUND, "tokens are issued in development clusters only: sign in with an account\n")
+            .into_response(),
     }
 }
 

@@ -15,6 +15,7 @@ use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{
     EventQuery, OperateRequest, OutsideCall, ServiceOutcome, ServiceReply, ServiceRequest, operate_request,
 };
+use marchland_proto::trace::{self, Span};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -44,6 +45,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
 struct Website {
     backend: Arc<dyn AdminBackend>,
     key: ApiKey,
+    traceparent: Option<String>,
 }
 
 impl FromRequestParts<Arc<dyn AdminBackend>> for Website {
@@ -53,7 +55,9 @@ impl FromRequestParts<Arc<dyn AdminBackend>> for Website {
         let presented = bearer(&parts.headers).unwrap_or_default().trim();
         let key = backend.api_keys().iter().find(|key| key.secret.admits(presented)).cloned();
         let why = "no valid API key: send `Authorization: Bearer SECRET`, with a secret from website.keys";
-        Ok(Self { backend: backend.clone(), key: key.ok_or_else(|| Problem(StatusCode::UNAUTHORIZED, why.into()))? })
+        let key = key.ok_or_else(|| Problem(StatusCode::UNAUTHORIZED, why.into()))?;
+        let traceparent = parts.headers.get(trace::HEADER).and_then(|value| value.to_str().ok()).map(str::to_owned);
+        Ok(Self { backend: backend.clone(), key, traceparent })
     }
 }
 
@@ -86,8 +90,11 @@ impl Website {
 
     async fn call(&self, call: OutsideCall) -> Result<Response, Problem> {
         let (name, is_query) = (call.name.clone(), call.is_query);
-        let reply =
-            self.ask(&name, What::Call(OutsideCall { actor: format!("key {}", self.key.name), ..call })).await?;
+        let span = Span::root("service.call", self.traceparent.as_deref());
+        span.set("marchland.call", format_args!("{name:.64}"));
+        let call = What::Call(OutsideCall { actor: format!("key {}", self.key.name), ..call });
+        let reply = span.around(self.ask(&name, call)).await.inspect_err(|it| span.fail_if(it.0.is_server_error()))?;
+        span.fail_if(reply.outcome() == ServiceOutcome::Failed);
         let status = match reply.outcome() {
             ServiceOutcome::Done => {
                 return Ok(json(StatusCode::OK, format!(r#"{{"status":"done","result":{}}}"#, reply.body)));

@@ -49,7 +49,7 @@ pub(crate) fn random_key() -> Option<String> {
     Some(format!("{:032x}", u128::from_le_bytes(bytes.expose())))
 }
 
-async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, OperateError> {
+pub(crate) async fn ask(cluster: &AdminCluster, what: What) -> Result<OperateReply, OperateError> {
     ask_for(cluster, what, ASK_FOR).await
 }
 

@@ -14,6 +14,7 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
+use marchland_raft::AddressBook;
 use marchland_region_core::Dossier;
 use marchland_router::RealmClient;
 use marchland_router_core::TOKEN_PREFIX;
@@ -59,14 +60,21 @@ impl<S: Seams> NodeBackend<S> {
         }
     }
 
-    /// Lets the realm store accounts. A replica of an earlier release would stop at them, so all hosts are asked first.
-    pub(super) async fn enable_accounts(&self) -> Result<(), String> {
+    /// A replica of an earlier release would stop at a new kind of entry, so all hosts of the realm are asked first.
+    async fn all_hosts(&self, know: fn(&AccountReply) -> bool) -> Result<(), String> {
         for (node, address) in self.operations.members.realm_hosts() {
             let mut host = RealmGrpc::over(self.operations.peers.channel(node, &address));
-            if !matches!(timeout(TRY_FOR, host.accounts(AccountRequest::default())).await, Ok(Ok(_))) {
-                return Err(format!("its first use needs all hosts, but node {node} is down or runs an older version"));
+            let reply = timeout(TRY_FOR, host.accounts(AccountRequest::default())).await;
+            if !matches!(reply, Ok(Ok(reply)) if know(reply.get_ref())) {
+                return Err(format!("node {node} is down or runs an older version"));
             }
         }
+        Ok(())
+    }
+
+    /// Lets the realm store accounts.
+    pub(super) async fn enable_accounts(&self) -> Result<(), String> {
+        self.all_hosts(|_| true).await.map_err(|why| format!("its first use needs all hosts, but {why}"))?;
         let enable = AccountRequest { what: Some(account_request::What::Enable(true)), ..AccountRequest::default() };
         let reply = self.realm.accounts(enable, TRY_FOR).await.map_err(|error| error.to_string())?;
         if reply.code == Code::Ok as u32 { Ok(()) } else { Err(reply.reason) }
@@ -99,6 +107,12 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     async fn accounts(&self, request: AccountRequest, within: Duration) -> Result<AccountReply, String> {
+        if let Some(account_request::What::RemoveWorld(_)) = request.what
+            && let Err(why) = self.all_hosts(|reply| reply.removes_worlds).await
+        {
+            let reason = format!("removing a world needs all hosts of the realm, but {why}");
+            return Ok(AccountReply { code: Code::Refused as u32, reason, ..AccountReply::default() });
+        }
         let ask = async || self.realm.accounts(request.clone(), within).await.map_err(|error| error.to_string());
         match ask().await? {
             unborn if unborn.code == Code::Unborn as u32 => match self.enable_accounts().await {
@@ -150,10 +164,16 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     async fn world(&self) -> WorldStatus {
+        let members = &self.operations.members;
+        let hosts = members.inside().into_iter().filter(|node| members.hosts_realm(*node));
         WorldStatus {
             world: self.operations.directory.world().0,
             name: self.world_name.clone(),
-            edges: self.operations.members.for_edge().edges,
+            edges: members.for_edge().edges,
+            nodes: members.inside().iter().map(|node| node.0).collect(),
+            realm_hosts: members.cards(hosts).collect(),
+            maintenance: self.operations.directory.maintenance().await.unwrap_or_default(),
+            removed: false,
             players: self.operations.population().await,
         }
     }

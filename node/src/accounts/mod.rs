@@ -1,6 +1,7 @@
 //! Accounts and characters on a node with replicas. `docs/design/accounts.md` explains the design.
 
 mod backend;
+mod maintenance;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,7 +85,7 @@ impl<S: Seams> Players<S> {
                 sleep(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
             }
         };
-        tokio::join!(enable, upkeep);
+        tokio::join!(enable, upkeep, maintenance::enforce(backend));
     }
 
     /// Erases a few characters whose grace period is over. Returns whether there may be more.

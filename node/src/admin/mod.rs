@@ -30,6 +30,7 @@ use marchland_router_core::{SignInToken, TokenSigner};
 use marchland_storage::log::SharedLog;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, WorldId};
+use tokio::sync::oneshot;
 use tonic::Status;
 
 use crate::clocks::NodeClock;
@@ -49,6 +50,9 @@ pub(crate) const OPENS_FOLDER: &str = "its data folder to open";
 
 /// Writes metrics, given what is known of the node.
 pub type Metrics = Box<dyn Fn(&NodeFacts, MetricNames) -> String + Send + Sync>;
+
+/// Takes a certificate in PEM, and answers why it was not stored.
+pub(crate) type Renewals = std::sync::mpsc::SyncSender<(String, oneshot::Sender<Result<(), String>>)>;
 
 /// What only a node that serves pages knows.
 pub struct Pages {
@@ -88,6 +92,7 @@ pub(crate) struct Groups {
 pub struct NodeAdmin<C> {
     pub(crate) node: NodeId,
     world: WorldId,
+    world_name: String,
     pub(crate) last_backup: LastBackup,
     pub(crate) clock: NodeClock<C>,
     pub(crate) members: Members,
@@ -104,6 +109,7 @@ pub struct NodeAdmin<C> {
     pages: OnceLock<Pages>,
     pub(crate) reserve_bytes: u64,
     certificates: Mutex<Vec<CertificateFacts>>,
+    pub(crate) renewals: OnceLock<Renewals>,
     pub(crate) host: System,
     tickets: Tickets,
     pub(crate) api_keys: OnceLock<Vec<ApiKey>>,
@@ -118,6 +124,7 @@ impl<C: Clock> NodeAdmin<C> {
         Self {
             node: settings.node,
             world: settings.world,
+            world_name: settings.world_name.clone(),
             last_backup: LastBackup::default(),
             started: clock.monotonic(),
             clock: NodeClock::new(clock, &members),
@@ -125,6 +132,7 @@ impl<C: Clock> NodeAdmin<C> {
             waits_for: Mutex::new(Some(OPENS_FOLDER.into())),
             reserve_bytes: settings.reserve_bytes,
             certificates: Mutex::default(),
+            renewals: OnceLock::new(),
             host: System::default(),
             tickets: Tickets::default(),
             api_keys: OnceLock::new(),
@@ -345,6 +353,12 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             Some(operations) => Box::pin(async move { operations.answer(request).await }),
             None => Box::pin(std::future::ready(operations::without_replicas())),
         }
+    }
+
+    fn renew_certificate(&self, pem: String) -> Answer<'_, Result<(), String>> {
+        let (done, result) = oneshot::channel();
+        drop(self.renewals.get().map(|renewals| renewals.try_send((pem, done))));
+        Box::pin(async { result.await.unwrap_or_else(|_| Err("it cannot store a certificate now".into())) })
     }
 
     fn edges(&self) -> Vec<String> {

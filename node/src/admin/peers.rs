@@ -6,6 +6,7 @@ use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::{AuthReply, AuthRequest, OperateReply, OperateRequest};
 use marchland_proto::net::{Role as PeerRole, peer_of};
+use marchland_proto::trace::Span;
 use marchland_router_core::operation::ORDERS_VERSION;
 use marchland_types::WorldId;
 use marchland_types::seam::Clock;
@@ -28,10 +29,12 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
         if !peer.may(PeerRole::Shard, *world) {
             return Err(Status::permission_denied(format!("{peer} is not a shard of world {world}")));
         }
+        let span = Span::serving("leader.request", &request);
         let reply = match admin.operations() {
-            Some(operations) => operations.answer_here(request.into_inner()).await,
+            Some(operations) => span.around(operations.answer_here(request.into_inner())).await,
             None => without_replicas(),
         };
+        span.answered(reply.code);
         Ok(Response::new(OperateReply { version: ORDERS_VERSION, ..reply }))
     }
 }
@@ -48,6 +51,9 @@ impl<C: Clock> Auth for FromPeers<C> {
             return Err(Status::permission_denied(format!("{peer} is not an edge of world {world}")));
         }
         let api = admin.players().ok_or_else(|| Status::unavailable("this node has no open replicas"))?;
-        Ok(Response::new(api.http(request.into_inner()).await))
+        let span = Span::serving("accounts.request", &request);
+        let route = request.get_ref().path.split('/').nth(1).unwrap_or_default();
+        span.set("marchland.route", format_args!("{:.8} /{route:.32}", request.get_ref().method));
+        Ok(Response::new(span.around(api.http(request.into_inner())).await))
     }
 }

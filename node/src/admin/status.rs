@@ -33,6 +33,7 @@ impl<C: Clock> NodeAdmin<C> {
             troubles: facts.troubles,
             service_groups: Some(self.services.setup.borrow().groups),
             built_in_accounts: Some(self.has_built_in_accounts),
+            world_name: self.world_name.clone(),
             roster,
             cards,
             node: self.node.0,

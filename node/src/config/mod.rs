@@ -6,12 +6,14 @@
 
 mod accounts;
 mod addresses;
+mod environment;
 mod flaws;
 mod grid;
 pub(crate) mod keys;
 mod paths;
 mod players;
 mod realm;
+mod telemetry;
 mod validate;
 pub(crate) mod website;
 mod world;
@@ -19,18 +21,21 @@ mod world;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+pub use marchland_discovery::DiscoveryConfig;
 use marchland_edge::{NamedBy, Network, Proxies};
 use marchland_proto::net::{Role, TlsFiles};
 use marchland_types::{NodeId, WorldId, limits, text};
 use serde::{Deserialize, Serialize};
 
 pub use self::accounts::AccountsConfig;
+pub use self::environment::Override;
 pub use self::flaws::flaws;
 pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
 pub use self::paths::{BadPath, PathKind, check_path};
 pub use self::players::{BuiltInConfig, CharactersConfig};
 pub use self::realm::{RealmAddress, RealmConfig};
+pub use self::telemetry::{LogFormat, TelemetryConfig};
 pub use self::website::{ApiKeyConfig, WebhookConfig, WebsiteConfig};
 pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
 
@@ -45,6 +50,12 @@ pub enum ConfigError {
         /// What the operating system said.
         error: std::io::Error,
     },
+    /// The current folder has no [`DEFAULT_FILE`].
+    #[error(
+        "cannot read configuration node.toml: it does not exist. Run this in a node's folder from `init`, or name the \
+         file with --config"
+    )]
+    NoDefault,
     /// It is not TOML, a key is unknown or missing, or a value has the wrong type.
     #[error("configuration {path}: {}", error.message())]
     Malformed {
@@ -52,6 +63,14 @@ pub enum ConfigError {
         path: PathBuf,
         /// Where and what.
         error: Box<toml::de::Error>,
+    },
+    /// An environment variable names no key, or has a value of the wrong type.
+    #[error("environment variable {name}: {reason}")]
+    Variable {
+        /// The variable.
+        name: String,
+        /// What is wrong.
+        reason: String,
     },
     /// Values that do not fit together.
     #[error("configuration {path}: {reason}")]
@@ -79,6 +98,9 @@ pub struct NodeConfig {
     /// The node comes to a world that exists. It founds none, and waits for `marchland admin node add`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub join: bool,
+    /// With `join`, the node adds itself to the world.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub invited: bool,
     /// Nodes of one zone fail together: a rack, or a data centre.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub zone: String,
@@ -88,6 +110,9 @@ pub struct NodeConfig {
     pub tls: TlsConfig,
     /// Every node of the world that hosts replicas, this one included.
     pub members: Vec<MemberConfig>,
+    /// Where the nodes' current addresses are listed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub discovery: Option<DiscoveryConfig>,
     /// Where the realm lives. Without it: on the first three of `members`, or on the first one if they are fewer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub realm: Option<RealmConfig>,
@@ -120,6 +145,9 @@ pub struct NodeConfig {
     /// The API keys and webhooks of the studio's website.
     #[serde(default, skip_serializing_if = "WebsiteConfig::is_empty")]
     pub website: WebsiteConfig,
+    /// Logs and traces.
+    #[serde(default, skip_serializing_if = "TelemetryConfig::is_default")]
+    pub telemetry: TelemetryConfig,
     /// Present in development only.
     #[serde(default)]
     pub development: Option<DevelopmentConfig>,
@@ -357,6 +385,8 @@ pub enum TokensFor {
     Anyone,
 }
 
+/// The configuration file of `marchland node`, unless another is named.
+pub const DEFAULT_FILE: &str = "node.toml";
 /// Most nodes of a placed world.
 pub const NODES_MAX: usize = marchland_router_core::roster::ROSTER_MAX;
 /// Most nodes that bootstrap a world in which each gets a replica of every group.
@@ -383,17 +413,39 @@ impl NodeConfig {
     /// Reads and checks a file. Relative paths in it are taken from its folder.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = text::read(path).map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
-        let mut config: Self = toml::from_str(&text).map_err(|error| ConfigError::Malformed {
-            path: path.to_owned(),
-            error: Box::new(without_excerpt(error, &text)),
-        })?;
-        let invalid = |reason| ConfigError::Invalid { path: path.to_owned(), reason };
+        Self::parse(path, &text, &[])
+    }
+
+    /// The same with the overrides in this process's environment. They can replace [`DEFAULT_FILE`] entirely.
+    pub fn load_with_environment(path: &Path) -> Result<Self, ConfigError> {
+        let overrides = Override::all();
+        if path == DEFAULT_FILE && matches!(path.try_exists(), Ok(false)) {
+            let is_replaced = overrides.iter().any(|it| it.key == ["cluster"]);
+            return if is_replaced { Self::parse(path, "", &overrides) } else { Err(ConfigError::NoDefault) };
+        }
+        let text = text::read(path).map_err(|error| ConfigError::Unreadable { path: path.to_owned(), error })?;
+        Self::parse(path, &text, &overrides)
+    }
+
+    fn parse(path: &Path, text: &str, overrides: &[Override]) -> Result<Self, ConfigError> {
+        let malformed = |it| ConfigError::Malformed { path: path.to_owned(), error: without_excerpt(it, text).into() };
+        let variables = Vec::from_iter(overrides.iter().map(|it| &*it.variable)).join(", ");
+        let with = if overrides.is_empty() { String::new() } else { format!("with {variables}: ") };
+        let invalid = |reason: String| ConfigError::Invalid { path: path.to_owned(), reason: with.clone() + &reason };
+        let mut config: Self = if overrides.is_empty() {
+            toml::from_str(text).map_err(malformed)?
+        } else {
+            let mut merged = toml::from_str(text).map_err(malformed)?;
+            overrides.iter().try_for_each(|it| it.apply(&mut merged))?;
+            toml::Value::try_into(merged).map_err(|error| invalid(error.to_string().trim_end().replace('\n', ", ")))?
+        };
         config.resolve_paths(path.parent().unwrap_or(Path::new("."))).map_err(invalid)?;
         config.validate().map_err(invalid)?;
         Ok(config)
     }
 
-    fn resolve_paths(&mut self, base: &Path) -> Result<(), String> {
+    /// Every file and folder that it names, with its key.
+    pub fn paths(&mut self) -> impl Iterator<Item = (&'static str, &mut PathBuf)> {
         let (players_certificate, players_key) =
             self.edge.tls.as_mut().map(|tls| (&mut tls.certificate, &mut tls.key)).unzip();
         let paths = [
@@ -408,9 +460,14 @@ impl NodeConfig {
             ("admin.token_file", self.admin.as_mut().map(|admin| &mut admin.token_file)),
             ("accounts.keys_file", self.accounts.as_mut().and_then(|accounts| accounts.keys_file.as_mut())),
             ("built_in_accounts.key_file", self.built_in_accounts.as_mut().map(|built_in| &mut built_in.key_file)),
+            ("discovery.consul_token_file", self.discovery.as_mut().and_then(|it| it.consul_token_file.as_mut())),
             ("development.token_key", self.development.as_mut().map(|development| &mut development.token_key)),
         ];
-        for (key, path) in paths.into_iter().chain(self.website.paths()).filter_map(|(key, path)| Some((key, path?))) {
+        paths.into_iter().chain(self.website.paths()).filter_map(|(key, path)| Some((key, path?)))
+    }
+
+    fn resolve_paths(&mut self, base: &Path) -> Result<(), String> {
+        for (key, path) in self.paths() {
             let kind = if matches!(key, "data" | "world.map") { PathKind::Other } else { PathKind::Credentials };
             check_path(base, path, kind).map_err(|bad| format!("{key} {bad}"))?;
             *path = base.join(&*path);

@@ -92,6 +92,9 @@ impl NodeConfig {
         self.built_in_accounts.iter().try_for_each(BuiltInConfig::validate)?;
         self.characters.validate()?;
         self.website.validate()?;
+        self.telemetry.validate()?;
+        self.discovery.iter().try_for_each(|it| it.validate()).map_err(|error| error.to_string())?;
+        check(self.join || !self.invited, "invited requires `join = true`")?;
         let raft = &self.raft;
         let heartbeat_max = marchland_raft::Timings::default().append_ms;
         check(

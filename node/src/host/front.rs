@@ -16,6 +16,7 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, peer_of};
+use marchland_proto::trace::Span;
 use marchland_raft::Group;
 use marchland_region::OtherGroups;
 use marchland_router::{Directories, RealmSlot};
@@ -101,8 +102,11 @@ impl<K: KeyedStore, C: Clock> Directory for Front<K, C> {
             let reason = "this node does not host the world's directory".into();
             return Ok(Response::new(SignInReply { code: Code::NotLeader as u32, reason, ..SignInReply::default() }));
         };
+        let span = Span::serving("directory.sign_in", &request);
         let (peer, request) = (peer_of(&request)?, request.get_ref());
-        Ok(Response::new(service.sign_in_on(peer, request.clone(), players.terms(request)).await))
+        let reply = span.around(service.sign_in_on(peer, request.clone(), players.terms(request))).await;
+        span.answered(reply.code);
+        Ok(Response::new(reply))
     }
 
     async fn locate(&self, request: Request<LocateRequest>) -> Result<Response<LocateReply>, Status> {

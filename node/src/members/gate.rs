@@ -96,8 +96,7 @@ impl<T: Transport> NodeGate<T> {
     fn addresses(&self, node: NodeId) -> Vec<String> {
         let settings = &self.members.settings;
         let configured = settings.members.get(&node).map(|member| &member.grpc).or(settings.realm.get(&node));
-        let mut addresses: Vec<_> =
-            configured.cloned().into_iter().chain(self.members.card(node).map(|card| card.grpc)).collect();
+        let mut addresses: Vec<_> = configured.cloned().into_iter().chain(self.members.reached_at(node)).collect();
         addresses.dedup();
         addresses
     }
@@ -138,6 +137,7 @@ impl<T: Transport> Gate for NodeGate<T> {
         if [own, theirs] == [Verdict::Admitted; 2] {
             self.members.remember(meeting);
         }
+        self.members.note_caller(meeting);
         self.members.refusals.note(meeting, own, theirs);
     }
 

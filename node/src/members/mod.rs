@@ -7,6 +7,7 @@
 //! All of this is believed only from peers that have passed the [`gate`].
 
 mod admission;
+pub(crate) mod discovered;
 pub(crate) mod gate;
 mod greeting;
 mod hosts;
@@ -16,6 +17,7 @@ mod runs;
 pub(crate) mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use marchland_edge::{EdgePeers, OtherEdge};
@@ -52,6 +54,10 @@ struct Learnt {
     has_realm: bool,
     runs: Runs,
     met: BTreeMap<NodeId, MetNode>,
+    /// Where discovery has found nodes.
+    found: BTreeMap<NodeId, String>,
+    /// The machines that nodes have connected from, with the ports that they advertise.
+    callers: BTreeMap<NodeId, SocketAddr>,
 }
 
 #[derive(Clone, Default, PartialEq)]
@@ -231,8 +237,7 @@ impl Members {
 
 impl AddressBook for Members {
     fn address(&self, node: NodeId) -> Option<String> {
-        let address = self.card(node).map(|card| card.grpc).or_else(|| self.settings.realm.get(&node).cloned());
-        address.filter(|_| !self.has_left(node))
+        self.reached_at(node).filter(|_| !self.has_left(node))
     }
 
     fn standing(&self, replica: ReplicaId) -> Standing {

@@ -38,7 +38,13 @@ impl Members {
         if !disk.exists(&path)? {
             return Ok(());
         }
-        let Some(stored) = decode(&read_small_file(disk, &path, FILE_MAX_BYTES as u64)?) else {
+        let stored = match read_small_file(disk, &path, FILE_MAX_BYTES as u64) {
+            Ok(bytes) => decode(&bytes),
+            // It is too large.
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => None,
+            Err(error) => return Err(io::Error::new(error.kind(), format!("{}: {error}", path.display()))),
+        };
+        let Some(stored) = stored else {
             tracing::error!(path = %path.display(), "the file is damaged; the node will rediscover its peers");
             return Ok(());
         };
@@ -103,6 +109,15 @@ impl Members {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_oversized_file_counts_as_damaged() {
+        let folder = tempfile::tempdir().unwrap();
+        let config = crate::config::NodeConfig { data: folder.path().into(), ..crate::config::sample() };
+        let members = Members::new(&crate::settings::NodeSettings::from_config(&config).unwrap());
+        std::fs::write(folder.path().join(FILE), vec![0; FILE_MAX_BYTES + 1]).unwrap();
+        assert!(members.load(&marchland_storage::disk::RealDisk, FolderId([1; 16])).is_ok());
+    }
 
     #[test]
     fn a_file_of_format_1_is_read_and_a_damaged_one_is_not() {

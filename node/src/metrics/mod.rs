@@ -152,6 +152,7 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ),
     ("marchland_build_info", Unit::Count, "Always 1; the label gives the running version."),
     ("process_resident_memory_bytes", Unit::Bytes, "Resident memory of the process, in bytes."),
+    ("marchland_node_info", Unit::Count, "Always 1. Its labels name the node, its world and its cluster."),
     ("process_open_fds", Unit::Count, "Open file descriptors."),
     ("process_max_fds", Unit::Count, "Maximum number of open file descriptors."),
 ];

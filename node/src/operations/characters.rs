@@ -7,7 +7,7 @@ use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, RecordQuery};
 use marchland_proto::storage::{CharacterOrder, DirectoryCharacter, character_order};
 use marchland_router::Records;
-use marchland_router_core::operation::CHARACTERS_VERSION;
+use marchland_router_core::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CharacterId, GroupId, GroupKind};
 use tokio::time::timeout;
@@ -28,11 +28,21 @@ impl<S: Seams> Operations<S> {
 
     /// The reply has the directory's own code, and the id of the character that the order was about.
     pub(super) async fn change_characters(&self, order: CharacterOrder) -> Result<OperateReply, Unanswered> {
-        if !self.has_character_orders().await {
+        let (version, is_enabled) = match order.what {
+            Some(character_order::What::Staff(_) | character_order::What::Maintenance(_)) => {
+                (MAINTENANCE_VERSION, self.directory.view().operations().await?.version >= MAINTENANCE_VERSION)
+            }
+            _ => (CHARACTERS_VERSION, self.has_character_orders().await),
+        };
+        if !is_enabled {
             // To a player, an update that is under way is a reason to wait.
-            let checked = self.check_versions(CHARACTERS_VERSION).await;
-            checked.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
-            self.directory.change_characters(Self::enabling()).await?;
+            self.check_versions(version).await.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
+            let mut enabling = Self::enabling();
+            // As early as possible, because maintenance may first be needed while a node is down.
+            if version == MAINTENANCE_VERSION || self.check_versions(MAINTENANCE_VERSION).await.is_ok() {
+                enabling.what = Some(character_order::What::EnableMaintenance(true));
+            }
+            self.directory.change_characters(enabling).await?;
         }
         let answer = self.directory.change_characters(order).await?;
         let changed = |character| DirectoryCharacter { character, ..DirectoryCharacter::default() };

@@ -9,6 +9,7 @@
 
 mod characters;
 mod driver;
+mod invitation;
 mod load;
 mod nodes;
 mod placement;
@@ -35,6 +36,7 @@ use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{Operation, OperationOrder};
+use marchland_proto::trace::traced;
 use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
@@ -175,8 +177,8 @@ impl<S: Seams> Operations<S> {
     async fn ask(&self, node: NodeId, request: OperateRequest) -> Result<OperateReply, Unanswered> {
         let silent = || Unanswered::Unavailable(format!("node {node} does not respond"));
         let mut client =
-            OperationsClient::over(self.peers.channel(node, &self.members.card(node).ok_or_else(silent)?.grpc));
-        match tokio::time::timeout(ANSWER_WITHIN, client.operate(request)).await {
+            OperationsClient::over(self.peers.channel(node, &self.members.reached_at(node).ok_or_else(silent)?));
+        match tokio::time::timeout(ANSWER_WITHIN, client.operate(traced(request))).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => Err(Unanswered::Refused(format!(
                 "node {node} runs a version that does not support operations: update it first"
@@ -235,7 +237,9 @@ impl<S: Seams> Operations<S> {
                 (reply.characters, reply.account) = (characters, Some(account));
             }
             What::Record(query) => reply.record = self.own_record(query).await?.unwrap_or_default(),
-            What::Find(_) | What::Moderate(_) => return Err(Unanswered::Refused("the request is malformed".into())),
+            What::Find(_) | What::Moderate(_) | What::Worlds(_) => {
+                return Err(Unanswered::Refused("the request is malformed".into()));
+            }
             What::MakeWay(node) => {
                 let group = self.directory.group();
                 if let Some(heir) = group.heirs().into_iter().next().filter(|_| NodeId(node) == self.members.own()) {

@@ -11,7 +11,8 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
 use marchland_router_core::operation::{
-    CHARACTERS_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION, SERVICES_VERSION,
+    CHARACTERS_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION,
+    SERVICES_VERSION,
 };
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
@@ -123,6 +124,7 @@ impl<S: Seams> Operations<S> {
                 || is_older(SERVICES_VERSION, all.services.is_some())
                 || is_older(CHARACTERS_VERSION, all.version >= CHARACTERS_VERSION)
                 || is_older(POOL_VERSION, !all.pool.is_empty())
+                || is_older(MAINTENANCE_VERSION, all.version >= MAINTENANCE_VERSION)
             {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }

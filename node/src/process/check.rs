@@ -16,7 +16,7 @@ use marchland_types::output;
 
 use super::note;
 use crate::config::keys::read_site_keys;
-use crate::config::{NodeConfig, flaws};
+use crate::config::{NodeConfig, Override, flaws};
 
 /// Reports every problem of a configuration that is valid by itself.
 pub(crate) fn run(file: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> {
@@ -34,6 +34,9 @@ pub(crate) fn run(file: &Path, config: &NodeConfig) -> anyhow::Result<ExitCode> 
         for skipped in read_site_keys(path).unwrap_or_default().skipped() {
             output::error_line(format_args!("note: {}: {skipped}", path.display()));
         }
+    }
+    for (name, right) in Override::misspelled() {
+        output::error_line(format_args!("note: {name} is ignored: did you mean {right}?"));
     }
     ensure!(problems.is_empty(), "{} cannot be used: fix {} problem(s)", file.display(), problems.len());
     output::line(format_args!("{} is valid", file.display()));

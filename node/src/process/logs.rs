@@ -15,25 +15,28 @@ use super::rules_log::RulesLog;
 const SHOWN: &str = "info,openraft=error,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
 /// Lines go to standard error from now on, in colours if a person reads them there.
-pub(crate) fn start(rules_log: Option<RulesLog>) {
+pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool) {
     let filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
     // https://no-color.org
     let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_ansi(std::io::stderr().is_terminal() && !is_plain)
-        .with_writer(std::io::stderr)
-        // Reporting a failed write would panic: it goes to the same closed pipe or full disk.
-        .log_internal_errors(false)
-        .finish()
-        .with(Rules(rules_log.clone()))
-        .init();
+    // Reporting a failed write would panic: it goes to the same closed pipe or full disk.
+    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
+    let lines = match is_json {
+        true => lines.json().flatten_event(true).boxed(),
+        false => lines.with_ansi(std::io::stderr().is_terminal() && !is_plain).boxed(),
+    };
+    tracing_subscriber::registry().with(lines).with(filter).with(Rules(rules_log.clone())).init();
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if let (RulesScope::Live(region), Some(log)) = (RulesScope::current(), &rules_log) {
             log.panic(region, panic);
         }
-        if RulesScope::current() != RulesScope::Twin {
+        if RulesScope::current() == RulesScope::Twin {
+            return;
+        }
+        if is_json {
+            tracing::error!("{panic}");
+        } else {
             default_hook(panic);
         }
     }));

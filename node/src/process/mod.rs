@@ -2,6 +2,7 @@
 
 mod certificates;
 mod check;
+mod discovery;
 mod logs;
 pub mod map_report;
 pub mod note;
@@ -11,6 +12,7 @@ mod renewal;
 mod rules_log;
 mod site_keys;
 mod tasks;
+mod traces;
 mod webhook;
 
 use std::fs::File;
@@ -22,6 +24,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use futures::future::OptionFuture;
 use marchland_edge::EdgeLimits;
 use marchland_proto::net::ClusterSecurity;
 use marchland_region_core::Game;
@@ -30,10 +33,11 @@ use marchland_storage::folder::{DataFolder, FolderOwner};
 use marchland_types::output;
 use marchland_types::seam::{Clock, Entropy};
 
+use self::discovery::Discovery;
 use self::pages::PagesServer;
 use self::rules_log::RulesLog;
 use crate::admin::NodeAdmin;
-use crate::config::{NodeConfig, WorldConfig, flaws, other_node};
+use crate::config::{DEFAULT_FILE, LogFormat, NodeConfig, Override, WorldConfig, flaws, other_node};
 use crate::game::served::{AnyServed, Serve};
 use crate::lifecycle::Node;
 use crate::lifecycle::signals::{NodeSignals, StopKind};
@@ -50,8 +54,8 @@ const STILL_FOR: Duration = Duration::from_secs(10);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland node --config node-1/node.toml")]
 pub struct NodeArgs {
-    /// Path to the node's configuration file.
-    #[arg(long)]
+    /// Path to the node's configuration file. Variables such as MARCHLAND_EDGE__THREADS override its keys.
+    #[arg(long, env = "MARCHLAND_CONFIG", default_value = DEFAULT_FILE)]
     pub config: PathBuf,
     /// Check the configuration, the files it refers to, its listen addresses and its data folder, then exit.
     #[arg(long)]
@@ -99,7 +103,7 @@ pub fn main<G: Game>(args: NodeArgs, serve: Serve<G>) -> anyhow::Result<ExitCode
 /// # Errors
 /// Whatever stands in its way, for a person to read.
 pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::load_with_environment(&args.config)?;
     // Only the game knows the limits of its worlds.
     let serve = &|world: &WorldConfig| {
         let served = serve(world).and_then(|served| {
@@ -128,13 +132,23 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
     }
     check::has_sign_in(&args.config, &config)?;
     keep_files_private();
-    logs::start(args.rules_log.as_deref().map(RulesLog::open).transpose()?);
+    let is_json = config.telemetry.log_format == Some(LogFormat::Json);
+    logs::start(args.rules_log.as_deref().map(RulesLog::open).transpose()?, is_json);
+    Override::all().iter().for_each(|it| tracing::info!("{} sets {}", it.variable, it.key.join(".")));
+    Override::misspelled().for_each(|(name, right)| tracing::warn!("{name} is ignored: did you mean {right}?"));
     give_memory_back();
+    let _traces = traces::start(&config).context("cannot start the export of traces")?;
     let runtime = runtime().context("cannot start the runtime")?;
     let code = runtime.block_on(run(&args, config.clone(), serve));
     // Whatever still runs has had its time.
     runtime.shutdown_timeout(Duration::from_secs(1));
-    code
+    match code {
+        Err(error) if is_json => {
+            tracing::error!("{error:#}");
+            Ok(ExitCode::FAILURE)
+        }
+        code => code,
+    }
 }
 
 pub(crate) fn now() -> Duration {
@@ -197,6 +211,8 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let (read_again, asked) = std::sync::mpsc::sync_channel(1);
     let mut signals = NodeSignals::take(read_again)?;
     let metrics = metrics::install().context("cannot install the metrics recorder")?;
+    let (cluster, world, node) = (config.cluster.clone(), config.world.name.clone(), config.node.to_string());
+    ::metrics::gauge!("marchland_node_info", "deployment" => cluster, "world" => world, "number" => node).set(1.0);
     let security = ClusterSecurity::load(&config.tls_files())?;
     if let Some(reason) = other_node(&config, &security) {
         anyhow::bail!(reason);
@@ -222,6 +238,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
     renewal::watch(renewal::replaceable(&config, &settings, &security, &admin), asked)?;
+    drop(admin.renewals.set(renewal::serve(config.tls_files())?));
     let upkeep = metrics.clone();
     // Or what is measured is kept until somebody asks for it.
     admin.host.watch(settings.shard.then(|| settings.data.clone()), move || upkeep.run_upkeep())?;
@@ -230,6 +247,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let [map_json, guide_json] = [&mut served.map_json, &mut served.guide_json].map(std::mem::take);
     admin.set_pages(pages::pages(&config, metrics, [map_json, guide_json], &admin)?);
     let tasks = tasks::start(&config, &served, &admin).context("cannot start the background tasks")?;
+    let discovery = Discovery::start(&config, &security, &admin).context("cannot start discovery")?;
     let node = tokio::select! {
         biased;
         kind = signals.stop() => {
@@ -246,6 +264,9 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     let (kind, fault) = tokio::select! {
         kind = signals.stop() => (kind, None),
         reason = node.fatal() => (StopKind::AtOnce, Some(reason)),
+        Some(()) = OptionFuture::from(discovery.as_ref().map(Discovery::failed)) => {
+            (StopKind::HandOver, Some("the discovery thread has failed".into()))
+        }
     };
     tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node is stopping");
     if kind == StopKind::HandOver {
@@ -263,6 +284,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     }
     let stopped = tokio::time::timeout(STOP_WITHIN, node.stop_as(kind)).await;
     tasks.stopped().await;
+    OptionFuture::from(discovery.as_ref().map(Discovery::stop)).await;
     pages.stop().await;
     anyhow::ensure!(fault.is_none(), "node {number} cannot continue: {}", fault.unwrap_or_default());
     stopped.with_context(|| format!("node {number} did not stop within {} s", STOP_WITHIN.as_secs()))??;

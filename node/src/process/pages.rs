@@ -7,7 +7,6 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
 use marchland_admin::AdminBackend;
 use marchland_types::seam::Clock;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -93,8 +92,10 @@ pub(crate) fn pages<C: Clock>(
 
 /// Listens for them. Before anything is opened, so that a port in use is told at once.
 pub(crate) fn listen(config: &NodeConfig) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(&config.listen.http)
-        .with_context(|| format!("cannot listen on {} (listen.http)", config.listen.http))
+    TcpListener::bind(&config.listen.http).map_err(|error| {
+        let hint = if error.kind() == std::io::ErrorKind::AddrInUse { ". Is this node running already?" } else { "" };
+        anyhow::anyhow!("cannot listen on {} (listen.http): {error}{hint}", config.listen.http)
+    })
 }
 
 /// A section that belongs on a developer's machine must not go into service unseen.

@@ -6,19 +6,22 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
 use anyhow::Context;
 use marchland_admin::{AdminBackend, AdminToken};
-use marchland_proto::net::{ClusterSecurity, Denied, Fault, Flaw, PlayersTls, flaws_for_players, flaws_of_node};
+use marchland_proto::net::{
+    ClusterSecurity, Denied, Fault, Flaw, PlayersTls, TlsFiles, flaws_for_players, flaws_of_node,
+};
 use marchland_router::Accounts;
+use marchland_storage::disk::{RealDisk, replace_file};
 use marchland_types::seam::Clock;
 use marchland_types::text;
 
 use super::certificates::certificates;
 use super::site_keys;
-use crate::admin::NodeAdmin;
+use crate::admin::{NodeAdmin, Renewals};
 use crate::config::website::read_secrets;
 use crate::config::{ApiKeyConfig, NodeConfig};
 use crate::settings::NodeSettings;
@@ -170,6 +173,27 @@ pub(crate) fn watch(mut all: Vec<Watched>, asked: Receiver<()>) -> io::Result<()
         }
     })?;
     Ok(())
+}
+
+/// Stores the certificates that `admin certs renew` sends. [`watch`] then loads them.
+pub(super) fn serve(files: TlsFiles) -> io::Result<Renewals> {
+    let (renewals, sent): (Renewals, _) = sync_channel(1);
+    std::thread::Builder::new().name("certificates".into()).spawn(move || {
+        sent.iter().for_each(|(pem, done)| drop(done.send(store(&files, &pem).map_err(|it| format!("{it:#}")))));
+    })?;
+    Ok(renewals)
+}
+
+fn store(files: &TlsFiles, pem: &str) -> anyhow::Result<()> {
+    let write =
+        |path| replace_file(&RealDisk, path, pem.as_bytes()).context("its certificate's folder is not writable");
+    let trial = TlsFiles { certificate: files.certificate.with_extension("renewed"), ..files.clone() };
+    write(&trial.certificate)?;
+    let (flaw, new) = (flaws_of_node(&trial, super::now()).into_iter().next(), ClusterSecurity::load(&trial));
+    std::fs::remove_file(&trial.certificate)?;
+    flaw.map_or(Ok(()), Err)?;
+    anyhow::ensure!(new?.identity() == ClusterSecurity::load(files)?.identity(), "it is for another identity");
+    write(&files.certificate)
 }
 
 #[cfg(test)]

@@ -7,10 +7,14 @@ use rcgen::{
     SanType,
 };
 use time::OffsetDateTime;
+use x509_parser::parse_x509_certificate;
 
-use super::pem::private_key_of;
+use super::pem::{certificates_of, private_key_of};
 use super::security::SERVER_NAME;
-use super::{PeerIdentity, SecurityError};
+use super::{PeerCertificate, PeerIdentity, SecurityError};
+
+/// Precedes the name of the cluster in the subject of an authority.
+const SUBJECT: &str = "Marchland development authority of ";
 
 /// An authority that signs certificates of one cluster, in PEM.
 #[derive(Clone, Debug)]
@@ -22,6 +26,15 @@ pub struct Authority {
 }
 
 impl Authority {
+    /// The cluster for which [`make_authority`] made it.
+    #[must_use]
+    pub fn cluster(&self) -> Option<String> {
+        certificates_of(self.certificate_pem.as_bytes()).ok()?.iter().find_map(|certificate| {
+            let (_, parsed) = parse_x509_certificate(certificate).ok()?;
+            Some(parsed.subject().iter_common_name().next()?.as_str().ok()?.strip_prefix(SUBJECT)?.to_owned())
+        })
+    }
+
     fn key(&self) -> Result<KeyPair, SecurityError> {
         // The library's error may quote the key.
         KeyPair::from_pem(&self.key_pem).map_err(|_| {
@@ -48,7 +61,7 @@ pub(super) fn authority_params(cluster: &str) -> Result<CertificateParams, Secur
     let mut params = CertificateParams::new(Vec::new()).map_err(made)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    params.distinguished_name.push(DnType::CommonName, format!("Marchland development authority of {cluster}"));
+    params.distinguished_name.push(DnType::CommonName, format!("{SUBJECT}{cluster}"));
     Ok(params)
 }
 
@@ -75,7 +88,13 @@ pub fn make_node_certificate_for(
     identity: &PeerIdentity,
     lifetime: Option<Lifetime>,
 ) -> Result<(String, String), SecurityError> {
-    make_certificate(authority, identity, &format!("node {}", identity.node), lifetime)
+    make_certificate(
+        authority,
+        identity,
+        &format!("node {}", identity.node),
+        lifetime,
+        KeyPair::generate().map_err(made)?,
+    )
 }
 
 /// The same for an operator, whose name the audit notes.
@@ -89,7 +108,20 @@ pub fn make_operator_certificate(
         let reason = format!("{name:?} is not a valid name: use 1 to 64 letters, digits or any of . _ @ -");
         return Err(SecurityError::Certificate(reason));
     }
-    make_certificate(authority, identity, name, lifetime)
+    make_certificate(authority, identity, name, lifetime, KeyPair::generate().map_err(made)?)
+}
+
+/// Signs a certificate again, with the same identity and key, so that only one file changes.
+pub fn renew_certificate(
+    authority: &Authority,
+    (certificate_pem, key_pem): (&str, &str),
+    lifetime: Lifetime,
+) -> Result<String, SecurityError> {
+    let PeerCertificate { identity, name, .. } = PeerCertificate::from_pem(certificate_pem.as_bytes())?;
+    // The library's error may quote the key.
+    let key = KeyPair::from_pem(key_pem).map_err(|_| SecurityError::Certificate("its key cannot be read".into()))?;
+    let name = name.unwrap_or_else(|| format!("node {}", identity.node));
+    make_certificate(authority, &identity, &name, Some(lifetime), key).map(|(certificate, _)| certificate)
 }
 
 fn make_certificate(
@@ -97,6 +129,7 @@ fn make_certificate(
     identity: &PeerIdentity,
     common_name: &str,
     lifetime: Option<Lifetime>,
+    key: KeyPair,
 ) -> Result<(String, String), SecurityError> {
     let issuer_key = authority.key()?;
     let issuer = Issuer::new(authority_params(&identity.cluster)?, issuer_key);
@@ -108,7 +141,6 @@ fn make_certificate(
     if let Some(lifetime) = lifetime {
         (params.not_before, params.not_after) = (moment(lifetime.not_before)?, moment(lifetime.not_after)?);
     }
-    let key = KeyPair::generate().map_err(made)?;
     let certificate = params.signed_by(&key, &issuer).map_err(made)?;
     Ok((certificate.pem(), key.serialize_pem()))
 }

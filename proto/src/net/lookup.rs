@@ -2,7 +2,7 @@
 //!
 //! While the first name server is down, the C library waits 5 s for it at each lookup. That is longer than most callers
 //! wait, and a lookup cannot be cancelled. So each address has at most one lookup running, on its own thread, and the
-//! answer is kept for callers that try again. A kept answer is used only while a newer one is late.
+//! answer is kept for callers that try again. A kept answer is used only while a newer one is late or fails.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -63,7 +63,10 @@ impl Lookups {
                 let (name, resolver, address) = (name.clone(), self.resolver, address.to_owned());
                 let look_up = move || {
                     let answer = resolver(&address).map_err(|error| error.to_string());
-                    name.send_replace(Name { is_running: false, latest: Some(answer) });
+                    name.send_modify(|name| {
+                        let kept = name.latest.take().filter(|earlier| earlier.is_ok() && answer.is_err());
+                        *name = Name { is_running: false, latest: kept.or(Some(answer)) };
+                    });
                 };
                 started = std::thread::Builder::new().name("lookup".into()).spawn(look_up).map(drop);
                 state.is_running = started.is_ok();
@@ -80,6 +83,18 @@ mod tests {
     use std::sync::atomic::{AtomicU16, Ordering};
 
     use super::*;
+
+    #[tokio::test]
+    async fn an_answer_outlasts_its_name_server() {
+        static ASKED: AtomicU16 = AtomicU16::new(0);
+        let lookups = Lookups::by(|_| match ASKED.fetch_add(1, Ordering::Relaxed) {
+            0 => Ok(vec![([127, 0, 0, 1], 1).into()]),
+            _ => Err(io::ErrorKind::ConnectionRefused.into()),
+        });
+        let first = lookups.resolve("node:1").await.unwrap();
+        lookups.start("node:1").unwrap().changed().await.unwrap();
+        assert_eq!(lookups.resolve("node:1").await.unwrap(), first);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_lookup_runs_once_and_serves_later_callers() {

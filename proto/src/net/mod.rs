@@ -34,7 +34,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 pub use accept::AcceptBackoff;
 pub use authority::{
     Authority, Lifetime, make_authority, make_node_certificate, make_node_certificate_for, make_operator_certificate,
-    make_server_certificate,
+    make_server_certificate, renew_certificate,
 };
 pub use certificate::{BadSerial, PeerCertificate, Serial, is_operator_name};
 pub use denied::{BadDenial, Denial, Denied};

@@ -229,7 +229,19 @@ impl ClusterSecurity {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        in_time(async { introduction::probe(&mut self.call(stream, callee).await?).await }).await
+        self.identify(stream, callee).await.map(|(_, introduction)| introduction)
+    }
+
+    /// The same, with the identity in its certificate.
+    pub async fn identify<S>(&self, stream: S, callee: Callee) -> Result<(PeerIdentity, Introduction), SecurityError>
+    where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        in_time(async {
+            let mut stream = self.call(stream, callee).await?;
+            Ok((stream.peer().clone(), introduction::probe(&mut stream).await?))
+        })
+        .await
     }
 
     async fn call<S>(&self, mut stream: S, callee: Callee) -> Result<ClusterStream<S>, SecurityError>

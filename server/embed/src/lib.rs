@@ -80,7 +80,7 @@ fn is_source(prefix: &str, name: &str) -> bool {
         // A ready file is JSON too.
         Some((stem, "json")) => prefix.contains("/src/") || ["package", "tsconfig"].contains(&stem),
         Some((_, extension)) => EXTENSIONS.split(' ').any(|known| known == extension),
-        None => name == "LICENSE",
+        None => ["Containerfile", "LICENSE"].contains(&name),
     }
 }
 

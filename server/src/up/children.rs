@@ -10,8 +10,26 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
+use crate::config::Override;
+
 /// How long a node may take to stop cleanly before it is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(20);
+/// The environment cannot override these settings, which make up the cluster's layout.
+const CHOSEN_BY_UP: &[&str] = &[
+    "cluster",
+    "node",
+    "data",
+    "roles",
+    "join",
+    "invited",
+    "listen",
+    "tls",
+    "members",
+    "discovery",
+    "realm",
+    "world",
+    "admin",
+];
 
 /// One node process.
 pub struct NodeProcess {
@@ -132,6 +150,9 @@ fn spawn(config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) ->
         .stderr(out)
         // Ctrl-C goes to `up` alone, which then stops the nodes in order.
         .process_group(0);
+    for setting in Override::all().iter().filter(|setting| CHOSEN_BY_UP.contains(&&*setting.key[0])) {
+        command.env_remove(&setting.variable);
+    }
     // SAFETY: it makes only async-signal-safe calls.
     unsafe { command.pre_exec(marchland_node::signals::hold_node_signals) };
     pin_child(&mut command, pin);

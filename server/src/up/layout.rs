@@ -5,6 +5,7 @@
 //! DATA/lock                    held while an `up` runs
 //! DATA/authority.{pem,key}     development authority of the cluster
 //! DATA/admin.{pem,key,token}   what operators' tools present
+//! DATA/admin.toml              their profile
 //! DATA/token.key               signs development tokens
 //! DATA/accounts.key            proves the tokens of built-in accounts
 //! DATA/website.key             an API key with every scope; it also signs webhooks
@@ -392,6 +393,7 @@ impl Claimed {
             "admin.pem",
             "admin.key",
             "admin.token",
+            marchland_admin::profile::FILE,
             "token.key",
             ACCOUNTS_KEY,
             WEBSITE_KEY,
@@ -488,6 +490,9 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         data: "data".into(),
         roles: vec!["shard".into(), "edge".into()],
         join: false,
+        invited: false,
+        discovery: None,
+        telemetry: config::TelemetryConfig::default(),
         zone: String::new(),
         listen: listen(cluster, k),
         tls: TlsConfig {
@@ -549,12 +554,12 @@ fn at(path: &Path, error: io::Error) -> LayoutError {
     LayoutError::Io { path: path.to_owned(), error }
 }
 
-fn create_dir(path: &Path) -> Result<(), LayoutError> {
+pub(crate) fn create_dir(path: &Path) -> Result<(), LayoutError> {
     std::fs::DirBuilder::new().recursive(true).mode(OWNER_ALONE).create(path).map_err(|e| at(path, e))
 }
 
 /// Writes a whole file or none of it; `private` ones are readable by their owner alone.
-fn write(path: &Path, bytes: &[u8], private: bool) -> Result<(), LayoutError> {
+pub(crate) fn write(path: &Path, bytes: &[u8], private: bool) -> Result<(), LayoutError> {
     use std::io::Write;
     use std::os::unix::fs::OpenOptionsExt;
     let temporary = path.with_extension("new");

@@ -230,6 +230,7 @@ impl LocalCluster {
         pin: Option<usize>,
         options: &[OsString],
     ) -> anyhow::Result<Self> {
+        ready::write_profile(&layout)?;
         let mut nodes = Vec::new();
         for (path, config) in &layout.nodes {
             let log = layout.data.join(format!("node-{}", config.node)).join("node.log");
@@ -252,6 +253,7 @@ impl LocalCluster {
         let (path, config) = &self.layout.load_added()?;
         let process = NodeProcess::start(config.node, path, &path.with_extension("log"), None, options);
         self.nodes.push(process.with_context(|| format!("cannot start node {}", config.node))?);
+        ready::write_profile(&self.layout)?;
         self.write_ready_file()?;
         Ok(&self.nodes[self.nodes.len() - 1])
     }

@@ -1,11 +1,15 @@
-//! The ready file: how scripts find a running cluster.
+//! The ready file and the profile: how scripts and `admin` find a running cluster.
 
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
+use marchland_admin::profile::{self, Profile};
 use marchland_types::text;
 use serde::{Deserialize, Serialize};
+
+use super::layout::Layout;
 
 /// Contents of the ready file, JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,8 +79,15 @@ impl ReadyFile {
 
     /// Reads a file that `up` wrote.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        use anyhow::Context;
         let text = text::read(path).with_context(|| format!("cannot read ready file {}", path.display()))?;
         serde_json::from_str(&text).with_context(|| format!("{} is not a ready file", path.display()))
     }
+}
+
+pub(super) fn write_profile(layout: &Layout) -> anyhow::Result<()> {
+    let mut profile = Profile { path: layout.data.join(profile::FILE), ..Profile::default() };
+    for (_, config) in &layout.nodes {
+        profile.worlds.entry(config.world.name.clone()).or_default().endpoints.push(config.listen.grpc.clone());
+    }
+    profile.save().with_context(|| format!("cannot write {}", profile.path.display()))
 }

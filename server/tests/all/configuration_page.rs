@@ -74,6 +74,10 @@ fn fullest() -> NodeConfig {
     let mut config: NodeConfig = toml::from_str(smallest()).expect("the example is a configuration");
     config.edge.tls = Some(EdgeTlsConfig { certificate: "c".into(), key: "k".into() });
     (config.join, config.zone) = (true, "z".into());
+    let consul = "consul = 'c'\nconsul_service = 's'\nconsul_token_file = 't'\nconsul_address = '::1'";
+    let discovery = format!("dns = 'd'\ndns_server = '[::1]:53'\n{consul}");
+    (config.discovery, config.invited) = (toml::from_str(&discovery).expect("discovery"), true);
+    config.telemetry = toml::from_str("log_format = 'json'\notlp_endpoint = 'o'\nsample_ratio = 1").expect("telemetry");
     config.tls.denied = Some("d".into());
     config.realm = Some(RealmConfig { nodes: vec![3], addresses: vec![RealmAddress { node: 3, grpc: "g".into() }] });
     config.admin = Some(AdminConfig { token_file: "t".into() });

@@ -4,6 +4,7 @@
 mod catch_up;
 mod configuration_page;
 mod earlier_client;
+mod init;
 mod links;
 mod lone_binary;
 mod maps;

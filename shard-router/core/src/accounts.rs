@@ -1,6 +1,6 @@
 //! The rules for account names, an account's slots, and its sanctions.
 
-use marchland_proto::storage::{DirectoryAccount, Sanction};
+use marchland_proto::storage::{DirectoryAccount, Maintenance, Sanction};
 pub use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 
 /// Longest name of an account, in bytes of UTF-8. Long enough for an address or another system's id.
@@ -48,6 +48,12 @@ pub fn exceeds_slots(account: &DirectoryAccount) -> bool {
 #[must_use]
 pub fn in_force(sanction: &Option<Sanction>, now_ms: u64) -> Option<&Sanction> {
     sanction.as_ref().filter(|sanction| now_ms < sanction.until_ms)
+}
+
+/// The notice for an account that may not play during this maintenance.
+#[must_use]
+pub fn excluding(maintenance: Option<Maintenance>, account: &DirectoryAccount) -> Option<String> {
+    maintenance.filter(|it| it.is_closed || !account.staff).map(|it| it.notice)
 }
 
 #[cfg(test)]

@@ -83,6 +83,7 @@ struct Vault {
 /// The records of the realm alone.
 #[derive(Default)]
 struct Realm {
+    removed: BTreeSet<WorldId>,
     genesis: Option<RealmGenesis>,
     plans: BTreeMap<GroupId, GroupPlan>,
     worlds: BTreeMap<WorldId, RealmWorld>,
@@ -157,11 +158,16 @@ pub fn check_realm(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
         realm.plans.len(),
         realm.worlds.len()
     );
-    hold!(realm.names.len() == realm.worlds.len(), "{} names, {} worlds", realm.names.len(), realm.worlds.len());
+    hold!(
+        realm.names.len() + realm.removed.len() == realm.worlds.len(),
+        "{} names, {} worlds",
+        realm.names.len(),
+        realm.worlds.len()
+    );
     for (&id, world) in &realm.worlds {
         hold!(world.world == id.0, "world {id} is stored as {}", world.world);
         hold!(
-            realm.names.get(&world.name) == Some(&id),
+            (realm.names.get(&world.name) == Some(&id)) != realm.removed.contains(&id),
             "the name of world {id} belongs to {:?}",
             realm.names.get(&world.name)
         );
@@ -215,7 +221,12 @@ impl State {
     fn collect(&mut self, key: &Key, value: &Bytes) -> Result<bool, Violation> {
         let unreadable = || Violation::Unreadable(key.clone());
         match key {
-            Key::World | Key::Plan(_) | Key::Operations | Key::Operation(_) | Key::OperationKey(_) => {}
+            Key::World
+            | Key::Plan(_)
+            | Key::Operations
+            | Key::Operation(_)
+            | Key::OperationKey(_)
+            | Key::Maintenance => {}
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),
             Key::Character(id) => {
                 let record: DirectoryCharacter = read(key, value)?;
@@ -290,6 +301,7 @@ impl Realm {
             Key::RealmWorld(id) => drop(self.worlds.insert(*id, read(key, value)?)),
             Key::WorldName(name) => drop(self.names.insert(name.clone(), world()?)),
             Key::WorldOf(node) => drop(self.world_of.insert(*node, world()?)),
+            Key::RemovedWorld(id) => drop(self.removed.insert(*id)),
             Key::Users => self.last_user = read::<AccountCounters>(key, value)?.last_number,
             Key::User(number) => drop(self.users.insert(*number, read(key, value)?)),
             Key::Handle(handle) => drop(self.handles.insert(handle.clone(), read(key, value)?)),

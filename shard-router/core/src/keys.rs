@@ -79,6 +79,10 @@ pub enum Key {
     User(u64),
     /// Which built-in account has a handle: its number, as a `UInt64Value`.
     Handle(String),
+    /// Present while only staff may play (`Maintenance`).
+    Maintenance,
+    /// When a world of the realm was removed, in milliseconds since 1970, as a `UInt64Value`.
+    RemovedWorld(WorldId),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -124,6 +128,8 @@ impl Key {
             Self::Users => 31,
             Self::User(_) => 32,
             Self::Handle(_) => 33,
+            Self::Maintenance => 34,
+            Self::RemovedWorld(_) => 35,
         }
     }
 
@@ -140,11 +146,12 @@ impl Key {
             | Self::Realm
             | Self::Operations
             | Self::Progress
+            | Self::Maintenance
             | Self::Users => {}
             Self::Service(key) => out.put_slice(key),
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
             Self::Node(node) | Self::WorldOf(node) => out.put_u32(node.0),
-            Self::RealmWorld(world) => out.put_u32(world.0),
+            Self::RealmWorld(world) | Self::RemovedWorld(world) => out.put_u32(world.0),
             Self::Folder(node, folder) => {
                 out.put_u32(node.0);
                 out.put_slice(folder);
@@ -186,7 +193,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 | 34 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -222,6 +229,8 @@ impl Key {
             31 => Some(Self::Users),
             32 => number(rest).map(Self::User),
             33 => text(rest).map(Self::Handle),
+            34 => Some(Self::Maintenance),
+            35 => short(rest).map(|n| Self::RemovedWorld(WorldId(n))),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -283,6 +292,8 @@ mod tests {
             (Key::Users, 31),
             (Key::User(1), 32),
             (Key::Handle("a".into()), 33),
+            (Key::Maintenance, 34),
+            (Key::RemovedWorld(WorldId(1)), 35),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -340,7 +351,7 @@ mod tests {
         #[test]
         fn bytes_are_a_key_in_one_spelling_or_refused(
             bytes in proptest::collection::vec(any::<u8>(), 0..24),
-            ordinal in 0u8..35,
+            ordinal in 0u8..37,
         ) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {

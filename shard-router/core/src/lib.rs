@@ -53,7 +53,8 @@ mod txn;
 mod vault;
 
 pub use accounts::{
-    ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account, exceeds_slots, in_force, slots_of,
+    ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account, exceeds_slots, excluding, in_force,
+    slots_of,
 };
 pub use check::{Violation, check, check_realm, check_vault};
 pub use directory::{

@@ -4,8 +4,8 @@ use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter};
-use marchland_router_core::{Key, Name, fold};
+use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter, Maintenance};
+use marchland_router_core::{Key, Name, excluding, fold};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
 use marchland_types::seam::Clock;
@@ -76,6 +76,25 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         }
         let owner = owner.or_else(|| characters.first().map(|first| first.account.clone()));
         Ok((characters, account_of(owner.unwrap_or_default()).await?.unwrap_or_default()))
+    }
+
+    /// The world's maintenance, as this replica knows it.
+    pub async fn maintenance(&self) -> Result<Option<Maintenance>, ReadError> {
+        self.view().records().read(Key::Maintenance).await
+    }
+
+    /// The characters that are in the world. It reads the record of every character.
+    pub async fn present(&self) -> Result<Vec<DirectoryCharacter>, ReadError> {
+        let mut present = Vec::new();
+        let keep = |_, character: DirectoryCharacter| present.extend(character.present.then_some(character));
+        self.view().records().each(&Key::Character(CharacterId(0)), keep).await?;
+        Ok(present)
+    }
+
+    /// The notice for an account that maintenance keeps out of the world now.
+    pub async fn excluding(&self, account: &str) -> Result<Option<String>, ReadError> {
+        let account = self.view().records().read(Key::Account(account.to_owned())).await?.unwrap_or_default();
+        Ok(excluding(self.maintenance().await?, &account))
     }
 
     /// The orders that erase the first few characters whose grace period is over.

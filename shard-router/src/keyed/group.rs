@@ -23,6 +23,9 @@ pub trait KeyedGroup: Send + Sync + 'static {
 
     /// The term, as far as this replica knows. While it leads, nobody else has led since the term began.
     fn term(&self) -> Term;
+
+    /// The voting members, as far as this replica knows.
+    fn voters(&self) -> Vec<ReplicaId>;
 }
 
 impl KeyedGroup for Group {
@@ -45,6 +48,10 @@ impl KeyedGroup for Group {
     fn term(&self) -> Term {
         self.status().term
     }
+
+    fn voters(&self) -> Vec<ReplicaId> {
+        self.status().voters.into_iter().collect()
+    }
 }
 
 impl<G: KeyedGroup> KeyedGroup for Arc<G> {
@@ -66,5 +73,9 @@ impl<G: KeyedGroup> KeyedGroup for Arc<G> {
 
     fn term(&self) -> Term {
         G::term(self)
+    }
+
+    fn voters(&self) -> Vec<ReplicaId> {
+        G::voters(self)
     }
 }

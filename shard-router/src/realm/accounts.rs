@@ -77,6 +77,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
         }
         let numbers: Vec<u64> = match what {
             What::Worlds(own) => return self.worlds(peer, own, now_ms).await,
+            What::RemoveWorld(world) => return self.remove_world(peer, WorldId(world)).await,
             What::Enable(_) | What::Put(_) => return self.store(what, &request.forgive).await,
             What::Get(number) => vec![number],
             What::Page(first) => (first..first.saturating_add(PAGE)).collect(),
@@ -113,14 +114,35 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
     async fn worlds(&self, peer: &PeerIdentity, own: WorldStatus, now_ms: u64) -> Result<AccountReply, OrderError> {
         let mut recorded = Vec::new();
         self.view().records().each(&Key::RealmWorld(WorldId(0)), |_, world: RealmWorld| recorded.push(world)).await?;
+        let mut removed = Vec::new();
+        self.view().records().each(&Key::RemovedWorld(WorldId(0)), |key, _: u64| removed.push(key)).await?;
         let reports = &mut self.volatile().worlds;
         if peer.may(Role::Shard, WorldId(own.world)) && recorded.iter().any(|world| world.world == own.world) {
             reports.insert(own.world, (now_ms, own));
         }
-        let status = |RealmWorld { world, name, .. }| match reports.get(&world) {
-            Some((at_ms, status)) if now_ms < at_ms + REPORT_KEPT_MS => status.clone(),
-            _ => WorldStatus { world, name, ..WorldStatus::default() },
+        let status = |RealmWorld { world, name, nodes, .. }| WorldStatus {
+            removed: removed.contains(&Key::RemovedWorld(WorldId(world))),
+            ..match reports.get(&world) {
+                Some((at_ms, status)) if now_ms < at_ms + REPORT_KEPT_MS => status.clone(),
+                _ => WorldStatus { world, name, nodes, ..WorldStatus::default() },
+            }
         };
         Ok(AccountReply { worlds: recorded.into_iter().map(status).collect(), ..AccountReply::default() })
+    }
+
+    async fn remove_world(&self, peer: &PeerIdentity, world: WorldId) -> Result<AccountReply, OrderError> {
+        let mut hosting = Vec::new();
+        for host in self.group().voters() {
+            let number = self.view().records().bytes(&Key::WorldOf(host.node())).await?.unwrap_or_default();
+            hosting.extend(number[..].try_into().ok().map(u32::from_be_bytes).map(WorldId));
+        }
+        if hosting.contains(&world) {
+            return Ok(refusal(Code::Refused, "its nodes host the realm and the accounts of all worlds"));
+        }
+        if !hosting.iter().any(|own| peer.may(Role::Shard, *own)) {
+            return Ok(refusal(Code::Refused, "only a world whose nodes host the realm can remove another"));
+        }
+        let answer = self.order(Body::RemoveWorld(world.0)).await?;
+        Ok(AccountReply { code: answer.code, reason: answer.reason, ..AccountReply::default() })
     }
 }

@@ -7,6 +7,7 @@ use marchland_proto::cluster::{AccountReply, AccountRequest, RecordWorldRequest,
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_proto::storage::{RealmNode, RealmWorld};
+use marchland_proto::trace::traced;
 use marchland_raft::BoxFuture;
 use marchland_types::{Incarnation, NodeId};
 
@@ -74,7 +75,8 @@ impl<T: Transport> RealmClient<T> {
 
     /// Reads or changes accounts. A refusal is a reply too.
     pub async fn accounts(&self, request: AccountRequest, within: Duration) -> Result<AccountReply, RealmError> {
-        let call = |channel, request: AccountRequest| async move { Grpc::over(channel).accounts(request).await };
+        let call =
+            |channel, request: AccountRequest| async move { Grpc::over(channel).accounts(traced(request)).await };
         self.0.reply(within, || request.clone(), call).await.map_err(|none| no_answer(none, within))
     }
 }

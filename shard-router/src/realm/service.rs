@@ -14,6 +14,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, peer_of};
 use marchland_proto::storage::realm_entry::Body;
 use marchland_proto::storage::{Cut, RealmAnswer};
+use marchland_proto::trace::Span;
 use marchland_raft::BoxFuture;
 use marchland_router_core::encode_realm_entry;
 use marchland_storage::keyed::KeyedStore;
@@ -185,10 +186,13 @@ const NOT_HERE: u32 = Code::NotLeader as u32;
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> Realm for RealmSlot<G, K, C> {
     async fn accounts(&self, request: Request<AccountRequest>) -> Result<Response<AccountReply>, Status> {
         let peer = peer_of(&request)?.clone();
-        Ok(Response::new(match self.get() {
-            Some(service) => service.accounts(&peer, request.into_inner()).await,
+        let reply = match self.get() {
+            Some(service) => {
+                Span::serving("realm.accounts", &request).around(service.accounts(&peer, request.into_inner())).await
+            }
             None => AccountReply { code: NOT_HERE, ..AccountReply::default() },
-        }))
+        };
+        Ok(Response::new(AccountReply { removes_worlds: true, ..reply }))
     }
 
     async fn record_world(&self, request: Request<RecordWorldRequest>) -> Result<Response<RecordWorldReply>, Status> {

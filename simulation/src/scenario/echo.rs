@@ -11,9 +11,9 @@ use marchland_proto::cluster::admin_client::AdminClient;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply,
-    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
-    TicketReply, TicketRequest,
+    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RenewalReply,
+    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
+    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
@@ -120,6 +120,10 @@ impl Admin for Echo {
     type ReadCutStream = futures::stream::Empty<Result<CutPiece, Status>>;
 
     async fn read_cut(&self, _request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn renew_certificate(&self, _request: Request<Renewal>) -> Result<Response<RenewalReply>, Status> {
         Err(Status::unimplemented("echo"))
     }
 

@@ -134,6 +134,9 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
         tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
         tasks.spawn(context.once_open(context.until_stop(players.keep_up())));
+        if context.settings.is_invited {
+            tasks.spawn(context.once_open(context.until_stop(operations.clone().accept_invitation())));
+        }
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));

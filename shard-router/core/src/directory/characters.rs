@@ -23,13 +23,13 @@ use prost::Message;
 
 use super::sign_in::{SIGN_IN_CHANNEL_MESSAGES_MAX, answer, decided};
 use super::{directive, place};
-use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account, in_force, slots_of};
+use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account, excluding, in_force, slots_of};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
 use crate::names::FOLDED_NAME_MAX_BYTES;
-use crate::operation::CHARACTERS_VERSION;
+use crate::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION};
 use crate::records::order_digest;
 use crate::txn::Txn;
 
@@ -47,7 +47,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<Directo
 fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Result<u64, Abort> {
     let CharacterOrder { account: owner, character: id, slots, by_player, what, .. } = order;
     let Some(what) = what else { return refuse(Code::Malformed, "the order names no change") };
-    if !matches!(what, What::Enable(_) | What::Announce(_)) {
+    if !matches!(what, What::Enable(_) | What::EnableMaintenance(_) | What::Announce(_) | What::Maintenance(_)) {
         check_account(&owner).or_else(|bad| refuse(Code::Malformed, bad.to_string()))?;
     }
     let (mut account, now_ms) = (txn.account(&owner)?, txn.counters.now_ms);
@@ -106,15 +106,35 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             return Ok(0);
         }
         What::Announce(text) => return directive::announce(txn, map, &text).map(|()| 0),
-        What::Enable(_) => {
-            let mut all = txn.operations()?;
-            all.version = all.version.max(CHARACTERS_VERSION);
-            txn.put(&Key::Operations, &all);
+        What::Staff(is_staff) => {
+            account.staff = is_staff;
+            let notice = excluding(txn.message(&Key::Maintenance)?, &account);
+            return change_account(txn, &owner, &account, |txn, character| match &notice {
+                Some(notice) => directive::end_session(txn, character, Code::Kicked, notice.clone()),
+                None => Ok(character),
+            });
+        }
+        // One entry cannot visit every character, so the leader ends the sessions.
+        What::Maintenance(maintenance) => {
+            txn.want([Key::Maintenance])?;
+            match maintenance.notice.is_empty() {
+                true => txn.remove(&Key::Maintenance),
+                false => txn.put(&Key::Maintenance, &maintenance),
+            }
             return Ok(0);
         }
+        What::Enable(_) => return enable(txn, CHARACTERS_VERSION),
+        What::EnableMaintenance(_) => return enable(txn, MAINTENANCE_VERSION),
     };
     txn.put(&Key::Character(CharacterId(character.character)), &character);
     Ok(character.character)
+}
+
+fn enable(txn: &mut Txn<'_>, version: u32) -> Result<u64, Abort> {
+    let mut all = txn.operations()?;
+    all.version = all.version.max(version);
+    txn.put(&Key::Operations, &all);
+    Ok(0)
 }
 
 /// A character that a name or an account refers to.

@@ -14,7 +14,7 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId};
 
 use super::{characters, directive, place};
-use crate::accounts::{check_account, in_force};
+use crate::accounts::{check_account, excluding, in_force};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::{Key, RequestDigest};
@@ -70,7 +70,7 @@ fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
     let own = orders.iter().flat_map(|order| {
         [Key::Request(request_digest(order)), Key::Name(order.folded_name.clone()), Key::Account(order.account.clone())]
     });
-    txn.want(kept.chain(own).chain([Key::Channels]))?;
+    txn.want(kept.chain(own).chain([Key::Channels, Key::Maintenance]))?;
     let mut characters = Vec::new();
     for order in orders {
         characters.extend(txn.name_holder(&order.folded_name)?);
@@ -87,6 +87,7 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
     let digest = request_digest(&order);
     txn.want([
         Key::Request(digest),
+        Key::Maintenance,
         Key::Name(order.folded_name.clone()),
         Key::Account(order.account.clone()),
         Key::RequestOrder(txn.counters.requests_end),
@@ -102,6 +103,9 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
     let account = txn.account(&order.account)?;
     if let Some(ban) = in_force(&account.ban, txn.counters.now_ms) {
         return refuse(Code::Banned, &ban.notice);
+    }
+    if let Some(notice) = excluding(txn.message(&Key::Maintenance)?, &account) {
+        return refuse(Code::Maintenance, notice);
     }
     let refused = |txn: &mut Txn<'_>, code: Code, reason| {
         decided(txn, digest, SignInAnswer { code: code as u32, ..SignInAnswer::default() }, reason)

@@ -21,6 +21,24 @@ fn given(answer: RealmAnswer) -> (Code, u32) {
 }
 
 #[test]
+fn a_removed_world_frees_its_name_once_and_keeps_its_number() {
+    let mut r = Realm::begun(2);
+    let named = |n, name: &str| Body::World(marchland_proto::storage::RealmWorld { name: name.into(), ..world(n) });
+    for (entry, expected) in [
+        (Body::RemoveWorld(3), Code::Refused),
+        (named(3, "world2"), Code::Refused),
+        (Body::RemoveWorld(2), Code::Ok),
+        (named(2, "other"), Code::Refused),
+        (named(3, "world2"), Code::Ok),
+        (Body::RemoveWorld(2), Code::Ok),
+        (named(4, "world2"), Code::Refused),
+    ] {
+        assert_eq!(code(&r.apply(entry.clone())), expected, "{entry:?}");
+        r.check();
+    }
+}
+
+#[test]
 fn the_realm_begins_once() {
     let mut r = Realm::default();
     assert_eq!(code(&r.apply(Body::World(world(1)))), Code::Unavailable);

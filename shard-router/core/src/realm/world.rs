@@ -67,6 +67,20 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut order: RealmWorld) -> Result<RealmAn
     Ok(RealmAnswer::default())
 }
 
+/// Frees a world's name. Its number and those of its nodes stay taken, because their certificates are still valid.
+pub(super) fn remove(txn: &mut Txn<'_>, world: WorldId) -> Result<RealmAnswer, Abort> {
+    txn.want([Key::RealmWorld(world), Key::RemovedWorld(world)])?;
+    let Some(RealmWorld { name, .. }) = txn.realm_world(world)? else {
+        return refuse(Code::Refused, format!("there is no world {world}"));
+    };
+    if txn.world_named(&name)? == Some(world) {
+        let now_ms = txn.counters.now_ms.max(1);
+        txn.remove(&Key::WorldName(name));
+        txn.put(&Key::RemovedWorld(world), &now_ms);
+    }
+    Ok(RealmAnswer::default())
+}
+
 /// The node belongs to this world from here on, and to no other.
 pub(super) fn settle(txn: &mut Txn<'_>, world: WorldId, node: NodeId) -> Result<(), Abort> {
     match txn.world_of(node)? {

@@ -226,6 +226,10 @@ impl FakeGroup {
 }
 
 impl KeyedGroup for FakeGroup {
+    fn voters(&self) -> Vec<ReplicaId> {
+        Vec::from_iter(self.leader())
+    }
+
     async fn propose(&self, entry: Bytes) -> Result<Committed, ProposeError> {
         self.proposals.fetch_add(1, Ordering::Relaxed);
         let group = self.id;

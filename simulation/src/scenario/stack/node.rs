@@ -174,6 +174,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
     };
     let (built_in, characters) = if plot.has_accounts { super::patrons::settings() } else { Default::default() };
     NodeSettings {
+        is_invited: false,
         cluster: CLUSTER.to_owned(),
         node,
         world: WORLD,

@@ -1,9 +1,9 @@
 use marchland_proto::storage::directory_entry::Body as Entry;
-use marchland_proto::storage::{ChannelMessage, Moved};
+use marchland_proto::storage::{ChannelMessage, Maintenance, Moved};
 use proptest::prelude::*;
 
 use super::*;
-use crate::directory::testing::{Directory, region};
+use crate::directory::testing::{Directory, region, sign_in};
 use crate::names::Name;
 
 fn named(name: &str) -> CharacterName {
@@ -44,6 +44,26 @@ fn a_deleted_character_keeps_its_name_and_frees_its_slot_until_it_is_erased() {
     assert_eq!(order(directory, "a", 1, What::EraseDue(true)), Code::Ok);
     assert_eq!(order(directory, "b", 0, What::Create(named("ADA"))), Code::Ok);
     assert_eq!((directory.character(1).name.as_str(), directory.character(4).name.as_str()), ("", "ADA"));
+}
+
+#[test]
+fn only_staff_sign_in_during_maintenance_and_nobody_to_a_closed_world() {
+    let directory = &mut Directory::begun(1);
+    let mut admitted = |what: What| {
+        assert_eq!(order(directory, "a", 0, what), Code::Ok);
+        [("a", "Ada"), ("b", "Bo")].map(|(account, name)| {
+            let entry = sign_in(account, name, directory.index);
+            Code::from_u32(directory.apply(Entry::SignIn(entry)).code).unwrap()
+        })
+    };
+    let maintenance = |notice: &str, is_closed| What::Maintenance(Maintenance { notice: notice.into(), is_closed });
+    assert_eq!(admitted(What::Staff(true)), [Code::Ok; 2]);
+    assert_eq!(admitted(maintenance("gone", true)), [Code::Maintenance; 2]);
+    assert_eq!(admitted(maintenance("back soon", false)), [Code::Ok, Code::Maintenance]);
+    assert_eq!(admitted(What::Staff(false)), [Code::Maintenance; 2]);
+    assert_eq!(admitted(maintenance("", false)), [Code::Ok; 2]);
+    let ends = Vec::from_iter(directives(directory, 1).into_iter().map(|it| (it.character, it.text)));
+    assert_eq!(ends, [(1, "back soon".to_owned())], "losing the role ends the session");
 }
 
 #[test]

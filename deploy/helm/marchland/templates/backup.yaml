@@ -1,0 +1,48 @@
+{{- if .Values.backup.schedule }}
+{{- $backup := list . "backup" -}}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .Values.name }}-backups
+  labels: {{- include "marchland.labels" $backup | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec: {{- include "marchland.claim" .Values.backup | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Values.name }}-backup
+  labels: {{- include "marchland.labels" $backup | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  suspend: {{ not (empty .Values.restore) }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: 10800
+      template:
+        metadata:
+          labels: {{- include "marchland.labels" $backup | nindent 12 }}
+        spec:
+          {{- include "marchland.pod" $backup | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - {{- include "marchland.container" $backup | nindent 14 }}
+              args: [admin, --profile=/etc/marchland, backup, --out=/backups/all, "--keep={{ .Values.backup.keep }}"]
+              volumeMounts:
+                - {name: files, mountPath: /etc/marchland, readOnly: true}
+                - {name: backups, mountPath: /backups}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: {{ .Values.name }}-backups}
+            - name: files
+              secret:
+                secretName: {{ .Values.name }}-nodes
+                defaultMode: 0440
+                items:
+                  {{- range list "admin.toml" "admin.pem" "admin.key" "admin.token" "authority.pem" }}
+                  - {key: {{ . }}, path: {{ . }}}
+                  {{- end }}
+{{- end }}

@@ -1,0 +1,25 @@
+{{- range $component := list "nodes" "edges" }}
+{{- $labels := include "marchland.labels" (list $ $component) }}
+{{- with (get $.Values $component).files }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $.Values.name }}-{{ $component }}
+  labels: {{- nindent 4 $labels }}
+data:
+  {{- range $name, $text := . }}
+  {{ quote $name }}: {{ b64enc $text | quote }}
+  {{- end }}
+{{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $.Values.name }}-{{ $component }}
+  labels: {{- nindent 4 $labels }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- nindent 6 $labels }}
+{{- end }}

@@ -1,0 +1,40 @@
+{{- if .Values.restore }}
+{{- $restore := list . "restore" -}}
+{{- $first := int .Values.nodes.first -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Values.name }}-restore
+  labels: {{- include "marchland.labels" $restore | nindent 4 }}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{- include "marchland.labels" $restore | nindent 8 }}
+    spec:
+      {{- include "marchland.pod" $restore | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - {{- include "marchland.container" $restore | nindent 10 }}
+          args:
+            - restore
+            - --from=/backups/all
+            - --config=/etc/marchland/node-{{ $first }}.toml
+            {{- if ne (toString .Values.restore) "newest" }}
+            - --backup={{ .Values.restore }}
+            {{- end }}
+          env:
+            - {name: MARCHLAND_DATA, value: "/data/{{ .Values.nodes.folder }}"}
+            {{- include "marchland.env" $restore | indent 12 }}
+          volumeMounts:
+            - {name: files, mountPath: /etc/marchland, readOnly: true}
+            - {name: backups, mountPath: /backups}
+            - {name: data, mountPath: /data}
+      volumes:
+        - name: files
+          secret: {secretName: {{ .Values.name }}-nodes, defaultMode: 0440}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ .Values.name }}-backups}
+        - name: data
+          persistentVolumeClaim: {claimName: data-{{ .Values.name }}-{{ $first }}}
+{{- end }}

@@ -1,0 +1,46 @@
+# Each alert is silent for the first 20 minutes, and then fires.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'marchland_node_info{instance="a", deployment="live", world="aurora"}', values: 1x80}
+      - {series: 'marchland_node_info{instance="b", deployment="live", world="borealis"}', values: 1x80}
+      - {series: 'up{instance="another program"}', values: 0x80}
+      - {series: 'up{instance="a"}', values: 1x20 0x60}
+      - {series: 'marchland_build_info{instance="a"}', values: 1x20}
+      - {series: 'marchland_ready{instance="a"}', values: 1x20 0x60}
+      - {series: 'marchland_region_tick_age_seconds{instance="a", group="g"}', values: 0x20 60x60}
+      - {series: 'marchland_region_tick_age_seconds{instance="b", group="g"}', values: 60x80}
+      - {series: 'marchland_replica_failed{instance="a", group="g"}', values: 0x20 1x60}
+      - {series: 'marchland_disk_short{instance="a"}', values: 0x20 1x60}
+      - {series: 'marchland_rot_found_total{instance="a"}', values: 0x20 1x60}
+      - {series: 'marchland_findings{instance="a"}', values: 1x5 0x15 1x60}
+      - {series: 'marchland_disk_free_bytes{instance="a"}', values: 10000x20 10000-100x60}
+      - {series: 'marchland_disk_reserve_bytes{instance="a"}', values: 256x80}
+      - {series: 'marchland_certificate_expiry_timestamp_seconds{instance="a"}', values: 1211400x80}
+      - {series: 'marchland_backup_age_seconds{instance="a"}', values: 171000+60x80}
+      - {series: 'marchland_backup_age_seconds{instance="b"}', values: 60x80}
+      - {series: 'marchland_region_step_overruns_total{instance="a", group="g"}', values: 0+1x20 100+600x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="NodeDown"}', value: 1}
+          - {labels: '{alertname="PlayersNotServed"}', value: 1}
+          - {labels: '{alertname="RegionStalled"}', value: 1}
+          - {labels: '{alertname="ReplicaStopped"}', value: 1}
+          - {labels: '{alertname="DiskFull"}', value: 1}
+          - {labels: '{alertname="DataCorruption"}', value: 1}
+          - {labels: '{alertname="NeedsAttention"}', value: 1}
+          - {labels: '{alertname="DiskFillingUp"}', value: 1}
+          - {labels: '{alertname="CertificateExpiring"}', value: 1}
+          - {labels: '{alertname="BackupTooOld"}', value: 1}
+          - {labels: '{alertname="RulesTooSlow"}', value: 1}
+    alert_rule_test:
+      # One world's backups must not hide that another has none.
+      - alertname: BackupTooOld
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, deployment: live, world: aurora}
+            exp_annotations: {summary: aurora has no backup from the last two days.}

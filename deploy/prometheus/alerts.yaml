@@ -1,0 +1,75 @@
+# Alert rules for Prometheus. `promtool test rules alerts.test.yaml` tests them.
+groups:
+  - name: marchland
+    rules:
+      - alert: NodeDown
+        expr: |
+          up == 0 and on (job, instance) last_over_time(marchland_build_info[1d])
+          or up{job="marchland"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond."
+      - alert: PlayersNotServed
+        expr: marchland_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} serves no players. See `marchland admin health`."
+      - alert: RegionStalled
+        expr: |
+          min by (deployment, group) (
+            marchland_region_tick_age_seconds * on (job, instance) group_left (deployment, world) marchland_node_info
+          ) > 10
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.group }} does not tick on any node."
+      - alert: ReplicaStopped
+        expr: marchland_replica_halted > 0 or marchland_replica_failed > 0 or marchland_replica_diverged > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.group }} has halted, failed or diverged on {{ $labels.instance }}."
+      - alert: DiskFull
+        expr: marchland_disk_short == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses new work, because its disk is full."
+      - alert: DataCorruption
+        expr: increase(marchland_rot_found_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt data. Check its disk."
+      - alert: NeedsAttention
+        expr: marchland_findings > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a finding. See `marchland admin health`."
+      - alert: DiskFillingUp
+        expr: predict_linear(marchland_disk_free_bytes[6h], 86400) < marchland_disk_reserve_bytes
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day."
+      - alert: CertificateExpiring
+        expr: marchland_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires soon. See `marchland admin certs renew`."
+      - alert: BackupTooOld
+        expr: |
+          min by (deployment, world) (
+            marchland_backup_age_seconds * on (job, instance) group_left (deployment, world) marchland_node_info
+          ) > 2 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.world }} has no backup from the last two days."
+      - alert: RulesTooSlow
+        expr: rate(marchland_region_step_overruns_total[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rules of {{ $labels.group }} exceed their time budget. Split the region."

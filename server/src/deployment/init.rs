@@ -1,0 +1,106 @@
+//! `marchland init`: a CA, secrets, an operator profile and the folders of the first world.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use marchland_admin::command::NewWorldArgs;
+use marchland_admin::profile::{self, Profile};
+use marchland_proto::net::make_authority;
+use marchland_types::seam::Entropy;
+use toml::{Value, toml};
+
+use super::node_folder::{Template, set};
+use super::{Deployment, read};
+use crate::config::DiscoveryConfig;
+use crate::node::ServeAny;
+use crate::seams::SystemEntropy;
+use crate::up::layout::{create_dir, write};
+
+const CONSUL_TOKEN: &str = "consul.token";
+
+/// Arguments of `marchland init`.
+#[derive(Args, Clone, Debug)]
+#[command(after_help = "Example: marchland init --out live --hosts 10.0.0.1,10.0.0.2,10.0.0.3")]
+pub struct InitArgs {
+    /// Folder to write. It must be new or empty.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    #[command(flatten)]
+    shape: NewWorldArgs,
+    /// Name of the first world.
+    #[arg(long, value_name = "NAME", default_value = "aurora")]
+    world: String,
+    /// Name of the cluster: letters, digits and dashes. [default: random]
+    #[arg(long, value_name = "NAME")]
+    cluster: Option<String>,
+    /// Discover the nodes' addresses in DNS: NAME:PORT for A records, or the name of SRV records.
+    #[arg(long, value_name = "NAME[:PORT]", conflicts_with_all = ["consul", "kubernetes"])]
+    dns: Option<String>,
+    /// Ask this name server instead of the system's.
+    #[arg(long, value_name = "IP:PORT", requires = "dns")]
+    dns_server: Option<SocketAddr>,
+    /// Register the nodes with the Consul agent at this URL, and discover their addresses there.
+    #[arg(long, value_name = "URL", conflicts_with = "kubernetes")]
+    consul: Option<String>,
+    /// File with an ACL token for Consul.
+    #[arg(long, value_name = "PATH", requires = "consul")]
+    consul_token_file: Option<PathBuf>,
+    /// Print one JSON document and nothing else.
+    #[arg(long)]
+    json: bool,
+}
+
+fn secret() -> String {
+    String::from_iter((0..4).map(|_| format!("{:016x}", SystemEntropy.next_u64()))) + "\n"
+}
+
+pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
+    let InitArgs { out, shape, world, cluster, dns, dns_server, consul, consul_token_file, json } = args.clone();
+    let cluster = cluster.unwrap_or_else(|| format!("cluster-{:08x}", SystemEntropy.next_u64() as u32));
+    let authority = make_authority(&cluster)?;
+    let mut shared = vec![("authority.pem", authority.certificate_pem.clone()), ("admin.token", secret())];
+    shared.extend(consul_token_file.as_deref().map(read).transpose()?.map(|token| (CONSUL_TOKEN, token)));
+    let consul_token_file = consul_token_file.map(|_| CONSUL_TOKEN.into());
+    let discovery = DiscoveryConfig { dns, dns_server, consul, consul_token_file, ..DiscoveryConfig::default() };
+    let discovery = Some(discovery).filter(|it| *it != DiscoveryConfig::default());
+
+    let mut settings = toml! {
+        cluster = (cluster.clone())
+        data = "data"
+        tls = { authority = "authority.pem" }
+        admin = { token_file = "admin.token" }
+        built_in_accounts = { key_file = "accounts.key" }
+    };
+    set(&mut settings, "discovery", discovery.as_ref().map(Value::try_from).transpose()?);
+    for feature in ["world.social", "world.instances"] {
+        set(&mut settings, feature, cfg!(feature = "demo").then_some(true));
+    }
+    let files = shared.iter().cloned().chain([("accounts.key", secret())]);
+    let template = Template { settings, files: files.map(|(name, text)| (name.into(), text.into())).collect() };
+
+    let profile =
+        Profile { path: out.join(profile::FILE), world: Some(world.clone()), discovery, ..Profile::default() };
+    let mut deployment = Deployment { profile, authority, nodes: Vec::new() };
+    let nodes = deployment.plan_world(template, (1, &world), &shape, serve)?;
+
+    create_dir(&out)?;
+    let lock = std::fs::File::open(&out).with_context(|| format!("cannot open {}", out.display()))?;
+    ensure!(
+        lock.try_lock().is_ok() && out.read_dir()?.next().is_none(),
+        "{} is not empty, and init never overwrites secrets: choose another folder. To extend a cluster, use `admin \
+         node invite` or `admin world create`",
+        out.display()
+    );
+    // The folder may be inside a game's repository.
+    shared.extend([(".gitignore", "*\n".into()), ("authority.key", deployment.authority.key_pem.clone())]);
+    shared.iter().try_for_each(|(name, text)| write(&out.join(name), text.as_bytes(), true))?;
+    deployment.certify_operator(&cluster, "admin", None)?;
+    let code = deployment.add(&world, nodes)?.print(json);
+    if !json {
+        println!("\nKeep all of {} private, and back it up: it has all keys of {cluster:?}.", out.display());
+    }
+    code
+}

@@ -1,0 +1,163 @@
+//! The folder that `marchland init` writes, and the admin commands that extend it. `docs/deploy.md` is the manual.
+//!
+//! ```text
+//! DIR/admin.{toml,pem,key,token}   the operator's profile
+//! DIR/authority.{pem,key}          the CA; its key goes to no machine
+//! DIR/node-K/                      everything that one machine needs
+//! DIR/helm-NAME.{json,pem,key}     the same as values for the Helm chart, and the operator certificate of its pods
+//! ```
+//!
+//! The nodes' folders are the only inventory, and the template for new ones. Nothing here replaces a secret.
+
+mod helm;
+mod init;
+mod machines;
+mod node_folder;
+mod renew;
+mod world;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, ensure};
+use marchland_admin::command::{FolderCommand, FolderRequest};
+use marchland_admin::profile::Profile;
+use marchland_proto::net::{Authority, PeerIdentity, Role, make_operator_certificate};
+use marchland_types::{NodeId, WorldId, text};
+use serde::Serialize;
+
+pub use self::init::InitArgs;
+pub(crate) use self::init::init;
+use self::node_folder::NodeFolder;
+use crate::certs::{DAYS, lifetime};
+use crate::node::ServeAny;
+use crate::up::layout::write;
+
+struct Deployment {
+    profile: Profile,
+    authority: Authority,
+    /// In the order of their numbers.
+    nodes: Vec<NodeFolder>,
+}
+
+/// What a command has written.
+#[derive(Serialize)]
+struct Written {
+    profile: PathBuf,
+    world: String,
+    nodes: Vec<WrittenNode>,
+    helm_values: Option<PathBuf>,
+}
+
+#[derive(Serialize)]
+struct WrittenNode {
+    node: u32,
+    folder: PathBuf,
+    grpc: String,
+    ws: String,
+}
+
+fn read(path: &Path) -> anyhow::Result<String> {
+    text::read(path).with_context(|| format!("cannot read {}", path.display()))
+}
+
+pub(crate) async fn run(request: FolderRequest<'_>, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
+    let FolderRequest { command, profile, world, json } = request;
+    ensure!(
+        !profile.file("cluster.toml").exists(),
+        "this command needs a folder of `init`: name one with --profile. `up` manages this cluster and its \
+         certificates; extend it with `up --add-node` or `up --worlds`"
+    );
+    // Two commands at once would hand out the same node numbers.
+    let lock = std::fs::File::open(profile.file("."))?;
+    lock.try_lock().ok().context("another command is changing this folder: try again when it has finished")?;
+    let mut deployment = Deployment::open(Profile::load(&profile.path)?)?;
+    let written = match command {
+        FolderCommand::Renew(days) => return deployment.renew(days, json).await,
+        FolderCommand::Invite(args) => deployment.invite(profile.select(world)?[0], args)?,
+        FolderCommand::CreateWorld(name, args) => {
+            deployment.create_world(profile.select(world)?[0], name, args, serve).await?
+        }
+    };
+    written.print(json)
+}
+
+impl Deployment {
+    fn open(profile: Profile) -> anyhow::Result<Self> {
+        let key_pem =
+            read(&profile.file("authority.key")).context("this command needs the folder that `init` wrote")?;
+        let authority = Authority { certificate_pem: read(&profile.file(&profile.authority))?, key_pem };
+        let mut nodes = Vec::new();
+        for entry in profile.file(".").read_dir()? {
+            let name = entry?.file_name();
+            if name.to_str().and_then(|name| name.strip_prefix("node-")).is_some_and(|it| it.parse::<u32>().is_ok()) {
+                nodes.push(NodeFolder::read(&profile.file(name))?);
+            }
+        }
+        nodes.sort_by_key(|folder| folder.config.node);
+        Ok(Self { profile, authority, nodes })
+    }
+
+    /// A removed world may have had the same name, with a lower id.
+    fn nodes_of(&self, world: &str) -> impl Iterator<Item = &NodeFolder> {
+        let id = self.nodes.iter().map(|it| &it.config.world).filter(|it| it.name == world).map(|it| it.id).max();
+        self.nodes.iter().filter(move |it| Some(it.config.world.id) == id)
+    }
+
+    /// The folder whose settings new nodes get.
+    fn model(&self, world: &str) -> anyhow::Result<NodeFolder> {
+        self.nodes_of(world).find(|it| it.config.is_shard()).cloned().with_context(|| {
+            format!("no folder next to {} is for a node of {world:?}: copy them back", self.profile.path.display())
+        })
+    }
+
+    /// Issues `NAME.pem` and `NAME.key`, unless they exist.
+    fn certify_operator(&self, cluster: &str, name: &str, world: Option<WorldId>) -> anyhow::Result<()> {
+        let [certificate, key] = ["pem", "key"].map(|extension| self.profile.file(format!("{name}.{extension}")));
+        if !key.exists() {
+            let (roles, worlds) = ([Role::Admin].into(), world.map(|world| [world].into()));
+            let identity = PeerIdentity { cluster: cluster.to_owned(), node: NodeId(0), roles, worlds };
+            let made = make_operator_certificate(&self.authority, &identity, name, Some(lifetime(DAYS)))?;
+            write(&certificate, made.0.as_bytes(), false)?;
+            write(&key, made.1.as_bytes(), true)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the folders of new nodes, and what refers to them.
+    fn add(&mut self, world: &str, new: Vec<(machines::Machine, NodeFolder)>) -> anyhow::Result<Written> {
+        let mut nodes = Vec::new();
+        for (machine, node) in new {
+            let (member, folder) = (machine.member(), self.profile.file(node.name()));
+            node.write(&folder)?;
+            let listed = self.profile.worlds.entry(world.to_owned()).or_default();
+            let addresses = if node.config.is_shard() { &mut listed.endpoints } else { &mut listed.edges };
+            addresses.push(member.grpc.clone());
+            nodes.push(WrittenNode { node: member.node, folder, grpc: member.grpc, ws: member.ws });
+            self.nodes.push(node);
+        }
+        self.profile.save().with_context(|| format!("cannot write {}", self.profile.path.display()))?;
+        let helm_values = self.write_helm_values()?.remove(world);
+        Ok(Written { profile: self.profile.path.clone(), world: world.to_owned(), nodes, helm_values })
+    }
+}
+
+impl Written {
+    fn print(&self, as_json: bool) -> anyhow::Result<ExitCode> {
+        if as_json {
+            println!("{}", serde_json::to_string(self)?);
+        } else if let Some(values) = &self.helm_values {
+            println!("wrote {0}. Apply it with `helm upgrade --install RELEASE CHART --values {0}`", values.display());
+        } else {
+            for WrittenNode { folder, grpc, ws, .. } in &self.nodes {
+                println!("wrote {} for {grpc}; players connect to {ws}", folder.display());
+            }
+            println!(
+                "\nCopy each folder to its machine, and run `marchland node` in it. Then check the cluster:\n\n  \
+                 marchland admin --profile {} health",
+                self.profile.display()
+            );
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}

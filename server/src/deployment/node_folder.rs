@@ -1,0 +1,130 @@
+//! One machine's folder: `node.toml`, and the files that it names.
+//!
+//! Settings are edited as TOML, so that a file has only what differs from the defaults.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path};
+
+use anyhow::{Context, bail, ensure};
+use marchland_proto::net::{Authority, PeerIdentity, make_node_certificate_for};
+use toml::{Table, Value};
+
+use super::machines::Machine;
+use super::read;
+use crate::certs::{DAYS, lifetime};
+use crate::config::{DEFAULT_FILE, MemberConfig, NodeConfig};
+use crate::up::layout::{create_dir, write};
+
+pub(super) const CERTIFICATE: &str = "node.pem";
+pub(super) const KEY: &str = "node.key";
+/// An edge needs neither these sections nor their secrets.
+const NOT_FOR_EDGES: [&str; 6] = ["admin", "accounts", "built_in_accounts", "website", "join", "invited"];
+
+/// A folder's contents.
+#[derive(Clone)]
+pub(super) struct Template {
+    pub(super) settings: Table,
+    /// By relative path.
+    pub(super) files: BTreeMap<String, Vec<u8>>,
+}
+
+/// Contents that are valid for one node.
+#[derive(Clone)]
+pub(super) struct NodeFolder {
+    pub(super) config: NodeConfig,
+    pub(super) contents: Template,
+}
+
+/// Sets or removes a key such as `world.name`.
+pub(super) fn set(table: &mut Table, key: &str, value: Option<impl Into<Value>>) {
+    match (key.split_once('.'), value) {
+        (Some((section, _)), None) if !table.contains_key(section) => {}
+        (Some((section, key)), value) => {
+            if let Value::Table(section) = table.entry(section).or_insert(Table::new().into()) {
+                set(section, key, value);
+            }
+        }
+        (None, Some(value)) => drop(table.insert(key.to_owned(), value.into())),
+        (None, None) => drop(table.remove(key)),
+    }
+}
+
+/// The files that the settings name inside the folder.
+fn named_files(settings: &Table) -> anyhow::Result<Vec<String>> {
+    let mut config: NodeConfig = settings.clone().try_into()?;
+    let is_inside = |path: &Path| path.components().all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
+    let inside = config.paths().filter(|(key, path)| *key != "data" && is_inside(path));
+    Ok(inside.map(|(_, path)| path.display().to_string()).collect())
+}
+
+impl Template {
+    pub(super) fn for_edge(mut self) -> Self {
+        self.settings.retain(|key, _| !NOT_FOR_EDGES.contains(&key));
+        set(&mut self.settings, "roles", Some(vec!["edge"]));
+        self
+    }
+
+    /// The folder of a node with these settings, and with its own addresses and certificate.
+    pub(super) fn fill(
+        mut self,
+        machine: &Machine,
+        members: &[MemberConfig],
+        authority: &Authority,
+    ) -> anyhow::Result<NodeFolder> {
+        for (key, value) in [
+            ("node", Some(machine.node.into())),
+            ("zone", machine.zone.clone().map(Value::from)),
+            ("listen", Some(Value::try_from(machine.listen())?)),
+            ("members", Some(Value::try_from(members)?)),
+            ("tls.certificate", Some(CERTIFICATE.into())),
+            ("tls.key", Some(KEY.into())),
+            ("world.exists", None),
+            ("discovery.consul_address", None),
+        ] {
+            set(&mut self.settings, key, value);
+        }
+        let config: NodeConfig = self.settings.clone().try_into()?;
+        let roles = config.validate().and_then(|()| config.roles()).map_err(anyhow::Error::msg)?;
+        let dns_port = config.discovery.as_ref().and_then(|it| it.dns.as_ref()?.split_once(':')?.1.parse::<u16>().ok());
+        if let Some(port) = dns_port.filter(|port| config.is_shard() && *port != machine.port) {
+            let address = machine.member().grpc;
+            bail!("A records with port {port} cannot list {address}: give each node its own host, or use SRV records");
+        }
+        let (cluster, worlds) = (config.cluster.clone(), Some([config.world_id()].into()));
+        let identity = PeerIdentity { cluster, node: config.node_id(), roles, worlds };
+        let (certificate, key) = make_node_certificate_for(authority, &identity, Some(lifetime(DAYS)))?;
+        let named = named_files(&self.settings)?;
+        self.files.retain(|name, _| named.contains(name));
+        self.files.extend([(CERTIFICATE.into(), certificate.into()), (KEY.into(), key.into())]);
+        Ok(NodeFolder { config, contents: self })
+    }
+}
+
+impl NodeFolder {
+    pub(super) fn read(folder: &Path) -> anyhow::Result<Self> {
+        let config = NodeConfig::load(&folder.join(DEFAULT_FILE))?;
+        let (settings, mut files) = (toml::from_str(&read(&folder.join(DEFAULT_FILE))?)?, BTreeMap::new());
+        // A file such as the certificate for players may exist only on the machine.
+        for name in named_files(&settings)?.into_iter().filter(|name| folder.join(name).exists()) {
+            let path = folder.join(&name);
+            files.insert(name, std::fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?);
+        }
+        Ok(Self { config, contents: Template { settings, files } })
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("node-{}", self.config.node)
+    }
+
+    /// The folder appears whole or not at all.
+    pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
+        ensure!(!folder.exists(), "{} exists already", folder.display());
+        let (partial, settings) = (folder.with_extension("partial"), self.contents.settings.to_string().into_bytes());
+        for (name, bytes) in self.contents.files.iter().chain([(&DEFAULT_FILE.to_owned(), &settings)]) {
+            let path = partial.join(name);
+            path.parent().map(create_dir).transpose()?;
+            write(&path, bytes, true)?;
+        }
+        std::fs::rename(partial, folder).with_context(|| format!("cannot create {}", folder.display()))
+    }
+}

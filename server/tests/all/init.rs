@@ -1,0 +1,124 @@
+//! `init`, invitations, profiles and settings from the environment, as far as they need no running cluster.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use marchland_server::config::NodeConfig;
+
+use crate::replay::marchland;
+
+/// Runs a line that may begin with variables, checks its exit code, and returns all that it printed.
+fn run(folder: &Path, line: &str, code: i32) -> String {
+    let variables = Vec::from_iter(line.split(' ').map_while(|word| word.split_once('=')));
+    let mut command = marchland(&Vec::from_iter(line.split(' ').skip(variables.len())));
+    let output = command.current_dir(folder).env_clear().env("HOME", folder).envs(variables).output().expect("it runs");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{line}: {text}");
+    text
+}
+
+fn files(folder: &Path) -> String {
+    let names = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    Vec::from_iter(BTreeSet::from_iter(names)).join(" ")
+}
+
+#[test]
+fn each_folder_is_complete_and_private_and_new_ones_get_the_operators_edits() {
+    let folder = tempfile::tempdir().unwrap();
+    let (here, live) = (folder.path(), folder.path().join("live"));
+    run(here, "init --out live --hosts a,b,c --public-url wss://play.test --zones x,y,z", 0);
+    let (key, first) = (fs::read(live.join("authority.key")).unwrap(), live.join("node-1/node.toml"));
+    assert!(run(here, "init --out live --hosts a", 1).contains("never overwrites"));
+    assert_eq!(fs::read(live.join("authority.key")).unwrap(), key);
+
+    let edit = "\r\n[[website.keys]]\r\nname = 'shop'\r\nsecret_file = 'shop.key'\r\nscopes = ['*']\r\n";
+    fs::write(&first, format!("\u{feff}{}{edit}", fs::read_to_string(&first).unwrap())).unwrap();
+    fs::write(live.join("node-1/shop.key"), "only-for-this-test").unwrap();
+    run(&live, "admin node invite d", 0);
+    run(&live, "admin node invite e --edge", 0);
+    let config = NodeConfig::load(&live.join("node-4/node.toml")).unwrap();
+    assert_eq!((&*config.members[3].ws, &*config.zone, config.development), ("wss://play.test", "", None));
+    for (node, expected) in [
+        ("node-2", "accounts.key admin.token authority.pem node.key node.pem node.toml"),
+        ("node-4", "accounts.key admin.token authority.pem node.key node.pem node.toml shop.key"),
+        ("node-1000", "authority.pem node.key node.pem node.toml"),
+    ] {
+        let machine = here.join(node);
+        fs::rename(live.join(node), &machine).unwrap();
+        assert_eq!(files(&machine), expected);
+        assert_eq!(machine.join("node.key").metadata().unwrap().permissions().mode() & 0o077, 0);
+        run(&machine, "node --check", 0);
+    }
+    assert!(run(&live, "admin node invite f", 0).contains("node-5"), "node 4 was moved away");
+    assert!(run(&live, "admin node invite e --edge", 0).contains("node-999 for e:7102"), "so was the edge");
+}
+
+#[test]
+fn a_colleagues_certificate_is_for_the_cluster_of_the_authority() {
+    let folder = tempfile::tempdir().unwrap();
+    run(folder.path(), "init --out live --hosts a --cluster west", 0);
+    let line = "certs operator --name ada --role viewer --authority live --out ada --replace";
+    let printed = run(folder.path(), line, 0);
+    assert!(printed.contains("marchland://west/") && !printed.contains("warning"), "{printed}");
+    assert!(run(folder.path(), &format!("{line} --cluster live"), 0).contains("is for the cluster \"west\""));
+}
+
+#[test]
+fn a_mistake_is_named_and_writes_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    for (options, cause) in [
+        ("--hosts a,b", "two nodes"),
+        ("--hosts a,,c", "not a host"),
+        ("--hosts a:7101,a:7101,c", "another node has"),
+        ("--hosts a,b,c --zones x,y", "2 values for 3 hosts"),
+        ("--hosts a,b,c --replicas 5", "replicas"),
+        ("--hosts a --public-url play.test", "wss://"),
+        ("--hosts a --grid 100x1", "grid"),
+        ("--hosts a --cluster a_b", "letters, digits"),
+        ("--hosts a --consul localhost:8500", "http://"),
+        ("--hosts a --dns nodes:http", "name:port"),
+        ("--hosts a,a,a --dns nodes:7101", "cannot list a:7102"),
+        ("--kubernetes My.Game --public-url wss://a", "lower-case"),
+    ] {
+        let error = run(folder.path(), &format!("init --out live {options}"), 1);
+        assert!(error.contains(cause), "{options}: {error}");
+        assert_eq!(files(folder.path()), "");
+    }
+}
+
+#[test]
+fn the_most_specific_profile_is_used() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(run(folder.path(), "verify", 2).contains("--profile"));
+    assert!(run(folder.path(), "MARCHLAND_PROFILE=a verify", 1).contains("MARCHLAND_PROFILE is"));
+    for (number, (place, line)) in [
+        (".config/marchland", "verify"),
+        ("marchland-data", "verify"),
+        (".", "verify"),
+        ("a", "MARCHLAND_PROFILE=a/admin.toml verify"),
+        ("b", "MARCHLAND_PROFILE=a verify --profile b"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        fs::create_dir_all(folder.path().join(place)).unwrap();
+        fs::write(folder.path().join(place).join("admin.toml"), format!("worlds.w{number}.endpoints = []")).unwrap();
+        assert!(run(folder.path(), &format!("{line} --world x"), 1).contains(&format!("worlds: w{number}")), "{place}");
+    }
+}
+
+#[test]
+fn the_environment_can_replace_the_file() {
+    let folder = tempfile::tempdir().unwrap();
+    run(folder.path(), "init --out . --hosts a --cluster live", 0);
+    let machine = folder.path().join("node-1");
+    fs::remove_file(machine.join("node.toml")).unwrap();
+    assert!(run(&machine, "node --check", 1).contains("cannot read configuration node.toml"));
+    let settings = "CLUSTER=live NODE=1 DATA=data WORLD={id=1,name='w'} BUILT_IN_ACCOUNTS__KEY_FILE=accounts.key \
+        TLS__AUTHORITY=authority.pem TLS__CERTIFICATE=node.pem TLS__KEY=node.key EDGE_THREADS=2 \
+        LISTEN={grpc='127.0.0.1:1',http='127.0.0.1:2',ws='127.0.0.1:3'} MEMBERS=[{node=1,grpc='a:1',ws='ws://a:3'}]";
+    let variables = String::from_iter(settings.split(' ').map(|setting| format!("MARCHLAND_{setting} ")));
+    assert!(run(&machine, &format!("{variables}node --check"), 0).contains("did you mean MARCHLAND_EDGE__THREADS?"));
+}
