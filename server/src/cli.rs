@@ -68,7 +68,7 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
-        Command::Drill { args, demo: true, .. } => block_on(drill::run(args, &demo::Demo)),
+        Command::Drill { args, demo: true, .. } => block_on(drill::run(args, &demo::Demo, " --demo")),
         Command::Drill { args, release, bin, .. } => {
             block_on(async { args.run_project(dev::Project::here(release, bin)?).await })
         }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use marchland_server::drill::name_nodes;
-use tokio::time::timeout;
+use marchland_server::drill::{is_silent, name_nodes};
 
 use super::{SILENT, Stage};
 use crate::cluster::signal;
@@ -38,9 +37,9 @@ pub async fn pause(stage: &mut Stage<'_>) -> anyhow::Result<()> {
         anyhow::Ok(())
     };
     send(libc::SIGSTOP).await?;
-    let (http, patience) = (bed.http(nodes[0]), stage.lasts.min(Duration::from_secs(1)));
-    let (probe, ()) = tokio::join!(timeout(patience, web::get(&http, "/healthz")), stage.hold(&nodes, SILENT));
-    stage.fault.effect = probe.is_err().then(|| format!("node {} did not answer", nodes[0]));
+    let (http, patience) = (bed.http(nodes[0]), stage.lasts.min(Duration::from_secs(2)));
+    let (is_silent, ()) = tokio::join!(is_silent(patience, web::get(&http, "/healthz")), stage.hold(&nodes, SILENT));
+    stage.fault.effect = is_silent.then(|| format!("node {} did not answer", nodes[0]));
     send(libc::SIGCONT).await
 }
 

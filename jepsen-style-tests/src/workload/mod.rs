@@ -86,6 +86,7 @@ fn describe(op: &Op) -> String {
 /// Runs the checkers of a history's workloads.
 pub fn check(history: &History) -> Vec<Anomaly> {
     let mut anomalies = Vec::new();
+    let doubt = if history.is_complete { "" } else { " (uncertain: the history lacks the end of the run)" };
     for name in history.plan.workloads.iter().filter(|name| *name != crate::runner::chaos::WORKLOAD) {
         let mut ops = Ops(history.ops.iter().filter(|op| op.workload == *name).collect());
         ops.0.sort_by_key(|op| op.end_ns);
@@ -93,7 +94,7 @@ pub fn check(history: &History) -> Vec<Anomaly> {
             Some(workload) => workload.judge(&ops),
             None => vec![(Kind::Undecided, "there is no such workload".into())],
         };
-        anomalies.extend(found.into_iter().map(|(kind, what)| Anomaly::new(name, kind, what)));
+        anomalies.extend(found.into_iter().map(|(kind, what)| Anomaly::new(name, kind, what + doubt)));
     }
     anomalies
 }

@@ -98,13 +98,13 @@ impl DrillArgs {
     }
 }
 
-/// Runs `marchland drill` with this program's game.
-pub(crate) async fn run(mut args: DrillArgs, serve: &dyn AnyServe) -> anyhow::Result<ExitCode> {
+/// Runs `marchland drill` with this program's game. `selection` has the options that chose the game.
+pub(crate) async fn run(mut args: DrillArgs, serve: &dyn AnyServe, selection: &str) -> anyhow::Result<ExitCode> {
     let mut stop = std::pin::pin!(crate::signals::stop_requested()?);
     let seed = *args.seed.get_or_insert(SystemClock::start().wall_ms() / 1000);
     let grid = choose_grid(args.grid, serve)?;
     let plan = Plan {
-        command: format!("marchland {}", args.words().join(" ")),
+        command: format!("marchland {}{selection}", args.words().join(" ")),
         seed,
         workloads: vec![WORKLOAD.into()],
         nemeses: vec!["kill".into(), "pause".into()],
@@ -236,8 +236,8 @@ async fn inject(
         process.signal(signal)?;
     }
     let lasts = Duration::from_millis(u64::from(2_000 + random.below(3_000)));
-    let probe = timeout(lasts, fetch_token(&ready.nodes[nodes[0] as usize - 1].http, "probe"));
-    let is_silent = !matches!(tokio::join!(probe, sleep(lasts)).0, Ok(Ok(_)));
+    let probe = fetch_token(&ready.nodes[nodes[0] as usize - 1].http, "probe");
+    let (is_silent, ()) = tokio::join!(is_silent(lasts, probe), sleep(lasts));
     for node in &nodes {
         let process = servers.node(*node).context("a node is missing")?;
         if is_kill {
@@ -256,6 +256,13 @@ async fn inject(
         effect: is_silent.then(|| format!("node {} did not answer", nodes[0])),
         ..Fault::default()
     })
+}
+
+/// Whether a probe gets no answer in the second half of a fault that begins now. An earlier probe could be answered,
+/// because `kill` returns before the signal has stopped all threads.
+pub async fn is_silent<T, E>(lasts: Duration, probe: impl Future<Output = Result<T, E>>) -> bool {
+    sleep(lasts / 2).await;
+    !matches!(timeout(lasts / 2, probe).await, Ok(Ok(_)))
 }
 
 /// `node 2`, or `nodes 1, 3`.
