@@ -157,6 +157,9 @@ const TESTS: &[Test] = &[
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
         Box::pin(stored::accounts(scene))
     }),
+    shared("stored_maintenance: a stored world in maintenance admits only its staff", |scene| {
+        Box::pin(stored::maintenance(scene))
+    }),
     alone("stored_instances: a stored world with instances is opened whole", |scene| {
         Box::pin(stored::instances(scene))
     }),

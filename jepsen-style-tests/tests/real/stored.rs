@@ -96,6 +96,24 @@ pub async fn instances(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a cave, a house and their players".into()))
 }
 
+pub async fn maintenance(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    MAINTENANCE.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start().await?;
+    let (desk, nobody) = (Desk::of(scene, &cluster), Patron::at(&cluster, 1)?);
+    desk.until_well(&cluster, 3).await?;
+    MAINTENANCE.is_in(scene, &cluster).await?;
+    let guest = |name| nobody.by("POST /guest", json!({ "device": format!("the device of a player called {name}") }));
+    guest("Ada").await?.enter("Ada").await??;
+    guest("Bo").await?.is_kept_out("Bo", Code::Maintenance).await?;
+    let worlds = desk.admin("world list").await?;
+    ensure!(worlds.as_array().map(Vec::len) == Some(1), "{worlds}");
+    desk.admin("world maintenance off").await?;
+    guest("Bo").await?.enter("Bo").await??;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("maintenance, a member of staff and a removed world".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -278,6 +296,17 @@ const INSTANCES: Stored = Stored {
     characters: 2,
     items: 2,
     operations: 0,
+};
+
+/// In the formats of commit `021a1dc`: a world in maintenance.
+const MAINTENANCE: Stored = Stored {
+    file: "cluster-maintenance.tar.zst",
+    cluster: "dev-f167cd13",
+    nodes: 3,
+    regions: 1,
+    characters: 2,
+    items: 0,
+    operations: 3,
 };
 
 impl Stored {
