@@ -78,15 +78,16 @@ async fn number_in_use(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result
     cluster.kill_node(6).await?;
     ensure!(!cluster.node_data(6).exists(), "a refused node has created its data folder");
     let replica = |incarnation| ReplicaId::new(NodeId(3), Incarnation(incarnation));
-    // The new machine cannot reach the old one, so it is hardest when that leads the directory.
     let (directory, admin) = (GroupId::directory(WorldId(1)), cluster.admin()?);
-    let leads = async || {
-        let leader = cluster.leader(directory).await?;
-        admin.nodes[leader as usize - 1].move_owner(directory, Some(NodeId(3))).await?;
-        Ok(leader == 3)
-    };
-    cluster.until("node 3 leads the directory", leads).await?;
     for (new, old, incarnation) in [(6, 3, 2), (3, 6, 3)] {
+        // The new machine cannot reach the old one, so it is hardest when that leads the directory.
+        let leads = async || {
+            for node in &admin.nodes[..2] {
+                node.move_owner(directory, Some(NodeId(3))).await?;
+            }
+            Ok(cluster.replica(1, directory).await?.leader == replica(incarnation - 1).0)
+        };
+        cluster.until("the old machine leads the directory", leads).await?;
         cluster.launch(new, &[], &["--replace"])?;
         cluster.node_ended(old, WITHIN).await?;
         ensure!(cluster.said(old)?.contains("took this node over"), "{}", cluster.last_words());

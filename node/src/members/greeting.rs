@@ -98,8 +98,9 @@ impl Members {
 
     /// Takes the greeting of a node that has answered at this address.
     pub(crate) fn answered(&self, node: NodeId, address: &str, greeting: Greeting) {
+        let is_claimant = self.is_claimant(node, &greeting);
         self.hear(node, greeting);
-        let Some(configured) = self.settings.members.get(&node) else { return };
+        let Some(configured) = self.settings.members.get(&node).filter(|_| !is_claimant) else { return };
         self.learnt.send_if_modified(|learnt| {
             let Some(peer) = learnt.peers.get_mut(&node) else { return false };
             let before = peer.clone();
@@ -124,7 +125,16 @@ impl Members {
         }
     }
 
+    /// Whether the sender is another machine that has yet to take the node over. The address must stay with the holder
+    /// until then: if that leads the directory, it has to be asked to step down.
+    fn is_claimant(&self, from: NodeId, greeting: &Greeting) -> bool {
+        let known = self.learnt.borrow().peers.get(&from).map(|peer| peer.card.grpc.clone());
+        let is_elsewhere = greeting.own.as_ref().zip(known).is_some_and(|(card, known)| card.grpc != known);
+        greeting.folder == 0 && is_elsewhere && self.folder_of(from) != 0
+    }
+
     fn hear(&self, from: NodeId, greeting: Greeting) {
+        let is_claimant = self.is_claimant(from, &greeting);
         let Greeting { world_name, own, heard, silent, roster, folder, expected_folder, digest } = greeting;
         if world_name != self.settings.world_name {
             return;
@@ -144,7 +154,7 @@ impl Members {
             }
         }
         own.into_iter()
-            .filter(|card| card.node == from.0)
+            .filter(|card| card.node == from.0 && !is_claimant)
             .for_each(|card| self.note(card, Some(Instant::now()), |_| true));
         heard.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |known| !known.is_heard()));
         silent.into_iter().take(ROSTER_MAX).for_each(|card| self.note(card, None, |_| false));
