@@ -48,13 +48,16 @@ pub(super) fn made(seeded: &Seeded) -> String {
 
 /// A world that got other rules, for people.
 pub(super) fn renewed(upgraded: &Upgraded) -> String {
-    let Upgraded { rules, regions, changed, longest_still_ms, kept, .. } = upgraded;
-    let mut text = match (changed, kept.len()) {
-        (0, 0) => format!("all {regions} regions already have rules {rules}\n"),
+    let Upgraded { rules, regions, changed, longest_still_ms, kept, remaining } = upgraded;
+    let mut text = match (changed, kept.len(), remaining) {
+        (0, 0, 0) => format!("all {regions} regions already have rules {rules}\n"),
         _ => format!(
             "{changed} of {regions} regions upgraded to rules {rules}; the longest pause was {longest_still_ms} ms\n"
         ),
     };
+    if *remaining > 0 {
+        text += &format!("{remaining} have no host with these rules yet: replace one more node, and run this again\n");
+    }
     for region in kept {
         // Writing to a String cannot fail.
         let _ = writeln!(text, "{} kept its old rules: {}", region.group, region.reason);

@@ -19,6 +19,7 @@ use super::{CommandError, NewWorldArgs};
 use crate::client::{AdminCluster, Worlds};
 use crate::operations::{OperateError, random_id};
 use crate::status::timestamp;
+use crate::upgrade::Scope;
 use crate::worlds;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -63,6 +64,9 @@ pub(super) enum WorldCommand {
         /// A node that runs the target build. Required when the nodes run more than one candidate build.
         #[arg(long, value_name = "NODE")]
         like: Option<u32>,
+        /// In a placed world, upgrade only the regions that have a host with that build. Repeat it after each node.
+        #[arg(long)]
+        partial: bool,
         /// Reason to record in the audit log.
         #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
         reason: String,
@@ -152,7 +156,9 @@ impl<W: Write> Terminal<'_, W> {
                 change(self.cluster, Change::Maintenance(String::new()), "").await?;
                 self.print(&json!({ "maintenance": false }), |_| "maintenance is off\n".into())
             }
-            WorldCommand::Upgrade { like, reason } => self.upgrade(*like, reason).await,
+            WorldCommand::Upgrade { like, partial, reason } => {
+                self.upgrade(*like, if *partial { Scope::Covered } else { Scope::All }, reason).await
+            }
             WorldCommand::Replicas { replicas, repair_after, order } => {
                 self.replicas(ReplicaCount { replicas: *replicas, repair_after_s: *repair_after }, order).await
             }

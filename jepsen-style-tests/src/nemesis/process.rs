@@ -66,15 +66,12 @@ pub async fn rolling_restart(stage: &mut Stage<'_>) -> anyhow::Result<()> {
 pub async fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<()> {
     let (nodes, rules) = (stage.nodes(stage.bed.setup.nodes), stage.bed.machine(1).await.rules + 1);
     stage.fault.what = format!("upgrade {} to rules {rules}", name_nodes(&nodes));
-    for (at, node) in nodes.iter().enumerate() {
-        restart(stage, *node, rules).await?;
-        // It is refused until one host of every region has the new rules. That is certain once only two nodes are left.
-        let result = match nodes.len() - at - 1 {
-            _ if stage.fault.effect.is_some() => continue,
-            2 => Some(stage.bed.insist("world upgrade").await?),
-            _ => stage.bed.admin("world upgrade").await.ok(),
-        };
-        stage.fault.effect = result.map(|result| format!("{} regions changed their rules", result["changed"]));
+    let mut changed = 0;
+    for node in nodes {
+        restart(stage, node, rules).await?;
+        let result = stage.bed.insist(&format!("world upgrade --partial --like {node}")).await?;
+        changed += result["changed"].as_u64().unwrap_or(0);
     }
+    stage.fault.effect = (changed > 0).then(|| format!("{changed} regions changed their rules"));
     Ok(())
 }

@@ -176,6 +176,9 @@ const TESTS: &[Test] = &[
         Box::pin(placement::outage(scene))
     }),
     alone("placed_upgrade: a placed world gets other rules", |scene| Box::pin(placement::upgrade(scene))),
+    alone("placed_steps: a placed world is upgraded node by node", |scene| {
+        Box::pin(placement::upgrade_in_steps(scene))
+    }),
     shared("stored_grown_backup: its backup is restored, and damaged copies of it are refused", |scene| {
         Box::pin(stored::grown_backup(scene))
     }),

@@ -141,17 +141,7 @@ pub async fn outage(scene: &Scene) -> anyhow::Result<Outcome> {
 
 /// One host of every group gets the new rules first. The upgrade names the groups that still lack one.
 pub async fn upgrade(scene: &Scene) -> anyhow::Result<Outcome> {
-    let mut cluster =
-        Cluster::new(&Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?, &scene.folder, &TWO_TEAMS)?;
-    cluster.start_by_hand().await?;
-    let desk = Desk::of(scene, &cluster);
-    until_well(&desk, &cluster).await?;
-    let mut players = [join(&cluster, "West").await?, join(&cluster, "East").await?];
-    for node in [2, 5, 3, 6, 4, 1] {
-        cluster.stop_node(node).await?;
-        std::fs::write(cluster.node_config(node).with_file_name(RULES_FILE), "2")?;
-        cluster.start_node_awaiting_rules(node)?;
-        cluster.node_ready(node).await?;
+    replace_nodes(scene, [2, 5, 3, 6, 4, 1], async |desk, node| {
         match node {
             2 => {
                 desk.refuses("world upgrade", "for 1 of the regions: also start the new build").await?;
@@ -160,6 +150,39 @@ pub async fn upgrade(scene: &Scene) -> anyhow::Result<Outcome> {
             5 => ensure!(desk.admin("world upgrade").await?["changed"] == 2, "not every region has the new rules"),
             _ => {}
         }
+        Ok(())
+    })
+    .await
+}
+
+/// All hosts of one region are replaced before any host of the other.
+pub async fn upgrade_in_steps(scene: &Scene) -> anyhow::Result<Outcome> {
+    replace_nodes(scene, [4, 5, 6, 2, 3, 1], async |desk, node| {
+        let result = desk.admin(&format!("world upgrade --partial --like {node}")).await?;
+        let (changed, remaining) = (u64::from(node == 4 || node == 2), u64::from(node >= 4));
+        ensure!(result["changed"] == changed && result["remaining"] == remaining, "after node {node}: {result}");
+        Ok(())
+    })
+    .await
+}
+
+async fn replace_nodes(
+    scene: &Scene,
+    nodes: [u32; 6],
+    after: impl AsyncFn(&Desk<'_>, u32) -> anyhow::Result<()>,
+) -> anyhow::Result<Outcome> {
+    let mut cluster =
+        Cluster::new(&Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?, &scene.folder, &TWO_TEAMS)?;
+    cluster.start_by_hand().await?;
+    let desk = Desk::of(scene, &cluster);
+    until_well(&desk, &cluster).await?;
+    let mut players = [join(&cluster, "West").await?, join(&cluster, "East").await?];
+    for node in nodes {
+        cluster.stop_node(node).await?;
+        std::fs::write(cluster.node_config(node).with_file_name(RULES_FILE), "2")?;
+        cluster.start_node_awaiting_rules(node)?;
+        cluster.node_ready(node).await?;
+        after(&desk, node).await?;
         // Their edge is replaced last.
         for player in players.iter_mut().filter(|_| node != 1) {
             stalled_ms(player).await?;

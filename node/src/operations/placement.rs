@@ -156,6 +156,8 @@ impl<S: Seams> Operations<S> {
                 format!("node {} does not respond", wanted.to)
             }
             Some(look) if look.disk_full => format!("the disk of node {} is full", wanted.to),
+            // Any build can follow a service group, and a partial upgrade needs to move one.
+            _ if GroupId(wanted.group).kind() == Some(GroupKind::Service) => return Ok(()),
             _ => return upgrade_under_way(&looks).map_or(Ok(()), |why| Err(Unanswered::Refused(why.into()))),
         };
         Err(Unanswered::Refused(why))

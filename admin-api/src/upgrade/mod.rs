@@ -9,6 +9,8 @@
 //!
 //! The order may be given again: regions that have the rules already are left alone.
 
+mod coverage;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -18,7 +20,6 @@ use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusReply};
 use marchland_proto::codes::Code;
 use marchland_proto::role::ReplicaRole;
-use marchland_proto::storage::GroupHosts;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -72,6 +73,8 @@ pub struct Upgraded {
     pub longest_still_ms: u64,
     /// Regions that went on with the rules that they had.
     pub kept: Vec<Kept>,
+    /// Regions that a partial upgrade left out, because none of their hosts has the new build.
+    pub remaining: u64,
 }
 
 /// A region that did not get the new rules.
@@ -119,7 +122,7 @@ pub enum UpgradeError {
     /// In a placed world, the nodes with the new build do not host every region.
     #[error(
         "no host has rules {rules} for {regions} of the regions: also start the new build, with --await-rules, on \
-         these nodes: {}",
+         these nodes: {}. Or use --partial",
         .nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
     )]
     Uncovered {
@@ -130,6 +133,12 @@ pub enum UpgradeError {
         /// Nodes that host all of those regions between them.
         nodes: Vec<u32>,
     },
+    /// The same, but replacing enough nodes would leave some region without a host that has the old rules.
+    #[error(
+        "some regions have no host with rules {0}, and replacing enough nodes would stop others: run this command \
+         with --partial, now and after each further node"
+    )]
+    NeedsSteps(Rules),
     /// The services did not get the new rules, so no region was changed.
     #[error("the services cannot switch to rules {0}: {1}")]
     Services(Rules, String),
@@ -160,36 +169,6 @@ impl Look {
     fn replicas(&self) -> impl Iterator<Item = (&StatusReply, &GroupStatus)> {
         let is_region = |replica: &&GroupStatus| GroupId(replica.group).kind() == Some(GroupKind::Region);
         self.said().flat_map(move |node| node.groups.iter().filter(is_region).map(move |replica| (node, replica)))
-    }
-
-    /// The groups of one kind in the newest table, if the world is placed.
-    fn placed(&self, kind: GroupKind) -> impl Iterator<Item = &GroupHosts> {
-        let table = self.said().filter_map(|node| node.placement.as_ref()).max_by_key(|table| table.epoch);
-        table.into_iter().flat_map(|table| &table.groups).filter(move |entry| entry.id().kind() == Some(kind))
-    }
-
-    /// Fails if some of these placed regions have no host with the new rules, and names further nodes to upgrade.
-    fn check_covered(&self, groups: &[GroupId], rules: Rules) -> Result<(), UpgradeError> {
-        let has_rules = |node: &&StatusReply| node.rules.as_ref().map(Rules::from) == Some(rules);
-        let mut new: BTreeSet<u32> = self.said().filter(has_rules).map(|node| node.node).collect();
-        let old = self.placed(GroupKind::Region).filter(|entry| groups.binary_search(&entry.id()).is_ok());
-        let old: Vec<_> = old.chain(self.placed(GroupKind::Service)).collect();
-        let mut bare: Vec<_> = old.iter().filter(|entry| !entry.hosts.iter().any(|host| new.contains(host))).collect();
-        let (regions, mut nodes) = (bare.len(), Vec::new());
-        // A region stands still from the moment that its last host with the old rules is replaced.
-        let stops = |new: &BTreeSet<u32>, node: u32| {
-            old.iter().any(|entry| entry.hosts.iter().all(|host| *host == node || new.contains(host)))
-        };
-        while let Some(node) = bare.first().and_then(|first| {
-            let covers = |node: u32| bare.iter().filter(|entry| entry.hosts.contains(&node)).count();
-            first.hosts.iter().copied().max_by_key(|node| (!stops(&new, *node), covers(*node)))
-        }) {
-            bare.retain(|entry| !entry.hosts.contains(&node));
-            new.insert(node);
-            nodes.push(node);
-        }
-        nodes.sort_unstable();
-        if regions == 0 { Ok(()) } else { Err(UpgradeError::Uncovered { regions, rules, nodes }) }
     }
 
     /// The rules of every region, as far as a replica that applies knows them, or else as one that waits does.
@@ -262,6 +241,23 @@ impl Look {
 pub async fn upgrade(
     cluster: &AdminCluster,
     like: Option<NodeId>,
+    progress: impl FnMut(u64, u64),
+) -> Result<Upgraded, UpgradeError> {
+    upgrade_regions(cluster, like, Scope::All, progress).await
+}
+
+/// The regions that an upgrade is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    All,
+    /// Those that have a host with the new build.
+    Covered,
+}
+
+pub(crate) async fn upgrade_regions(
+    cluster: &AdminCluster,
+    like: Option<NodeId>,
+    scope: Scope,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<Upgraded, UpgradeError> {
     let look = Look::at(cluster).await;
@@ -272,11 +268,16 @@ pub async fn upgrade(
     let rules = look.wanted(&regions, like)?;
     let old: Vec<GroupId> =
         regions.iter().filter(|(_, had)| had.is_some_and(|had| had != rules)).map(|(group, _)| *group).collect();
-    look.check_covered(&old, rules)?;
+    if scope == Scope::All {
+        look.check_covered(&old, rules)?;
+    }
+    let uncovered: BTreeSet<_> = look.uncovered(GroupKind::Region, rules).map(|entry| entry.id()).collect();
+    let (remaining, old): (Vec<_>, Vec<_>) = old.into_iter().partition(|group| uncovered.contains(group));
     try_all(cluster, &look, &old, rules).await?;
+    look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
     switch_services(cluster, &look, &regions, rules).await?;
-    let mut upgraded =
-        Upgraded { rules, regions: regions.len() as u64, changed: 0, longest_still_ms: 0, kept: Vec::new() };
+    let (regions, remaining) = (regions.len() as u64, remaining.len() as u64);
+    let mut upgraded = Upgraded { rules, regions, changed: 0, longest_still_ms: 0, kept: Vec::new(), remaining };
     for (done, group) in (0..).zip(&old) {
         progress(done, old.len() as u64);
         match change(cluster, *group, rules).await {
@@ -451,6 +452,22 @@ mod tests {
             Look(vec![None, node(2, 2, &[1]), third]).trier(region, rules(2))
         };
         assert_eq!((led_by_third(2), led_by_third(1)), (Some(2), Some(1)));
+    }
+
+    #[test]
+    fn no_set_of_nodes_is_recommended_that_would_stop_a_region() {
+        use marchland_proto::storage::{GroupHosts, Placement};
+        let check = |hosts: Vec<Vec<u32>>| {
+            let ids: Vec<_> = (1..=hosts.len() as u32).map(|it| GroupId::region(WorldId(1), RegionId(it))).collect();
+            let groups = ids.iter().zip(hosts).map(|(id, hosts)| GroupHosts { group: id.0, hosts, ..<_>::default() });
+            let mut first = node(1, 2, &[]);
+            first.as_mut().unwrap().placement = Some(Placement { groups: groups.collect(), ..Placement::default() });
+            Look(vec![first]).check_covered(&ids, rules(2))
+        };
+        let uncovered = UpgradeError::Uncovered { regions: 1, rules: rules(2), nodes: vec![5] };
+        assert_eq!(check(vec![vec![1, 2, 3], vec![3, 4, 5]]), Err(uncovered));
+        let triples = (1..=5).flat_map(|a| (1..a).flat_map(move |b| (1..b).map(move |c| vec![a, b, c])));
+        assert_eq!(check(triples.collect()), Err(UpgradeError::NeedsSteps(rules(2))));
     }
 
     #[test]
