@@ -326,7 +326,12 @@ impl Hub {
     /// The edge shows the hash of a secret that it has for a session which it follows.
     pub fn prove(&mut self, edge: EdgeId, character: CharacterId, hash: &[u8], source: &impl ViewSource) {
         let Some(link) = self.links.get_mut(&edge) else { return };
+        let spoke = link.speaks_for(character, source);
         link.sessions.show(character, hash, |known| source.proves(character, known));
+        // The edge may still have an earlier session, so it must learn the epoch no later than the first own state.
+        if !spoke && link.speaks_for(character, source) {
+            link.fresh_sessions.insert(character);
+        }
         link.looks = true;
     }
 

@@ -80,6 +80,10 @@ impl Session {
     /// What a tick of a region has for this session: replies, and what it must be shown.
     pub fn handle_batch(&mut self, now: Duration, group: GroupId, batch: &SessionBatch, out: &mut Vec<Effect>) {
         let (State::Playing(playing) | State::Leaving { playing, .. }) = &mut self.state else { return };
+        // The end of this session was lost in a failover. Own states name no epoch, so it would take its successor's.
+        if batch.epoch > playing.key.epoch.0 {
+            return self.refuse(Refusal::new(Code::Superseded, "session ended by the region"), out);
+        }
         if batch.epoch != playing.key.epoch.0 || !playing.shown(group, batch.move_number) {
             return;
         }

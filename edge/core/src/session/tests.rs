@@ -587,6 +587,14 @@ fn missing_replies_are_asked_for_once() {
 }
 
 #[test]
+fn a_session_ends_when_its_region_shows_a_later_one() {
+    let (mut driven, later) = (Driven::playing(), SessionBatch { epoch: 4, ..SessionBatch::default() });
+    let effects = driven.effects(|s, now, _, out| s.handle_batch(now, group(), &later, out));
+    assert_eq!(closed_with(&effects), Some(Code::Superseded));
+    assert!(!driven.session.is_at(group()), "it would take the other session's own state");
+}
+
+#[test]
 fn acknowledgements_of_replies_are_clamped_and_only_grow() {
     let mut driven = Driven::playing();
     let ack = |acked_reply_seq| bytes(Body::Commands(Commands { inputs: vec![], acked_reply_seq }));
