@@ -61,7 +61,8 @@ nemeses! {
     "delay" network::delay, [Network], [Need::Network], "delays the packets of some nodes by 20 to 400 ms";
     "power-loss" disk::power_loss, [Process, Disk], [Disks], "kills some nodes, and discards what they have not synced";
     "power-cut" disk::power_cut, [Process, Disk], [Disks], "does that to all nodes at once";
-    "full-disk" disk::full, [Disk], [Disks], "fills the disks of some nodes";
+    // A node refuses to start on a full disk, so no other nemesis may restart one meanwhile.
+    "full-disk" disk::full, [Process, Disk], [Disks], "fills the disks of some nodes";
     "slow-disk" disk::slow, [Process, Disk], [Disks, Throttling], "limits some disks to a few writes a second";
     "new-disk" disk::replace, [Process, Disk, Operation], [], "replaces a node's disk with an empty one";
     "lost-mounts" disk::lose_mounts, [Process, Disk], [Disks], "restarts most nodes without their disks";
