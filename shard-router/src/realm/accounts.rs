@@ -25,7 +25,7 @@ const GUESSES: (u32, u64) = (10, 30_000);
 /// A world that has not reported for this long is shown as offline.
 const REPORT_KEPT_MS: u64 = 15_000;
 /// Accounts in one reply. With all their logins, they still fit a message.
-const PAGE: u64 = 256;
+const PAGE: usize = 256;
 
 /// What the leader keeps in memory only. The next leader starts without it.
 pub(super) struct Volatile {
@@ -80,7 +80,13 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
             What::RemoveWorld(world) => return self.remove_world(peer, WorldId(world)).await,
             What::Enable(_) | What::Put(_) => return self.store(what, &request.forgive).await,
             What::Get(number) => vec![number],
-            What::Page(first) => (first..first.saturating_add(PAGE)).collect(),
+            // One scan: on a busy machine, a separate read of each account takes longer than the caller waits.
+            What::Page(first) => {
+                let decode = |(key, bytes)| StoredAccount::decode(bytes).map_err(|_| crate::ReadError::Damaged(key));
+                let page = records.page(&Key::User(first), PAGE).await?;
+                let accounts = page.into_iter().map(decode).collect::<Result<_, _>>()?;
+                return Ok(AccountReply { accounts, ..AccountReply::default() });
+            }
             What::Find(handle) | What::Guess(handle) => Vec::from_iter(records.read(Key::Handle(handle)).await?),
             What::Search(prefix) => {
                 let numbers = records.search(&Key::Handle(prefix), SEARCH_MAX).await?;
