@@ -15,13 +15,13 @@ need() {
     sh -c 'apt-get update -qq && apt-get install -qq -y --no-install-recommends "$@" >/dev/null' - "${missing[@]}"
 }
 
-# Installs Chromium, its driver library and TypeScript outside the project, and sets NODE_PATH and MARCHLAND_TSC.
+# Installs Chromium, its driver, axe-core and TypeScript outside the project, and sets NODE_PATH and MARCHLAND_TSC.
 need_browser() {
   local tools=${TMPDIR:-/tmp}/marchland-browser-tools
   need chromium nodejs:node npm
   export NODE_PATH=$tools/node_modules MARCHLAND_TSC=$tools/node_modules/.bin/tsc
-  if [ ! -d "$NODE_PATH/playwright-core" ] || [ ! -x "$MARCHLAND_TSC" ]; then
-    flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9
+  if [ ! -d "$NODE_PATH/axe-core" ] || [ ! -x "$MARCHLAND_TSC" ]; then
+    flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9 axe-core
   fi
 }
 

@@ -1,4 +1,4 @@
-//! Embeds the pages of the browser client: every script, style, image and page directly in `clients/web`.
+//! Embeds the console and the browser client: every script, style, image and page directly in their folders.
 //!
 //! A list by hand would be one more place to forget; what a directory holds at build time is what the node serves.
 
@@ -6,12 +6,15 @@ use std::error::Error;
 use std::fmt::Write as _;
 use std::path::Path;
 
-const PAGES: &str = "../clients/web";
-
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-changed={PAGES}");
+    embed("console", "console.rs")?;
+    embed("../clients/web", "play.rs")
+}
+
+fn embed(folder: &str, table: &str) -> Result<(), Box<dyn Error>> {
+    println!("cargo:rerun-if-changed={folder}");
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(PAGES)? {
+    for entry in std::fs::read_dir(folder)? {
         let path = entry?.path().canonicalize()?;
         let content_type = match path.extension().and_then(|extension| extension.to_str()) {
             Some("html") => "text/html; charset=utf-8",
@@ -32,6 +35,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     code.push_str("]\n");
     let out = std::env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?;
-    std::fs::write(Path::new(&out).join("pages.rs"), code)?;
+    std::fs::write(Path::new(&out).join(table), code)?;
     Ok(())
 }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A game master's request, as nodes pass it on.
@@ -16,7 +17,7 @@ pub struct Moderation {
 }
 
 /// A character or an account. Exactly one field is set.
-#[derive(Clone, Debug, Default, Args, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Args, Serialize, Deserialize, JsonSchema)]
 #[group(required = true, multiple = false)]
 #[serde(deny_unknown_fields)]
 pub struct Target {
@@ -34,7 +35,7 @@ pub struct Target {
 }
 
 /// How long a ban or a mute lasts, such as `30m`, `7d` or `forever`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Period {
     /// This many seconds.
@@ -85,7 +86,8 @@ fn metres(text: &str) -> Result<f32, &'static str> {
 }
 
 /// One action of a game master.
-#[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
+#[derive(Clone, Debug, Subcommand, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Moderation")]
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
 #[expect(missing_docs, reason = "the help of `Target` describes that field")]
 pub enum Action {

@@ -9,9 +9,11 @@ use std::pin::Pin;
 use futures::stream::BoxStream;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, MoveOwnerReply, OperateReply,
-    OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, Journal,
+    MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
+    StatusReply, TakeCutReply,
 };
+use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
 use serde::Serialize;
 use tonic::Status;
@@ -47,6 +49,19 @@ pub struct MemberPages {
     pub http: String,
 }
 
+/// A node of the same world, as this one knows it.
+#[derive(Clone, Debug)]
+pub struct KnownNode {
+    /// With the cluster address at which this node reaches it.
+    pub card: NodeCard,
+    /// Its place in the roster.
+    pub state: NodeState,
+    /// It is this node.
+    pub is_own: bool,
+    /// Connects on first use, with this node's certificate.
+    pub channel: tonic::transport::Channel,
+}
+
 /// Which metrics are meant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MetricNames {
@@ -77,6 +92,24 @@ pub trait AdminBackend: Send + Sync + 'static {
 
     /// Remembers that a backup of this Unix time is complete. Returns the time of the newest one.
     fn note_backup(&self, taken_ms: u64) -> u64;
+
+    /// Adds a backup, or a result of `verify`, to the journal.
+    fn note(&self, _note: BackupNote) {}
+
+    /// What this node remembers for the console.
+    fn journal(&self) -> Journal {
+        Journal::default()
+    }
+
+    /// The world's nodes, and running nodes that can be added. Empty on a node that is only an edge.
+    fn nodes(&self) -> Vec<KnownNode> {
+        Vec::new()
+    }
+
+    /// The address that the pages are served on.
+    fn http_address(&self) -> Option<std::net::SocketAddr> {
+        None
+    }
 
     /// Has a region that halts at entry `index` go on without it; this node must lead its group. Answered when the region went on here.
     /// The reply's code is a [`marchland_proto::codes::Code`].

@@ -3,6 +3,7 @@
 //! A node that does not answer is part of every answer here: never left out, never taken for a healthy one.
 
 mod discovery;
+mod inside;
 mod probe;
 
 use std::error::Error;
@@ -28,6 +29,7 @@ use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
+use self::inside::Route;
 use self::probe::{Probe, probe};
 use crate::audit::REASON_HEADER;
 use crate::health::facts::NodeFacts;
@@ -241,17 +243,21 @@ impl AdminEndpoint {
             },
             reason: String::new(),
             probe: probe(&transport, &security, address),
+            route: Route::Admin,
         });
         let nodes = self.addresses.iter().map(|address| connect(address)).collect();
-        Ok(AdminCluster { name: self.security.identity().cluster.clone(), nodes, connect })
+        Ok(AdminCluster { name: self.security.identity().cluster.clone(), nodes, connect: Some(connect) })
     }
 }
+
+type Connect = Arc<dyn Fn(&str) -> AdminNode + Send + Sync>;
 
 /// Every node of a cluster.
 #[derive(Clone)]
 pub struct AdminCluster {
     name: String,
-    connect: Arc<dyn Fn(&str) -> AdminNode + Send + Sync>,
+    /// `None` inside a node, whose list of nodes is complete.
+    connect: Option<Connect>,
     /// One client per address, in the order that was given.
     pub nodes: Vec<AdminNode>,
 }
@@ -281,6 +287,7 @@ pub struct AdminNode {
     looked_up: Shared<BoxFuture<'static, ()>>,
     reason: String,
     probe: Probe,
+    route: Route,
 }
 
 impl AdminNode {
@@ -293,19 +300,33 @@ impl AdminNode {
     /// How it is.
     pub async fn status(&self) -> Result<StatusReply, CallError> {
         let request = self.request(StatusRequest {});
-        self.within(STATUS_WITHIN, self.grpc.clone().status(request)).await
+        match &self.route {
+            Route::Admin => self.within(STATUS_WITHIN, self.grpc.clone().status(request)).await,
+            Route::Peer(peer) => self.within(inside::ANSWER_WITHIN, peer.clone().status(request)).await,
+            Route::Own(backend) => Ok(backend.status().await),
+        }
     }
 
     /// Has it commit a cut in a group that it owns. The outcome of a call without an answer is unknown.
     pub async fn take_cut(&self, group: GroupId, number: CutNumber) -> Result<TakeCutReply, CallError> {
         let request = self.request(TakeCutRequest { group: group.0, number: number.0 });
-        self.within(CALL_TIMEOUT, self.grpc.clone().take_cut(request)).await
+        match &self.route {
+            Route::Admin => self.within(CALL_TIMEOUT, self.grpc.clone().take_cut(request)).await,
+            Route::Peer(peer) => self.within(CALL_TIMEOUT, peer.clone().take_cut(request)).await,
+            Route::Own(backend) => self.within_own(CALL_TIMEOUT, backend.take_cut(group, number)).await,
+        }
     }
 
     /// What its replica of a group looked like at a cut.
     pub async fn inspect(&self, group: GroupId, cut: CutNumber) -> Result<InspectReply, CallError> {
         let (request, mut grpc) = (|| self.request(InspectRequest { group: group.0, cut: cut.0 }), self.grpc.clone());
-        let mut stream = match self.within(CALL_TIMEOUT, grpc.inspect_pages(request())).await {
+        let limit = if group.kind() == Some(GroupKind::Region) { CALL_TIMEOUT } else { RECORDS_WITHIN };
+        let stream = match &self.route {
+            Route::Admin => self.within(CALL_TIMEOUT, grpc.inspect_pages(request())).await,
+            Route::Peer(peer) => self.within(CALL_TIMEOUT, peer.clone().inspect_pages(request())).await,
+            Route::Own(backend) => return self.within_own(limit, backend.inspect(group, cut)).await,
+        };
+        let mut stream = match stream {
             // Earlier releases have no pages. Any other refusal is repeated.
             Err(CallError::Refused { .. }) => return self.within(CALL_TIMEOUT, grpc.inspect(request())).await,
             stream => stream?,
@@ -317,8 +338,7 @@ impl AdminNode {
             }
             Ok(Response::new(reply))
         };
-        let is_region = group.kind() == Some(GroupKind::Region);
-        self.within(if is_region { CALL_TIMEOUT } else { RECORDS_WITHIN }, read).await
+        self.within(limit, read).await
     }
 
     /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
@@ -336,7 +356,12 @@ impl AdminNode {
 
     /// Reports a complete backup.
     pub async fn note_backup(&self, taken_ms: u64) -> Result<BackupNote, CallError> {
-        let request = self.request(BackupNote { taken_ms });
+        self.note(BackupNote { taken_ms, ..BackupNote::default() }).await
+    }
+
+    /// Reports a backup in detail, or a result of `verify`.
+    pub async fn note(&self, note: BackupNote) -> Result<BackupNote, CallError> {
+        let request = self.request(note);
         self.within(CALL_TIMEOUT, self.grpc.clone().note_backup(request)).await
     }
 
@@ -487,7 +512,7 @@ pub async fn ask_all(cluster: &AdminCluster) -> Words {
     }
 }
 
-async fn ask_each(cluster: &AdminCluster) -> Words {
+pub(crate) async fn ask_each(cluster: &AdminCluster) -> Words {
     let began = Instant::now();
     let ask = async |node: &AdminNode| {
         let asked = began.elapsed();
@@ -501,6 +526,11 @@ async fn ask_each(cluster: &AdminCluster) -> Words {
 }
 
 impl Words {
+    /// In the order of the cluster's nodes.
+    pub(crate) fn replies(&self) -> impl Iterator<Item = Result<&StatusReply, &CallError>> + Clone {
+        self.0.iter().map(|word| word.said.as_ref())
+    }
+
     /// Whether all is well.
     #[must_use]
     pub fn health(&self) -> WorldHealth {

@@ -18,6 +18,7 @@ pub mod profile;
 pub mod relocate;
 pub mod seed;
 mod service;
+pub mod sign_in;
 pub mod skip;
 mod standard;
 pub mod status;
@@ -28,7 +29,7 @@ pub mod verify;
 pub mod worlds;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};
-pub use backend::{AdminBackend, Answer, MemberPages, MetricNames, MintedToken, Pieces};
+pub use backend::{AdminBackend, Answer, KnownNode, MemberPages, MetricNames, MintedToken, Pieces};
 pub use service::AdminService;
 pub use standard::add_standard_services;
 pub use tickets::{MINUTES_MAX, Tickets};

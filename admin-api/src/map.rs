@@ -15,6 +15,7 @@ use marchland_proto::cluster::{ChangeMapReply, ChangeMapRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::Neighbour;
 use marchland_types::{GroupId, GroupKind, RegionId, text};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::client::{AdminCluster, AdminNode, CallError};
@@ -28,7 +29,8 @@ const ATTEMPTS: usize = 40;
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// A region's ground: `min ≤ v < max` on both axes, in metres. `x` grows east, `z` grows south.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Ground")]
 pub struct RegionGround {
     /// The region's number.
     pub region: u32,

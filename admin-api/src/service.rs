@@ -28,7 +28,7 @@ use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
-use crate::verify::pages;
+use crate::verify::inspect_pages;
 use crate::{AdminBackend, AdminToken, moderation, worlds};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
@@ -133,8 +133,18 @@ impl Admin for AdminService {
     }
 
     async fn note_backup(&self, request: Request<BackupNote>) -> Result<Response<BackupNote>, Status> {
-        self.commander(&request, "creating a backup")?;
-        Ok(Response::new(BackupNote { taken_ms: self.backend.note_backup(request.get_ref().taken_ms) }))
+        let operator = match request.get_ref().verified {
+            Some(_) => self.viewer(&request)?,
+            None => self.commander(&request, "creating a backup")?,
+        };
+        let (mut note, mut taken_ms) = (request.into_inner(), 0);
+        // A viewer may run `verify`, but others must not be shown a verdict on a viewer's word.
+        if operator.gives_orders {
+            note.verified.iter_mut().for_each(|verified| operator.name().clone_into(&mut verified.by));
+            taken_ms = self.backend.note_backup(note.taken_ms);
+            self.backend.note(note);
+        }
+        Ok(Response::new(BackupNote { taken_ms, ..BackupNote::default() }))
     }
 
     async fn renew_certificate(&self, request: Request<Renewal>) -> Result<Response<RenewalReply>, Status> {
@@ -169,10 +179,7 @@ impl Admin for AdminService {
         request: Request<InspectRequest>,
     ) -> Result<Response<Self::InspectPagesStream>, Status> {
         self.viewer(&request)?;
-        let (InspectRequest { group, cut }, backend) = (request.into_inner(), self.backend.clone());
-        // The call is answered before the records are read, so that the caller can tell a large vault from a dead node.
-        let reply = futures::stream::once(async move { backend.inspect(GroupId(group), CutNumber(cut)).await });
-        Ok(Response::new(reply.flat_map(|reply| futures::stream::iter(pages::split(reply))).map(Ok).boxed()))
+        Ok(Response::new(inspect_pages(self.backend.clone(), request.into_inner())))
     }
 
     async fn move_owner(&self, request: Request<MoveOwnerRequest>) -> Result<Response<MoveOwnerReply>, Status> {
@@ -310,7 +317,8 @@ impl Admin for AdminService {
         tracing::warn!(%operator, minutes, "audit: signed in");
         let node = self.backend.status().await.node;
         let own = self.backend.members().into_iter().find(|member| member.node == node);
-        Ok(Response::new(TicketReply { http: own.map(|member| member.http).unwrap_or_default() }))
+        let listen = self.backend.http_address().map(|address| address.to_string()).unwrap_or_default();
+        Ok(Response::new(TicketReply { http: own.map(|member| member.http).unwrap_or_default(), listen }))
     }
 
     async fn skip_entry(&self, request: Request<SkipEntryRequest>) -> Result<Response<SkipEntryReply>, Status> {

@@ -2,6 +2,7 @@
 
 use marchland_proto::cluster::{GroupStatus, StatusReply};
 use marchland_types::{GroupId, ReplicaId};
+use schemars::JsonSchema;
 use serde::Serialize;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -15,7 +16,8 @@ pub(crate) fn timestamp(unix_ms: u64) -> String {
 }
 
 /// One node.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "NodeStatus")]
 pub struct NodeView {
     /// Its number.
     pub node: u32,
@@ -51,7 +53,8 @@ impl PeerView {
 }
 
 /// One replica of one group.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Replica")]
 pub struct ReplicaView {
     /// The group, for example `region(1,1)`.
     pub group: String,
@@ -113,7 +116,8 @@ pub struct ReplicaView {
 }
 
 /// An entry that was skipped.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "SkippedEntry")]
 pub struct SkippedView {
     /// Its position in the group's log.
     pub index: u64,

@@ -25,6 +25,7 @@ use tonic::{Request, Response, Status};
 
 use self::agreement::{Agreement, Heard};
 use crate::members::Members;
+use crate::metrics::history::History;
 
 /// How often the others are asked.
 const EVERY: Duration = Duration::from_secs(2);
@@ -44,13 +45,19 @@ pub struct NodeClock<C> {
     agreement: Arc<Mutex<Agreement>>,
     /// When each of the others last answered; at first, when they began to be asked.
     answered_at: Arc<Mutex<BTreeMap<NodeId, Duration>>>,
+    /// Its samples travel with the clocks' replies.
+    pub(crate) history: History,
 }
 
 impl<C: Clock> NodeClock<C> {
     /// The clock of a node of a world of `members`.
     pub(super) fn new(own: C, members: &Members) -> Self {
-        let clock =
-            Self { own, agreement: Arc::new(Mutex::new(Agreement::new(0, false))), answered_at: Arc::default() };
+        let clock = Self {
+            own,
+            agreement: Arc::new(Mutex::new(Agreement::new(0, false))),
+            answered_at: Arc::default(),
+            history: History::default(),
+        };
         clock.count(members);
         clock
     }
@@ -90,7 +97,7 @@ impl<C: Clock> NodeClock<C> {
 
     /// Tells other nodes what this one's own clock says.
     pub(super) fn server(&self, members: Members) -> ClocksServer<OwnClock<C>> {
-        ClocksServer::new(OwnClock(self.own.clone(), members))
+        ClocksServer::new(OwnClock(self.own.clone(), members, self.history.clone()))
     }
 
     fn settle(&self) {
@@ -110,6 +117,7 @@ impl<C: Clock> NodeClock<C> {
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
+                self.history.hear(node, reply.get_ref().load);
                 members.answered(node, address, reply.into_inner().greeting.unwrap_or_default());
             }
             // A node of an earlier version.
@@ -163,7 +171,7 @@ impl<C: Clock> Clock for NodeClock<C> {
 }
 
 /// Answers other nodes.
-pub(super) struct OwnClock<C>(C, Members);
+pub(super) struct OwnClock<C>(C, Members, History);
 
 #[tonic::async_trait]
 impl<C: Clock> Clocks for OwnClock<C> {
@@ -171,6 +179,7 @@ impl<C: Clock> Clocks for OwnClock<C> {
         let peer = peer_of(&request)?.clone();
         Ok(Response::new(ClockReply {
             wall_ms: self.0.wall_ms(),
+            load: self.2.own(),
             greeting: self.1.called(&peer, request.into_inner().greeting),
         }))
     }

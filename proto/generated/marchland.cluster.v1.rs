@@ -313,6 +313,66 @@ pub struct ClockReply {
     pub wall_ms: u64,
     #[prost(message, optional, tag = "2")]
     pub greeting: ::core::option::Option<Greeting>,
+    #[prost(message, optional, tag = "3")]
+    pub load: ::core::option::Option<LoadSample>,
+}
+/// The load of the regions that one node owns, or the sum over a world's nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LoadSample {
+    #[prost(uint64, tag = "1")]
+    pub at_ms: u64,
+    #[prost(uint32, tag = "2")]
+    pub players: u32,
+    /// regions that tick
+    #[prost(uint32, tag = "3")]
+    pub awake: u32,
+    /// over those regions, each with its moving average
+    #[prost(uint64, tag = "4")]
+    pub step_sum_us: u64,
+    #[prost(uint32, tag = "5")]
+    pub step_max_us: u32,
+    #[prost(uint64, tag = "6")]
+    pub commit_sum_us: u64,
+    #[prost(uint32, tag = "7")]
+    pub commit_max_us: u32,
+    #[prost(uint32, tag = "8")]
+    pub handoffs_per_min: u32,
+}
+/// What a node remembers for the console. It is not replicated.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Journal {
+    /// of the whole world, oldest first
+    #[prost(message, repeated, tag = "1")]
+    pub history: ::prost::alloc::vec::Vec<LoadSample>,
+    #[prost(message, repeated, tag = "2")]
+    pub failures: ::prost::alloc::vec::Vec<HandlerFailure>,
+    /// oldest first
+    #[prost(message, repeated, tag = "3")]
+    pub backups: ::prost::alloc::vec::Vec<BackupNote>,
+    #[prost(message, optional, tag = "4")]
+    pub verified: ::core::option::Option<VerifyNote>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HandlerFailure {
+    #[prost(string, tag = "1")]
+    pub text: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub last_ms: u64,
+    #[prost(uint64, tag = "3")]
+    pub count: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VerifyNote {
+    #[prost(uint64, tag = "1")]
+    pub at_ms: u64,
+    #[prost(string, tag = "2")]
+    pub by: ::prost::alloc::string::String,
+    /// as `verify --json` prints it
+    #[prost(string, tag = "3")]
+    pub report: ::prost::alloc::string::String,
+    /// why there is no report
+    #[prost(string, tag = "4")]
+    pub error: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CompareRequest {
@@ -977,6 +1037,9 @@ pub struct WorldStatus {
     /// those of its nodes, with their advertised `grpc`
     #[prost(message, repeated, tag = "8")]
     pub realm_hosts: ::prost::alloc::vec::Vec<super::super::storage::v1::NodeCard>,
+    /// the pages of the node that reported, if its configuration names them
+    #[prost(string, tag = "9")]
+    pub console: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RecordWorldRequest {
@@ -1326,11 +1389,28 @@ pub struct RegionLook {
     #[prost(uint32, repeated, tag = "11")]
     pub hosts: ::prost::alloc::vec::Vec<u32>,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupNote {
     /// since 1970; in the reply, of the newest backup that the node knows
     #[prost(uint64, tag = "1")]
     pub taken_ms: u64,
+    #[prost(uint32, tag = "2")]
+    pub number: u32,
+    /// on the machine that wrote it
+    #[prost(string, tag = "3")]
+    pub folder: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub bytes: u64,
+    #[prost(uint64, tag = "5")]
+    pub new_bytes: u64,
+    #[prost(uint64, tag = "6")]
+    pub characters: u64,
+    /// only this many remain in the folder; 0: all
+    #[prost(uint32, tag = "7")]
+    pub keep: u32,
+    /// instead of a backup
+    #[prost(message, optional, tag = "8")]
+    pub verified: ::core::option::Option<VerifyNote>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TicketRequest {
@@ -1344,6 +1424,9 @@ pub struct TicketReply {
     /// this node's pages, if its configuration names them
     #[prost(string, tag = "1")]
     pub http: ::prost::alloc::string::String,
+    /// the address that they are served on
+    #[prost(string, tag = "2")]
+    pub listen: ::prost::alloc::string::String,
 }
 /// Names a game's rules and content.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1534,6 +1617,11 @@ pub struct StatusReply {
     pub built_in_accounts: ::core::option::Option<bool>,
     #[prost(string, tag = "48")]
     pub world_name: ::prost::alloc::string::String,
+    /// of one core
+    #[prost(uint32, optional, tag = "49")]
+    pub cpu_percent: ::core::option::Option<u32>,
+    #[prost(uint64, optional, tag = "50")]
+    pub resident_bytes: ::core::option::Option<u64>,
 }
 /// Something in a game's services, background tasks or discovery that needs a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6541,6 +6629,98 @@ pub mod operations_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "Operate"));
             self.inner.unary(req, path, codec).await
         }
+        /// As in Admin, for a node that serves the console.
+        pub async fn status(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::StatusReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/Status",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "Status"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn take_cut(
+            &mut self,
+            request: impl tonic::IntoRequest<super::TakeCutRequest>,
+        ) -> std::result::Result<tonic::Response<super::TakeCutReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/TakeCut",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "TakeCut"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn inspect_pages(
+            &mut self,
+            request: impl tonic::IntoRequest<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::InspectReply>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/InspectPages",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Operations", "InspectPages"),
+                );
+            self.inner.server_streaming(req, path, codec).await
+        }
+        pub async fn read_journal(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Journal>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/ReadJournal",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Operations", "ReadJournal"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6561,6 +6741,32 @@ pub mod operations_server {
             &self,
             request: tonic::Request<super::OperateRequest>,
         ) -> std::result::Result<tonic::Response<super::OperateReply>, tonic::Status>;
+        /// As in Admin, for a node that serves the console.
+        async fn status(
+            &self,
+            request: tonic::Request<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::StatusReply>, tonic::Status>;
+        async fn take_cut(
+            &self,
+            request: tonic::Request<super::TakeCutRequest>,
+        ) -> std::result::Result<tonic::Response<super::TakeCutReply>, tonic::Status>;
+        /// Server streaming response type for the InspectPages method.
+        type InspectPagesStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::InspectReply, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        async fn inspect_pages(
+            &self,
+            request: tonic::Request<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<Self::InspectPagesStream>,
+            tonic::Status,
+        >;
+        async fn read_journal(
+            &self,
+            request: tonic::Request<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Journal>, tonic::Status>;
     }
     /// Between nodes with replicas.
     #[derive(Debug)]
@@ -6669,6 +6875,183 @@ pub mod operations_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = OperateSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/Status" => {
+                    #[allow(non_camel_case_types)]
+                    struct StatusSvc<T: Operations>(pub Arc<T>);
+                    impl<T: Operations> tonic::server::UnaryService<super::StatusRequest>
+                    for StatusSvc<T> {
+                        type Response = super::StatusReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StatusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::status(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = StatusSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/TakeCut" => {
+                    #[allow(non_camel_case_types)]
+                    struct TakeCutSvc<T: Operations>(pub Arc<T>);
+                    impl<
+                        T: Operations,
+                    > tonic::server::UnaryService<super::TakeCutRequest>
+                    for TakeCutSvc<T> {
+                        type Response = super::TakeCutReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::TakeCutRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::take_cut(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = TakeCutSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/InspectPages" => {
+                    #[allow(non_camel_case_types)]
+                    struct InspectPagesSvc<T: Operations>(pub Arc<T>);
+                    impl<
+                        T: Operations,
+                    > tonic::server::ServerStreamingService<super::InspectRequest>
+                    for InspectPagesSvc<T> {
+                        type Response = super::InspectReply;
+                        type ResponseStream = T::InspectPagesStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InspectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::inspect_pages(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = InspectPagesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/ReadJournal" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadJournalSvc<T: Operations>(pub Arc<T>);
+                    impl<T: Operations> tonic::server::UnaryService<super::StatusRequest>
+                    for ReadJournalSvc<T> {
+                        type Response = super::Journal;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StatusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::read_journal(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadJournalSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -1,6 +1,7 @@
 //! The handle of one group on this node.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -49,6 +50,7 @@ pub(crate) struct GroupInner {
     pub(crate) probe: Arc<Probe>,
     pub(crate) rest: Mutex<Rest>,
     pub(crate) sign: Sign,
+    commit_us: AtomicU32,
     pub(crate) unanswered: Unanswered,
     pub(crate) node: std::sync::Weak<NodeInner>,
     pub(crate) proposals: Semaphore,
@@ -81,6 +83,7 @@ impl GroupInner {
             probe,
             rest: Mutex::default(),
             sign: Sign::default(),
+            commit_us: AtomicU32::new(0),
             unanswered: Unanswered::new(Duration::from_millis(timings.append_ms)),
             node: Arc::downgrade(node),
             proposals: Semaphore::new(limits.proposals_in_flight),
@@ -406,11 +409,14 @@ impl Group {
             }
             let write = inner.raft.client_write(record::command(&command));
             drop(command);
+            let began = tokio::time::Instant::now();
             let outcome = match tokio::time::timeout(inner.propose, write).await {
                 Ok(Ok(done)) => Ok(Committed { position: position(&done.log_id), answer: done.data.0 }),
                 Ok(Err(error)) => Err(self.write_error(error)),
                 Err(_) => Err(self.unknown(format!("not committed within {:?}", inner.propose))),
             };
+            let (before, took) = (u64::from(self.commit_us()), began.elapsed().as_micros() as u64);
+            inner.commit_us.store(((before * 15 + took) / 16) as u32, Ordering::Relaxed);
             match outcome {
                 // Planted: an unknown outcome is taken for success.
                 Err(ProposeError::Unknown { .. }) if planted!("unknown-taken-for-done") => {
@@ -419,6 +425,12 @@ impl Group {
                 outcome => outcome,
             }
         })
+    }
+
+    /// The time from a proposal until it is applied here, as a moving average.
+    #[must_use]
+    pub fn commit_us(&self) -> u32 {
+        self.0.commit_us.load(Ordering::Relaxed)
     }
 
     /// Proposes a command that orders an entry to be skipped, at which this replica halts and which it leads past; returns when the

@@ -8,6 +8,7 @@
 //!
 //! States come from followers, which serve no edge. The hash of what was sent must be the majority's.
 
+mod notes;
 mod shelf;
 mod source;
 
@@ -25,6 +26,7 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Streaming;
 
+pub use self::notes::add_note;
 pub use self::shelf::{GroupState, Listed, Manifest, Shelf, ShelfError};
 pub use self::source::{Member, Source};
 use crate::client::{AdminCluster, CallError};
@@ -107,8 +109,18 @@ pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZero
         && made.sound
     {
         others = keep.map_or(Ok(0), |keep| shelf.keep(keep, &manifest.source()));
+        let note = marchland_proto::cluster::BackupNote {
+            taken_ms: manifest.taken_ms,
+            number: made.backup,
+            folder: folder.canonicalize().as_deref().unwrap_or(folder).display().to_string(),
+            bytes: made.bytes,
+            new_bytes: made.new_bytes,
+            characters: made.characters,
+            keep: keep.filter(|_| others.is_ok()).map_or(0, |keep| keep.get().try_into().unwrap_or(0)),
+            verified: None,
+        };
         // A node that misses this reports an older backup, and `health` takes the newest.
-        join_all(cluster.nodes.iter().map(|node| node.note_backup(manifest.taken_ms))).await;
+        join_all(cluster.nodes.iter().map(|node| node.note(note.clone()))).await;
     }
     // Also after a failure: the chunks of a backup that was killed may be what fills the disk.
     let swept = shelf.discard_failed().and(keep.map_or(Ok(()), |_| shelf.sweep()));

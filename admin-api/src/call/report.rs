@@ -1,15 +1,17 @@
 //! The JSON document of a call, the same for `--json` and for HTTP.
-#![allow(missing_docs, reason = "http/assets/openapi.json describes every field")]
+#![allow(missing_docs, reason = "the remaining names explain themselves")]
 
 use marchland_proto::cluster::{CallAnswer, CallState};
 use marchland_proto::codes::Code;
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::NAMED;
 
 /// Ordered from best to worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[schemars(rename = "CallOutcome")]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     Done,
@@ -22,18 +24,24 @@ pub enum Outcome {
     Unknown,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct RegionResult {
+    /// Null if no region has the character.
     pub region: Option<u32>,
     pub outcome: Outcome,
+    /// What the command returned: JSON for a name, text for a code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub result: Option<Value>,
+    /// Replaces `result` if that is not UTF-8.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub result_hex: Option<String>,
+    /// The result was cut off at 256 KiB.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub truncated: bool,
+    /// The error code of a refusal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<u32>,
+    /// A human-readable cause, unless the command is done.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
@@ -86,9 +94,12 @@ impl RegionResult {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "CallReport")]
 pub struct Report {
+    /// The worst of the results.
     pub outcome: Outcome,
+    /// The error of the worst result.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     pub results: Vec<RegionResult>,

@@ -41,6 +41,7 @@ impl AdminCluster {
 
     /// The same by these answers. `None` if the addresses are right as they are.
     pub(super) fn changed(&self, said: &[(&str, &StatusReply)]) -> Option<Self> {
+        let connect = self.connect.as_ref()?;
         let mut rosters: Vec<_> =
             said.iter().filter_map(|(_, status)| Some((status.roster.as_ref()?, &status.cards))).collect();
         rosters.sort_by_key(|(roster, _)| (roster.floor, roster.epoch));
@@ -72,10 +73,7 @@ impl AdminCluster {
         nodes.retain(|node| is(node.address(), true) || !is(node.address(), false));
         let is_new = |address: &str| self.nodes.iter().all(|node| node.address() != address);
         nodes.extend(
-            known
-                .values()
-                .filter(|(address, counts)| *counts && is_new(address))
-                .map(|(address, _)| (self.connect)(address)),
+            known.values().filter(|(address, counts)| *counts && is_new(address)).map(|(address, _)| connect(address)),
         );
         let differs = nodes.iter().map(AdminNode::address).ne(self.nodes.iter().map(AdminNode::address));
         (differs && !nodes.is_empty()).then(|| Self { nodes, ..self.clone() })

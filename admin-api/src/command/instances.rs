@@ -8,6 +8,7 @@ use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{OutsideCall, ServiceOutcome};
 use marchland_types::text::printable;
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -64,7 +65,7 @@ pub(super) struct Named {
     template: Option<String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 struct Instance {
     template: String,
     id: String,
@@ -76,10 +77,11 @@ struct Instance {
     properties: BTreeMap<String, String>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
-struct Page {
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Instances")]
+pub(crate) struct Page {
     instances: Vec<Instance>,
-    #[serde(skip_serializing)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<String>,
     regions: u32,
     standbys: u32,

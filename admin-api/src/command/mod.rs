@@ -5,6 +5,7 @@
 
 mod backups;
 mod call;
+mod dashboard;
 mod direct;
 mod endpoint;
 mod folders;
@@ -20,17 +21,20 @@ use std::io::Write;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use marchland_proto::cluster::{BackupNote, VerifyNote};
 use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
 
 use self::backups::{BackupArgs, BackupCommand};
 use self::call::CallArgs;
+use self::dashboard::DashboardArgs;
 use self::direct::MapArgs;
 use self::endpoint::EndpointArgs;
 use self::folders::CertsCommand;
 pub use self::folders::{FolderCommand, FolderRequest, InviteArgs, NewWorldArgs};
+pub(crate) use self::instances::Page as InstancePage;
 use self::nodes::NodeCommand;
-use self::operations::{BalancerCommand, DashboardCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
+use self::operations::{BalancerCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
 use self::output::{overview, put, verdict, wellness};
 use self::services::{EventsCommand, ServiceCommand};
 use self::worlds::WorldCommand;
@@ -205,9 +209,8 @@ enum AdminCommand {
     /// Control the balancer, which splits, merges and moves regions based on load.
     #[command(subcommand)]
     Balancer(BalancerCommand),
-    /// Manage access to the dashboard (`/`) and the HTTP API.
-    #[command(subcommand)]
-    Dashboard(DashboardCommand),
+    /// Open the console in a browser, signed in with your name and role. The new ticket replaces your previous one.
+    Dashboard(DashboardArgs),
     /// Worlds: list, create, remove, maintenance, replicas, upgrade.
     World {
         #[command(subcommand)]
@@ -306,6 +309,9 @@ impl VerifyArgs {
         let cluster = self.endpoint.world().await?;
         let report = verify(&cluster, Duration::from_secs(self.timeout_s)).await?;
         put(out, self.json, &report, verdict)?;
+        let verified = Some(VerifyNote { report: serde_json::json!(report).to_string(), ..VerifyNote::default() });
+        let note = BackupNote { verified, ..BackupNote::default() };
+        futures::future::join_all(cluster.nodes.iter().map(|node| node.note(note.clone()))).await;
         Ok(if report.sound() { Outcome::Well } else { Outcome::Wrong })
     }
 }
@@ -369,7 +375,7 @@ impl AdminArgs {
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,
-            AdminCommand::Dashboard(command) => terminal.dashboard(command).await,
+            AdminCommand::Dashboard(args) => terminal.dashboard(args, &self.endpoint).await,
             AdminCommand::Region { command: RegionCommand::Shape(command) } => terminal.shape(command).await,
             AdminCommand::Region { command: RegionCommand::Move { region, to, order } }
                 if *order != OrderArgs::default() =>

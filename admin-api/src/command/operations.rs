@@ -1,13 +1,11 @@
-//! The commands `region list | split | merge`, `operation`, `balancer` and `dashboard`.
+//! The commands `region list | split | merge`, `operation` and `balancer`.
 
 use std::io::Write;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand, value_parser};
-use futures::future::join_all;
 use indicatif::ProgressBar;
-use marchland_proto::cluster::TicketRequest;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionSplit, ReplicaCount};
@@ -15,10 +13,9 @@ use serde::Serialize;
 
 use super::output::{put, table};
 use super::{CommandError, Outcome};
-use crate::MINUTES_MAX;
 use crate::client::AdminCluster;
 use crate::map::RegionGround;
-use crate::operations::{self, BalancerView, Mode, OperateError, OperationView, PAGE_MAX, State, WorldView};
+use crate::operations::{self, BalancerView, Mode, OperationView, PAGE_MAX, State, WorldView};
 use crate::status::timestamp;
 
 /// Longer than an operation's two states may last under one leader.
@@ -139,18 +136,6 @@ pub(super) enum BalancerCommand {
     Resume(OrderArgs),
 }
 
-#[derive(Clone, Debug, Subcommand)]
-pub(super) enum DashboardCommand {
-    /// Create a ticket with your name and role, for the dashboard and the HTTP API. It replaces your previous ticket.
-    SignIn {
-        /// Lifetime of the ticket, in minutes.
-        #[arg(long, default_value_t = 60, value_parser = value_parser!(u32).range(1..=i64::from(MINUTES_MAX)))]
-        minutes: u32,
-    },
-    /// Revoke your ticket.
-    SignOut,
-}
-
 pub(super) fn seconds(text: &str) -> Result<u32, &'static str> {
     let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
     [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)]
@@ -162,14 +147,6 @@ pub(super) fn seconds(text: &str) -> Result<u32, &'static str> {
 /// 128 bits in hex.
 pub(super) fn random() -> Result<String, CommandError> {
     crate::operations::random_key().ok_or(CommandError::NoEntropy)
-}
-
-#[derive(Default, Serialize)]
-struct SignedIn {
-    ticket: Option<String>,
-    pages: Vec<String>,
-    /// Nodes that keep the ticket that they had.
-    unreached: Vec<String>,
 }
 
 /// Whom a command asks, and where it prints.
@@ -261,31 +238,6 @@ impl<W: Write> Terminal<'_, W> {
             BalancerCommand::Resume(ref order) => (pause(0), order),
         };
         self.order(Change::Balancer(wanted), order).await
-    }
-
-    pub(super) async fn dashboard(&mut self, command: &DashboardCommand) -> Ended {
-        let minutes = match command {
-            DashboardCommand::SignIn { minutes } => *minutes,
-            DashboardCommand::SignOut => 0,
-        };
-        let request = TicketRequest { ticket: random()?, minutes };
-        let mut told = SignedIn { ticket: (minutes > 0).then(|| request.ticket.clone()), ..SignedIn::default() };
-        for answer in join_all(self.cluster.nodes.iter().map(|node| node.admit_ticket(request.clone()))).await {
-            match answer {
-                Ok(reply) if minutes > 0 && !reply.http.is_empty() => {
-                    told.pages.push(format!("{}/#ticket={}", reply.http, request.ticket))
-                }
-                Ok(_) => {}
-                Err(error) if told.unreached.len() + 1 == self.cluster.nodes.len() => {
-                    return Err(OperateError::from(error).into());
-                }
-                Err(error) => told.unreached.push(error.to_string()),
-            }
-        }
-        self.print(&told, |told| {
-            let first = told.ticket.as_ref().map_or("signed out".to_owned(), |ticket| format!("ticket {ticket}"));
-            [&[first][..], &told.pages, &told.unreached].concat().join("\n") + "\n"
-        })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use marchland_types::{GroupId, GroupKind, LogIndex};
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use super::Rejection;
@@ -12,7 +13,7 @@ use super::lineage::{KEEP_ONE, Lineages, Refusal};
 const NAMED_MAX: usize = 3;
 
 /// How bad it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Level {
     /// Players are served. It needs a person all the same.

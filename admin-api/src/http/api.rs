@@ -1,4 +1,4 @@
-//! Operations over HTTP and JSON, below `/api/v1`. `assets/openapi.json` describes it.
+//! Operations over HTTP and JSON, below `/api/v1`.
 //!
 //! A caller shows a ticket as a bearer token. Browsers never add one by themselves, so a page of another site cannot
 //! give orders. Without a ticket there is only the map, as this node knows it and without players' positions.
@@ -6,12 +6,11 @@
 use std::sync::Arc;
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{DefaultBodyLimit, FromRequestParts, Path, Query, State};
+use axum::extract::{FromRequestParts, Path, Query, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use axum::{Extension, Json, Router};
+use axum::{Extension, Json};
 use marchland_accounts::{Action, Moderation};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
@@ -21,46 +20,51 @@ use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     BalancerChange, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit, ReplicaCount,
 };
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use super::{Backend, pages};
+use super::Backend;
 use crate::AdminBackend;
 use crate::audit::Audit;
 use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView, random_id};
 use crate::operator::Operator;
 
-/// Room for a key and a reason in which every character is escaped.
-const BODY_MAX_BYTES: usize = 8 * 1024;
-
-pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
-    Router::new()
-        .route("/openapi.json", get(|| async { pages::dashboard("openapi.json") }))
-        .route("/operator", get(operator))
-        .route("/world", get(world))
-        .route("/nodes", get(nodes))
-        .route("/operations", get(list).post(order))
-        .route("/operations/{id}", get(show))
-        .route("/moderation", post(moderate).layer(Extension(Audit::default())))
-        .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
-        .route("/calls", super::calls::route())
-        .merge(super::website::router())
-}
-
 /// A refusal with its cause.
 pub(crate) struct Problem(pub(super) StatusCode, pub(super) String);
 
-type Answer<T> = Result<Json<T>, Problem>;
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Problem")]
+pub(super) struct ProblemBody {
+    /// The cause, for people.
+    error: String,
+}
+
+pub(super) type Answer<T> = Result<Json<T>, Problem>;
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let challenge = (self.0 == StatusCode::UNAUTHORIZED).then_some([(header::WWW_AUTHENTICATE, "Bearer")]);
-        (self.0, challenge, Json(json!({ "error": self.1 }))).into_response()
+        (self.0, challenge, Json(ProblemBody { error: self.1 })).into_response()
     }
 }
 
 pub(super) fn malformed(why: impl ToString) -> Problem {
     Problem(StatusCode::BAD_REQUEST, why.to_string())
+}
+
+pub(super) fn unavailable(why: impl ToString) -> Problem {
+    Problem(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
+}
+
+/// `what_requires` is a phrase such as "calls require".
+pub(super) fn require_admin(operator: &Operator, what_requires: &str) -> Result<(), Problem> {
+    if operator.gives_orders {
+        return Ok(());
+    }
+    let why = operator.lacks_admin(what_requires);
+    tracing::warn!(%operator, why, "audit: refused, viewers cannot make changes");
+    Err(Problem(StatusCode::FORBIDDEN, why))
 }
 
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
@@ -95,22 +99,40 @@ async fn ask(backend: &dyn AdminBackend, operator: &Operator, what: What) -> Res
     Ok(reply.operations.into_iter().map(Into::into).collect())
 }
 
-async fn operator(operator: Operator) -> Json<Value> {
-    Json(json!({ "name": operator.name(), "gives_orders": operator.gives_orders }))
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Operator")]
+pub(super) struct OperatorView {
+    name: String,
+    /// The role is `admin`.
+    gives_orders: bool,
+    /// The role is `admin` or `game-master`.
+    moderates: bool,
 }
 
-async fn world(State(backend): Backend, headers: HeaderMap) -> Answer<WorldView> {
-    let look = LookRequest { local: true, positions: signed_in(&*backend, &headers).is_some() };
+pub(super) async fn operator(operator: Operator) -> Answer<OperatorView> {
+    let Operator { gives_orders, moderates, .. } = operator;
+    Ok(Json(OperatorView { name: operator.name().to_owned(), gives_orders, moderates }))
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Detail {
+    /// `false` leaves out the players' positions, which cost the most.
+    positions: Option<bool>,
+}
+
+pub(super) async fn world(State(backend): Backend, headers: HeaderMap, detail: Result<Query<Detail>, QueryRejection>) -> Answer<WorldView> {
+    let is_wanted = detail.map_err(malformed)?.positions.unwrap_or(true);
+    let look = LookRequest { local: true, positions: is_wanted && signed_in(&*backend, &headers).is_some() };
     let reply = checked(backend.operate(OperateRequest { what: Some(What::Look(look)) }).await)?;
     Ok(Json(reply.world.unwrap_or_default().into()))
 }
 
-async fn nodes(State(backend): Backend, operator: Operator) -> Answer<Vec<MemberView>> {
+pub(super) async fn nodes(State(backend): Backend, operator: Operator) -> Answer<Vec<MemberView>> {
     let reply = checked(operator.operate(&*backend, OperateRequest { what: Some(What::Nodes(true)) }).await)?;
     Ok(Json(reply.nodes.into_iter().map(Into::into).collect()))
 }
 
-async fn moderate(
+pub(super) async fn moderate(
     State(backend): Backend,
     Extension(audit): Extension<Audit>,
     operator: Operator,
@@ -124,13 +146,15 @@ async fn moderate(
     result.map(Json).map_err(|problem| Problem(status(problem.code), problem.error))
 }
 
-#[derive(Deserialize)]
-struct Page {
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Page {
+    /// The highest id to list.
     up_to: Option<u64>,
+    #[schemars(range(min = 1, max = PAGE_MAX))]
     count: Option<u32>,
 }
 
-async fn list(
+pub(super) async fn list(
     State(backend): Backend,
     operator: Operator,
     page: Result<Query<Page>, QueryRejection>,
@@ -143,7 +167,7 @@ async fn list(
     ask(&*backend, &operator, What::List(OperationPage { up_to, count })).await.map(Json)
 }
 
-async fn show(
+pub(super) async fn show(
     State(backend): Backend,
     operator: Operator,
     id: Result<Path<u64>, PathRejection>,
@@ -156,32 +180,83 @@ async fn show(
         .ok_or_else(|| Problem(StatusCode::NOT_FOUND, format!("there is no operation {id}")))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Order {
+pub(super) struct Order {
     change: Wanted,
+    /// For the audit log; printable, 256 bytes max.
     #[serde(default)]
     reason: String,
+    /// Idempotency key: a repeat starts nothing.
     #[serde(default)]
     key: String,
+    /// Only show what would be done.
     #[serde(default)]
     dry_run: bool,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Change")]
 #[serde(tag = "kind", rename_all = "snake_case", deny_unknown_fields)]
 enum Wanted {
-    Split { region: u32, x: Option<f32>, z: Option<f32> },
-    Merge { region: u32, into: u32 },
-    Move { region: u32, to: Option<u32> },
-    MoveReplica { region: u32, from: u32, to: u32 },
-    Replicas { replicas: u32, repair_after_s: Option<u32> },
-    Cancel { id: u64 },
-    Nodes { add: Option<u32>, drain: Option<u32>, remove: Option<u32>, ignore_zones: Option<bool> },
-    Balancer { mode: Option<Mode>, players_max: Option<u32>, pause_s: Option<u32> },
+    Split {
+        /// Keeps the western or northern part.
+        region: u32,
+        /// Split line, in metres east. Omit x and z to split by load.
+        x: Option<f32>,
+        /// Split line, in metres south. Cannot be combined with x.
+        z: Option<f32>,
+    },
+    Merge {
+        /// Becomes a spare.
+        region: u32,
+        /// Takes over the area.
+        into: u32,
+    },
+    Move {
+        /// The region to move.
+        region: u32,
+        /// The target node. Defaults to the least loaded.
+        to: Option<u32>,
+    },
+    MoveReplica {
+        /// In a placed world.
+        region: u32,
+        /// One of its hosts.
+        from: u32,
+        /// Its new host.
+        to: u32,
+    },
+    Replicas {
+        /// Replicas of each region and vault.
+        replicas: u32,
+        /// Seconds until a silent node's replicas are rebuilt elsewhere.
+        repair_after_s: Option<u32>,
+    },
+    Cancel {
+        /// A preparing operation or a membership change.
+        id: u64,
+    },
+    Nodes {
+        /// Node to add first.
+        add: Option<u32>,
+        /// Node to drain.
+        drain: Option<u32>,
+        /// Drain, then remove.
+        remove: Option<u32>,
+        /// Allow leaving a zone without a replica.
+        ignore_zones: Option<bool>,
+    },
+    Balancer {
+        mode: Option<Mode>,
+        /// Player count at 100% load.
+        players_max: Option<u32>,
+        /// 0 ends a pause.
+        pause_s: Option<u32>,
+    },
 }
 
-async fn order(
+pub(super) async fn order(
     State(backend): Backend,
     operator: Operator,
     body: Result<Json<Order>, JsonRejection>,

@@ -3,46 +3,56 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::extract::State;
 use axum::extract::rejection::JsonRejection;
-use axum::extract::{DefaultBodyLimit, State};
 use axum::http::StatusCode;
-use axum::routing::{MethodRouter, post};
 use axum::{Extension, Json};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest};
 use marchland_proto::codes::Code;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::api::{Problem, malformed};
+use super::api::{Problem, malformed, require_admin, unavailable};
+use super::openapi::{Document, Output};
 use super::{Backend, RESPOND_WITHIN};
 use crate::AdminBackend;
 use crate::audit::Audit;
-use crate::call::{BODY_MAX_BYTES, Call, CallGameError, Outcome, Report, node};
+use crate::call::{Call, Outcome, Report, node};
 use crate::operations::{OperateError, PAUSE};
 use crate::operator::Operator;
 
 /// Ends before the page's own deadline, which could not report what is known about each region.
 const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
 
-pub(super) fn route() -> MethodRouter<Arc<dyn AdminBackend>> {
-    // Room for a body in which every character is escaped.
-    post(call).layer((Extension(Audit::default()), DefaultBodyLimit::max(8 * BODY_MAX_BYTES)))
+impl Output for (StatusCode, Json<Report>) {
+    fn describe(document: &mut Document) {
+        document.response::<Report>("200", "Done in every region that the command was meant for.");
+        document.response::<Report>("409", "It had no effect in at least one region. It may be done in others.");
+        document.response::<Report>("504", "The outcome is unknown in some region. Check before you repeat it.");
+    }
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Call")]
 #[serde(deny_unknown_fields)]
-struct Wanted {
+pub(super) struct Wanted {
+    /// A name, or a code in decimal. Omit it to list the commands.
     command: Option<String>,
+    /// Any JSON. With a code, a string is passed as it is. At most 16 KiB in all.
     arguments: Option<Value>,
+    /// The name or decimal id of a character that is online.
     character: Option<String>,
+    /// Call only this region.
     region: Option<u32>,
+    /// For the audit log; truncated to 256 bytes.
     #[serde(default)]
     reason: String,
 }
 
-async fn call(
+pub(super) async fn call(
     State(backend): Backend,
     Extension(audit): Extension<Audit>,
     operator: Operator,
@@ -51,11 +61,7 @@ async fn call(
     let end = Instant::now() + CALL_WITHIN;
     let Json(Wanted { command, arguments, character, region, reason }) =
         body.map_err(|bad| malformed(bad.body_text()))?;
-    if !operator.gives_orders {
-        tracing::warn!(%operator, order = "a call", "audit: refused, viewers cannot make changes");
-        let why = operator.lacks_admin("calls require");
-        return Err(Problem(StatusCode::FORBIDDEN, why));
-    }
+    require_admin(&operator, "calls require")?;
     let is_code = command.as_ref().is_some_and(|name| name.parse::<u32>().is_ok());
     let arguments = arguments.map(|arguments| match arguments {
         Value::String(body) if is_code => body,
@@ -63,7 +69,6 @@ async fn call(
     });
     let mut call = Call::new(command.as_deref(), arguments.as_deref(), character.as_deref()).map_err(malformed)?;
     (call.region, call.reason) = (region, reason);
-    let unavailable = |error: CallGameError| Problem(StatusCode::SERVICE_UNAVAILABLE, error.to_string());
     let report = call.run(|what| ask(&backend, &audit, &operator, what, end)).await.map_err(unavailable)?;
     let status = match report.outcome {
         Outcome::Done => StatusCode::OK,

@@ -1,16 +1,21 @@
-//! The pages of a node: health, metrics, dashboard, browser client.
+//! The pages of a node: health, metrics, console, browser client.
 //!
 //! Only `/api/v1` changes anything, and only for an operator or an API key. No page reveals a secret, except
-//! `/play/token`, which answers only in development clusters. The browser fetches the other nodes' status itself, so no
-//! node calls another on behalf of an unknown client. A page of another origin can read a response only if that origin
-//! is a cluster member or is configured.
+//! `/play/token`, which answers only in development clusters. A node asks its peers for their status only on behalf of
+//! an operator. A page of another origin can read a response only if that origin is a cluster member or is configured.
 
 mod api;
 mod caller;
 mod calls;
+mod cluster;
+mod game;
+mod journal;
+mod openapi;
 mod pages;
 mod regions;
+mod routes;
 mod serve;
+mod services;
 mod website;
 
 use std::sync::Arc;
@@ -31,6 +36,7 @@ use crate::backend::{MemberPages, MetricNames};
 use crate::health::{Finding, Level, is_served};
 use crate::status::{NodeView, PeerView};
 
+pub use journal::{HISTORY_MS, SAMPLE_EVERY_MS};
 pub use serve::{CONNECTIONS_MAX, WAITING_MAX, serve};
 
 /// Time within which a page is answered, and within which the head of a request must be complete.
@@ -56,7 +62,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
         .merge(for_games)
-        .nest("/api/v1", api::router())
+        .nest("/api/v1", routes::router())
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/metrics", get(metrics))

@@ -6,25 +6,17 @@ use axum::response::{IntoResponse, Response};
 /// (name, content type, content)
 type Page = (&'static str, &'static str, &'static [u8]);
 
-const DASHBOARD: &[Page] = &[
-    ("dashboard.html", "text/html; charset=utf-8", include_bytes!("assets/dashboard.html")),
-    ("dashboard.js", "text/javascript; charset=utf-8", include_bytes!("assets/dashboard.js")),
-    ("dashboard.css", "text/css; charset=utf-8", include_bytes!("assets/dashboard.css")),
-    ("api.js", "text/javascript; charset=utf-8", include_bytes!("assets/api.js")),
-    ("map.js", "text/javascript; charset=utf-8", include_bytes!("assets/map.js")),
-    ("operations.js", "text/javascript; charset=utf-8", include_bytes!("assets/operations.js")),
-    ("openapi.json", "application/json", include_bytes!("assets/openapi.json")),
-];
-
-const PLAY: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+const DASHBOARD: &[Page] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
+const PLAY: &[Page] = include!(concat!(env!("OUT_DIR"), "/play.rs"));
+const INDEX: &str = include_str!("../../console/dashboard.html");
 
 /// Where the dashboard has its first line.
 const HEALTH: &str = "{{health}}";
 
 /// The dashboard, with its first line.
 pub(super) fn dashboard_of(health: &str) -> Response {
-    let text = String::from_utf8_lossy(DASHBOARD[0].2).replacen(HEALTH, &escape(health), 1);
-    ([(header::CONTENT_TYPE, DASHBOARD[0].1), (header::CACHE_CONTROL, "no-store")], text).into_response()
+    let text = INDEX.replacen(HEALTH, &escape(health), 1);
+    ([(header::CONTENT_TYPE, "text/html; charset=utf-8"), (header::CACHE_CONTROL, "no-store")], text).into_response()
 }
 
 fn escape(text: &str) -> String {
@@ -53,11 +45,11 @@ fn find(pages: &[Page], name: &str) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use super::{DASHBOARD, HEALTH, PLAY, escape};
+    use super::{HEALTH, INDEX, PLAY, escape};
 
     #[test]
     fn the_dashboard_has_one_place_for_its_first_line() {
-        assert_eq!(str::from_utf8(DASHBOARD[0].2).unwrap().matches(HEALTH).count(), 1);
+        assert_eq!(INDEX.matches(HEALTH).count(), 1);
         assert_eq!(escape("<b> & co"), "&lt;b&gt; &amp; co");
     }
 

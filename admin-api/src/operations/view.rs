@@ -1,5 +1,5 @@
 //! The JSON documents of operations, the same for `--json` and for HTTP.
-#![allow(missing_docs, reason = "http/assets/openapi.json describes every field")]
+#![allow(missing_docs, reason = "the remaining names explain themselves")]
 
 use marchland_proto::cluster::{NodeLook, RegionLook, WorldLook};
 use marchland_proto::storage::direct_change::What;
@@ -10,6 +10,7 @@ use marchland_proto::storage::{
     RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
 };
 use marchland_types::GroupId;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::map::RegionGround;
@@ -77,7 +78,8 @@ fn describe_move(RegionMove { region, to, from }: RegionMove) -> String {
     format!("move region {region}{from} to {to}")
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[schemars(rename = "OperationKind")]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
     Split,
@@ -97,7 +99,8 @@ pub enum Kind {
     Other,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "OperationState")]
 #[serde(rename_all = "snake_case")]
 pub enum State {
     DryRun,
@@ -108,19 +111,30 @@ pub enum State {
     Failed,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Operation")]
 pub struct OperationView {
+    /// 0 for a dry run.
     pub id: u64,
     pub kind: Kind,
+    /// A description of the change.
     pub what: String,
     pub state: State,
+    /// What the operation is waiting for, or its outcome.
     pub note: String,
+    /// An operator, `balancer` or `planner`.
     pub actor: String,
+    /// As given in the request.
     pub reason: String,
+    /// As given in the request.
     pub key: String,
+    /// Unix time of the request.
     pub ordered_ms: u64,
+    /// Unix time of the last step.
     pub changed_ms: u64,
+    /// The regions before the change.
     pub before: Vec<RegionGround>,
+    /// The regions after the change.
     pub after: Vec<RegionGround>,
 }
 
@@ -185,7 +199,7 @@ impl From<Operation> for OperationView {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
     /// It does nothing.
@@ -206,27 +220,42 @@ impl From<Mode> for i32 {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Balancer")]
 pub struct BalancerView {
     pub mode: Mode,
+    /// Player count at 100% load.
     pub players_max: u32,
+    /// Seconds until the pause ends.
     pub paused_s: u64,
+    /// The balancer's next action, or why it is idle.
     pub advice: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Region")]
 pub struct RegionView {
     #[serde(flatten)]
     pub ground: RegionGround,
+    /// The node that owns the region.
     pub owner: Option<u32>,
+    /// Nodes with a replica.
     pub hosts: Vec<u32>,
+    /// Connected players.
     pub players: u32,
+    /// Includes players.
     pub entities: u32,
+    /// Average time to apply a tick.
     pub step_us: u32,
+    /// Average size of a tick's log entry.
     pub entry_bytes: u32,
+    /// The balancer splits above 100.
     pub load_percent: u32,
+    /// Since this node started.
     pub handoffs: u64,
+    /// True if the region is not ticking.
     pub asleep: bool,
+    /// Positions (east, south) of up to 1,024 players.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub positions: Vec<[f32; 2]>,
 }
@@ -264,11 +293,16 @@ impl From<RegionLook> for RegionView {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "World")]
 pub struct WorldView {
+    /// Incremented by every map change.
     pub map_epoch: u64,
+    /// Regions that have an area.
     pub regions: Vec<RegionView>,
+    /// Regions with no area.
     pub spares: Vec<u32>,
+    /// Null if every node hosts every group.
     pub replicas: Option<u32>,
     pub balancer: BalancerView,
 }
@@ -287,7 +321,7 @@ impl From<WorldLook> for WorldView {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Membership {
     Outside,
@@ -297,28 +331,43 @@ pub enum Membership {
     Drained,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Node")]
 pub struct MemberView {
+    /// The node number.
     pub node: u32,
     pub state: Membership,
+    /// Empty if the node has no zone.
     pub zone: String,
+    /// Its cluster address.
     pub grpc: String,
+    /// Its address for players.
     pub ws: String,
+    /// Whether the node responded. If not, the counts are 0.
     pub answers: bool,
+    /// Of regions and vaults.
     pub replicas: u32,
+    /// Includes spare regions.
     pub regions_led: u32,
+    /// Players connected to its edge.
     pub players: u32,
+}
+
+impl From<NodeState> for Membership {
+    fn from(state: NodeState) -> Self {
+        match state {
+            NodeState::Removed => Self::Outside,
+            NodeState::Joining => Self::Joining,
+            NodeState::Active => Self::Active,
+            NodeState::Leaving => Self::Leaving,
+            NodeState::Drained => Self::Drained,
+        }
+    }
 }
 
 impl From<NodeLook> for MemberView {
     fn from(look: NodeLook) -> Self {
-        let state = match look.state() {
-            NodeState::Removed => Membership::Outside,
-            NodeState::Joining => Membership::Joining,
-            NodeState::Active => Membership::Active,
-            NodeState::Leaving => Membership::Leaving,
-            NodeState::Drained => Membership::Drained,
-        };
+        let state = look.state().into();
         let NodeLook { card, answers, replicas, regions_led, players, .. } = look;
         let card = card.unwrap_or_default();
         Self {

@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_proto::cluster::{InFlight, InspectReply, SessionSummary};
 use marchland_types::{GroupId, GroupKind, ReplicaId};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What the replicas of one group answered for one cut.
@@ -39,7 +40,7 @@ pub struct ReplicaAnswer {
 }
 
 /// The verdict. The first seven fields are stable; scripts rely on them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VerifyReport {
     /// Regions that were looked at.
     pub regions: u64,
@@ -95,7 +96,7 @@ pub struct VerifyReport {
 pub const LISTED_MAX: usize = 100;
 
 /// A replica that differs.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Divergence {
     /// Its group.
     pub group: String,

@@ -9,6 +9,7 @@ pub(crate) mod pages;
 
 pub use collect::{VerifyError, verify};
 pub use judge::{Divergence, GroupAnswers, LISTED_MAX, ReplicaAnswer, VerifyReport, judge};
+pub use pages::inspect_pages;
 
 pub(crate) use collect::{Survey, look_at_all, next_cut, no_new_region, survey, take_everywhere};
 pub(crate) use judge::majority;

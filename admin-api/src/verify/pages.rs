@@ -1,12 +1,28 @@
 //! Splits a replica's lists into pages, so that no message grows with the number of characters or items.
 
-use marchland_proto::cluster::InspectReply;
+use std::sync::Arc;
+
+use futures::stream::{self, BoxStream, StreamExt};
+use marchland_proto::cluster::{InspectReply, InspectRequest};
+use marchland_types::{CutNumber, GroupId};
+use tonic::Status;
+
+use crate::AdminBackend;
 
 /// At most 10 bytes each on the wire, so a page stays far below the limit of a message.
 const IDS_PER_PAGE: usize = 65_536;
 
+/// A node's reply. It begins before the records are read, so that the caller can tell a large vault from a dead node.
+pub fn inspect_pages(
+    backend: Arc<dyn AdminBackend>,
+    InspectRequest { group, cut }: InspectRequest,
+) -> BoxStream<'static, Result<InspectReply, Status>> {
+    let reply = stream::once(async move { backend.inspect(GroupId(group), CutNumber(cut)).await });
+    reply.flat_map(|reply| stream::iter(split(reply))).map(Ok).boxed()
+}
+
 /// The first page has everything except the two long lists.
-pub(crate) fn split(mut reply: InspectReply) -> impl Iterator<Item = InspectReply> {
+fn split(mut reply: InspectReply) -> impl Iterator<Item = InspectReply> {
     let mut items = std::mem::take(&mut reply.items).into_iter();
     let mut characters = std::mem::take(&mut reply.characters).into_iter();
     let lists = std::iter::from_fn(move || {

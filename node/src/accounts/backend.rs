@@ -174,6 +174,7 @@ impl<S: Seams> Backend for NodeBackend<S> {
             realm_hosts: members.cards(hosts).collect(),
             maintenance: self.operations.directory.maintenance().await.unwrap_or_default(),
             removed: false,
+            console: members.card(members.own()).map(|card| card.http).unwrap_or_default(),
             players: self.operations.population().await,
         }
     }

@@ -1,10 +1,12 @@
 //! Answers operators: about the node itself, and about its groups by way of the [`Replicas`] registry.
 
+mod console;
 mod facts;
 pub(crate) mod peers;
 mod rules;
 mod status;
 
+use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -14,12 +16,14 @@ use futures::StreamExt;
 use marchland_accounts::Api;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
 use marchland_admin::health::{Finding, judge_node};
-use marchland_admin::{AdminBackend, Answer, ApiKey, MemberPages, MetricNames, MintedToken, Pieces, Tickets};
+use marchland_admin::{
+    AdminBackend, Answer, ApiKey, KnownNode, MemberPages, MetricNames, MintedToken, Pieces, Tickets,
+};
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply, MoveOwnerReply,
-    OperateReply, OperateRequest, RulesId, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply,
-    TakeCutReply,
+    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply,
+    Journal, MoveOwnerReply, OperateReply, OperateRequest, RulesId, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ServiceSetup;
@@ -38,6 +42,7 @@ use crate::host::{Hosted, Replicas};
 use crate::members::Members;
 use crate::metrics::system::System;
 use crate::operations::{self, Operate};
+use crate::process::failures::Failures;
 use crate::services::ServiceHub;
 use crate::settings::NodeSettings;
 use crate::storage::last_backup::LastBackup;
@@ -114,6 +119,10 @@ pub struct NodeAdmin<C> {
     tickets: Tickets,
     pub(crate) api_keys: OnceLock<Vec<ApiKey>>,
     pub(crate) site_keys: Option<marchland_router::SiteKeys>,
+    /// Set only on a node with the shard role, because no other may ask its peers.
+    pub(crate) dial: OnceLock<console::Dial>,
+    pub(crate) failures: Failures,
+    pub(crate) http_address: Option<SocketAddr>,
     has_built_in_accounts: bool,
 }
 
@@ -138,6 +147,9 @@ impl<C: Clock> NodeAdmin<C> {
             api_keys: OnceLock::new(),
             site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
             has_built_in_accounts: settings.built_in.is_some(),
+            dial: OnceLock::new(),
+            failures: Failures::default(),
+            http_address: None,
             stands_still: AtomicBool::new(false),
             replicas: Replicas::default(),
             services: ServiceHub::default(),
@@ -291,6 +303,22 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     fn note_backup(&self, taken_ms: u64) -> u64 {
         // A time in the future would hide every later backup.
         self.last_backup.note(taken_ms.min(self.clock.wall_ms()))
+    }
+
+    fn note(&self, note: BackupNote) {
+        self.last_backup.describe(note, self.clock.wall_ms());
+    }
+
+    fn journal(&self) -> Journal {
+        self.own_journal()
+    }
+
+    fn nodes(&self) -> Vec<KnownNode> {
+        self.known_nodes()
+    }
+
+    fn http_address(&self) -> Option<SocketAddr> {
+        self.http_address
     }
 
     fn skip_entry(&self, group: GroupId, index: LogIndex, reason: &str, actor: &str) -> Answer<'_, SkipEntryReply> {

@@ -2,14 +2,19 @@
 
 use std::sync::Arc;
 
+use futures::stream::BoxStream;
+use marchland_admin::verify::inspect_pages;
 use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
-use marchland_proto::cluster::{AuthReply, AuthRequest, OperateReply, OperateRequest};
+use marchland_proto::cluster::{
+    AuthReply, AuthRequest, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, StatusReply,
+    StatusRequest, TakeCutReply, TakeCutRequest,
+};
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_proto::trace::Span;
 use marchland_router_core::operation::ORDERS_VERSION;
-use marchland_types::WorldId;
 use marchland_types::seam::Clock;
+use marchland_types::{CutNumber, GroupId, WorldId};
 use tonic::{Request, Response, Status};
 
 use super::NodeAdmin;
@@ -22,13 +27,40 @@ pub(crate) fn server<C: Clock>(admin: Arc<NodeAdmin<C>>, world: WorldId) -> Oper
     OperationsServer::new(FromPeers(admin, world))
 }
 
+impl<C> FromPeers<C> {
+    fn for_shard<M>(&self, request: &Request<M>) -> Result<&Arc<NodeAdmin<C>>, Status> {
+        let (Self(admin, world), peer) = (self, peer_of(request)?);
+        let refusal = || Status::permission_denied(format!("{peer} is not a shard of world {world}"));
+        peer.may(PeerRole::Shard, *world).then_some(admin).ok_or_else(refusal)
+    }
+}
+
 #[tonic::async_trait]
 impl<C: Clock> operations_server::Operations for FromPeers<C> {
+    type InspectPagesStream = BoxStream<'static, Result<InspectReply, Status>>;
+
+    async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
+        Ok(Response::new(self.for_shard(&request)?.status_reply()))
+    }
+
+    async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
+        Ok(Response::new(self.for_shard(&request)?.own_journal()))
+    }
+
+    async fn take_cut(&self, request: Request<TakeCutRequest>) -> Result<Response<TakeCutReply>, Status> {
+        let (admin, TakeCutRequest { group, number }) = (self.for_shard(&request)?, *request.get_ref());
+        Ok(Response::new(admin.cut(GroupId(group), CutNumber(number)).await))
+    }
+
+    async fn inspect_pages(
+        &self,
+        request: Request<InspectRequest>,
+    ) -> Result<Response<Self::InspectPagesStream>, Status> {
+        Ok(Response::new(inspect_pages(self.for_shard(&request)?.clone(), request.into_inner())))
+    }
+
     async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
-        let (Self(admin, world), peer) = (self, peer_of(&request)?);
-        if !peer.may(PeerRole::Shard, *world) {
-            return Err(Status::permission_denied(format!("{peer} is not a shard of world {world}")));
-        }
+        let admin = self.for_shard(&request)?;
         let span = Span::serving("leader.request", &request);
         let reply = match admin.operations() {
             Some(operations) => span.around(operations.answer_here(request.into_inner())).await,

@@ -34,6 +34,8 @@ impl<C: Clock> NodeAdmin<C> {
             service_groups: Some(self.services.setup.borrow().groups),
             built_in_accounts: Some(self.has_built_in_accounts),
             world_name: self.world_name.clone(),
+            cpu_percent: self.host.facts().cpu_percent,
+            resident_bytes: self.host.facts().resident_bytes,
             roster,
             cards,
             node: self.node.0,

@@ -77,13 +77,17 @@ impl<'a, S: Seams> Start<'a, S> {
         let gate = Arc::new(NodeGate::new(source.members.clone(), seams.transport(), security.clone(), run));
         let security = security.with_gate(gate.clone());
         let front = Front::new(source.members.clone(), source.replicas.clone());
-        if !settings.shard {
+        let peers = Peers::new(seams.transport(), security.clone());
+        if settings.shard {
+            let peers = peers.clone();
+            drop(source.dial.set(Box::new(move |node, address| peers.channel(node, address))));
+        } else {
             front.knows_its_past(None);
         }
         Self {
             seams,
             settings,
-            peers: Peers::new(seams.transport(), security.clone()),
+            peers,
             security,
             gate,
             source,

@@ -19,6 +19,8 @@ pub(crate) struct SystemFacts {
     pub(crate) free_bytes: Option<u64>,
     pub(crate) descriptors: Option<DescriptorFacts>,
     pub(crate) cpu_s: Option<f64>,
+    /// Of one core, since the reading before.
+    pub(crate) cpu_percent: Option<u32>,
     pub(crate) resident_bytes: Option<u64>,
 }
 
@@ -38,7 +40,9 @@ impl System {
         let host = self.clone();
         std::thread::Builder::new().name("host".into()).spawn(move || {
             loop {
-                let facts = read(data.as_deref());
+                let mut facts = read(data.as_deref());
+                let used_s = facts.cpu_s.zip(host.facts().cpu_s).map(|(now, before)| now - before);
+                facts.cpu_percent = used_s.map(|used_s| (100.0 * used_s / EVERY.as_secs_f64()).round() as u32);
                 *host.0.lock().unwrap_or_else(PoisonError::into_inner) = facts;
                 also();
                 std::thread::sleep(EVERY);
@@ -53,6 +57,7 @@ fn read(data: Option<&Path>) -> SystemFacts {
         free_bytes: data.and_then(|data| RealDisk.free_bytes(data).ok()),
         descriptors: descriptors(),
         cpu_s: cpu_s(),
+        cpu_percent: None,
         resident_bytes: resident_bytes(),
     }
 }

@@ -8,6 +8,7 @@ use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
+use super::failures::Failures;
 use super::rules_log::RulesLog;
 
 /// What is shown unless `MARCHLAND_LOG` says otherwise. The raft library warns of each message that a dead peer does
@@ -15,7 +16,7 @@ use super::rules_log::RulesLog;
 const SHOWN: &str = "info,openraft=error,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
 /// Lines go to standard error from now on, in colours if a person reads them there.
-pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool) {
+pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool, failures: Failures) {
     let filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
     // https://no-color.org
     let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
@@ -25,7 +26,7 @@ pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool) {
         true => lines.json().flatten_event(true).boxed(),
         false => lines.with_ansi(std::io::stderr().is_terminal() && !is_plain).boxed(),
     };
-    tracing_subscriber::registry().with(lines).with(filter).with(Rules(rules_log.clone())).init();
+    tracing_subscriber::registry().with(lines).with(filter).with(Rules(rules_log.clone())).with(failures).init();
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if let (RulesScope::Live(region), Some(log)) = (RulesScope::current(), &rules_log) {

@@ -3,6 +3,7 @@
 mod certificates;
 mod check;
 mod discovery;
+pub(crate) mod failures;
 mod logs;
 pub mod map_report;
 pub mod note;
@@ -34,6 +35,7 @@ use marchland_types::output;
 use marchland_types::seam::{Clock, Entropy};
 
 use self::discovery::Discovery;
+use self::failures::Failures;
 use self::pages::PagesServer;
 use self::rules_log::RulesLog;
 use crate::admin::NodeAdmin;
@@ -133,13 +135,14 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
     check::has_sign_in(&args.config, &config)?;
     keep_files_private();
     let is_json = config.telemetry.log_format == Some(LogFormat::Json);
-    logs::start(args.rules_log.as_deref().map(RulesLog::open).transpose()?, is_json);
+    let failures = Failures::default();
+    logs::start(args.rules_log.as_deref().map(RulesLog::open).transpose()?, is_json, failures.clone());
     Override::all().iter().for_each(|it| tracing::info!("{} sets {}", it.variable, it.key.join(".")));
     Override::misspelled().for_each(|(name, right)| tracing::warn!("{name} is ignored: did you mean {right}?"));
     give_memory_back();
     let _traces = traces::start(&config).context("cannot start the export of traces")?;
     let runtime = runtime().context("cannot start the runtime")?;
-    let code = runtime.block_on(run(&args, config.clone(), serve));
+    let code = runtime.block_on(run(&args, config.clone(), serve, failures));
     // Whatever still runs has had its time.
     runtime.shutdown_timeout(Duration::from_secs(1));
     match code {
@@ -205,7 +208,7 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     }
 }
 
-async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
+async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures: Failures) -> anyhow::Result<ExitCode> {
     let file = &args.config;
     // One request waits at most: the files are read after the last one in any case.
     let (read_again, asked) = std::sync::mpsc::sync_channel(1);
@@ -234,14 +237,19 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>) -> anyhow
     };
     settings.edge_limits = edge_limits(&settings);
     let number = config.node;
-    let admin = Arc::new(NodeAdmin::new(&settings, seams.clock()));
+    let mut admin = NodeAdmin::new(&settings, seams.clock());
+    (admin.failures, admin.http_address) = (failures, http.local_addr().ok());
+    let admin = Arc::new(admin);
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
     renewal::watch(renewal::replaceable(&config, &settings, &security, &admin), asked)?;
     drop(admin.renewals.set(renewal::serve(config.tls_files())?));
-    let upkeep = metrics.clone();
-    // Or what is measured is kept until somebody asks for it.
-    admin.host.watch(settings.shard.then(|| settings.data.clone()), move || upkeep.run_upkeep())?;
+    let (upkeep, sampled) = (metrics.clone(), Arc::downgrade(&admin));
+    admin.host.watch(settings.shard.then(|| settings.data.clone()), move || {
+        // Or what is measured is kept until somebody asks for it.
+        upkeep.run_upkeep();
+        sampled.upgrade().inspect(|admin| admin.sample_load());
+    })?;
     let pages = PagesServer::start(http, admin.clone())?;
     let mut served = serve(&config.world)?;
     let [map_json, guide_json] = [&mut served.map_json, &mut served.guide_json].map(std::mem::take);

@@ -222,9 +222,11 @@ pub async fn fork<S: Seams>(seams: S, settings: NodeSettings) -> anyhow::Result<
     stopped.members = Members::new(&stopped.settings);
     stopped.revive(own, floor, NodeState::Active, &[]).await?;
     // The original's backups are not the copy's.
-    let (disk, last_backup) = (stopped.seams.disk(), stopped.settings.data.join(crate::storage::last_backup::FILE));
-    if disk.exists(&last_backup)? {
-        disk.remove(&last_backup)?;
+    let disk = stopped.seams.disk();
+    for file in crate::storage::last_backup::FILES.map(|file| stopped.settings.data.join(file)) {
+        if disk.exists(&file)? {
+            disk.remove(&file)?;
+        }
     }
     stopped.storage.close().await;
     let lineage = stopped.members.registry.roster().lineage;

@@ -84,3 +84,6 @@ pub use crate::upgrade::{RulesId, StateFacts, Untaken, asks_for_rules, order_rul
 pub use crate::view::RegionView;
 pub use crate::world::core::ORDERS_REMEMBERED;
 pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};
+
+/// The name of each `tracing` event that reports a failed handler. Nodes collect these for the console.
+pub const HANDLER_FAILED: &str = "handler failed";

@@ -99,6 +99,11 @@ impl TypeInfo {
         let fields = self.types().definitions.remove(self.name).into_iter().flat_map(|definition| definition.fields);
         fields.map(|field| (field.name, field.ty.to_string())).collect()
     }
+
+    /// The type with all that it refers to, from which the console builds a form.
+    pub(crate) fn describe_json(&self) -> serde_json::Value {
+        serde_json::json!({ "name": self.name, "types": self.types() })
+    }
 }
 
 pub(crate) struct ComponentInfo {

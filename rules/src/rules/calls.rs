@@ -149,8 +149,8 @@ impl Rules {
 
     fn list_commands(&self) -> Json {
         let describe = |(name, command): (&&str, &Command)| {
-            let arguments = command.request.field_types();
-            json!({ "name": name, "character": command.for_character, "arguments": arguments })
+            let (arguments, request) = (command.request.field_types(), command.request.describe_json());
+            json!({ "name": name, "character": command.for_character, "arguments": arguments, "request": request })
         };
         self.app.commands.iter().map(describe).collect()
     }

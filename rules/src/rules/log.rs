@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use marchland_region_core::HANDLER_FAILED;
+
 use crate::{Error, Time};
 
 /// A system that fails does so twenty times a second for each entity.
@@ -46,7 +48,7 @@ impl Log {
         logged.insert(handler, now);
         let hint = if matches!(error, Error::Remote(_)) { "; use `ctx.send` to change it" } else { "" };
         let text = format!("{handler} failed and was rolled back: {error}{hint}");
-        tracing::warn!(target: "marchland_rules", "{text}");
+        tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", "{text}");
         Some(text)
     }
 

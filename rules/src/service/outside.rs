@@ -196,7 +196,8 @@ pub(super) fn list(rules: &Rules) -> ServiceReply {
     let (app, mut calls) = (&rules.app, BTreeMap::new());
     let mut add = |name: &'static str, kind: &str, request: Option<&TypeInfo>| {
         let arguments = request.map(TypeInfo::field_types).unwrap_or_default();
-        calls.insert(name, json!({ "name": name, "kind": kind, "arguments": arguments }));
+        let request = request.map(TypeInfo::describe_json);
+        calls.insert(name, json!({ "name": name, "kind": kind, "arguments": arguments, "request": request }));
     };
     app.services.endpoints.iter().for_each(|(name, it)| add(name, "service_command", Some(&it.request)));
     app.services.queries.keys().for_each(|name| add(name, "character_query", None));

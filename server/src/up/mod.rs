@@ -5,6 +5,7 @@
 
 mod children;
 mod claim;
+mod console;
 mod figures;
 mod first_start;
 mod grow;
@@ -418,6 +419,10 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
     let is_inside = |node: &&ReadyNode| current.nodes.iter().any(|known| known.address() == node.grpc);
     let first = |world| view.of_world(world).find(is_inside).or_else(|| view.of_world(world).next());
     let pages: Vec<_> = view.worlds.iter().filter_map(|w| first(w)).map(|n| format!("{}/play", n.http)).collect();
+    match console::link(&view).await {
+        Ok(link) => println!("console at {link}"),
+        Err(error) => println!("no link to the console: {error:#}; run `marchland admin dashboard`"),
+    }
     println!("ready after {:.1} s; play at {}", started.elapsed().as_secs_f64(), pages.join(", "));
     let bots = start_bots(&view, args.bots)?;
     let data = cluster.layout.data.clone();

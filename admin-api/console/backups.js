@@ -1,0 +1,66 @@
+// @ts-check
+// The Backups page, with `verify`.
+
+import { call } from './api.js';
+import { ask } from './dialog.js';
+import { h } from './dom.js';
+import { ago, bytes, duration, number, time, words } from './format.js';
+import { cluster, watch } from './live.js';
+import {
+  badge, banner, button, card, code, empty, facts, heading, hint, json, prose, shown, table,
+} from './widgets.js';
+
+/** The other fields of a report are faults, and are shown unless they are zero. */
+const COUNTS = ['regions', 'replicas', 'characters', 'items', 'accounts'];
+const DETAILS = ['items_in_flight', 'characters_in_flight', 'other_replicas', 'applied_commands'];
+
+const verify = () => ask({
+  title: 'Verify the world',
+  effect: 'This compares all replicas, and checks that no item or character is missing or duplicated. Players keep '
+    + 'playing. It reads every stored character, so it can take minutes in a large world.',
+  verb: 'Verify',
+  run: () => call('verify', {}).then(() => 'Verification has started.'),
+});
+
+/** @type {(verified: Backups['verified']) => Child} */
+function result(verified) {
+  if (!verified) return empty('Not run yet', 'Each backup runs the same checks.');
+  const { report, sound, error, at_ms: atMs, by } = verified;
+  const when = hint(time(atMs), !by.includes('://') && ` by ${by}`);
+  if (!report) return [banner('warn', h('strong', {}, 'No verdict. '), prose(error)), when];
+  const entries = Object.entries(report)
+    .filter(([name, it]) => COUNTS.includes(name) || (!DETAILS.includes(name) && (Array.isArray(it) ? it.length : it)))
+    .map(([name, it]) => [words(name), Array.isArray(it) ? json(it) : number(it)]);
+  return [
+    sound ? banner('good', h('strong', {}, 'Sound. '), 'All replicas agree, and nothing is missing or duplicated.')
+      : banner('bad', h('strong', {}, 'Not sound. '), 'Keep all existing backups until you know the cause.'),
+    facts(Object.fromEntries(entries)),
+    when,
+  ];
+}
+
+/** @type {(view: View) => Child} */
+export function backups({ operator }) {
+  /** @type {import('./live.js').Live<Backups>} */
+  const live = watch('backups', 2000);
+  const ageMs = cluster().data?.backup_ms_ago;
+  return [heading('Backups'), shown(live, ({ backups, verified, verifying }) => [
+    facts({
+      'Last backup': ageMs === undefined ? '–' : ageMs === null ? 'None' : `${duration(ageMs)} ago`,
+      'Last verify': verified ? ago(verified.at_ms) : 'None',
+    }, 'tiles'),
+    card('Verify', result(verified),
+      verifying ? badge('Running…', 'warn') : operator.gives_orders && button('Run verify', verify)),
+    card('Reported backups', [
+      table(backups, {
+        'Taken': (it) => time(it.taken_ms),
+        'Number': (it) => it.number || undefined,
+        'Characters': (it) => (it.number ? number(it.characters) : undefined),
+        'Size': (it) => (it.number ? `${bytes(it.bytes)} (${bytes(it.new_bytes)} new)` : undefined),
+        'Folder': (it) => (it.number ? code(it.folder) : undefined),
+      }, empty('No backups reported', 'Create one with ', code('marchland admin backup --out FOLDER'), '.')),
+      backups.length > 0
+        && hint('Nodes cannot see these folders. Check one with ', code('marchland admin backup list'), '.'),
+    ]),
+  ])];
+}

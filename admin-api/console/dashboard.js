@@ -1,0 +1,119 @@
+// @ts-check
+// The console's frame: signing in, navigation and the health line. Each page is a function from a View to elements.
+
+import { keepTicket, takeLinkedTickets, ticket, visit } from './api.js';
+import { backups } from './backups.js';
+import { dialog } from './dialog.js';
+import { find, h, patch } from './dom.js';
+import { capital } from './format.js';
+import { game } from './game.js';
+import { cluster, reset, settle, watch } from './live.js';
+import { here } from './location.js';
+import { map } from './map.js';
+import { nodes, replicas } from './nodes.js';
+import { operations } from './operations.js';
+import { overview, verdict } from './overview.js';
+import { players } from './players.js';
+import { badge, banner, button, card, code, empty, form, heading, input, link, row, shown } from './widgets.js';
+
+/** @import { Live } from './live.js' */
+
+const PAGES = new Map(Object.entries({ overview, map, nodes, players, game, operations, backups }));
+/** @type {Operator} sees only the map, without players */
+const VISITOR = { name: '', gives_orders: false, moderates: false };
+let drawn = '';
+
+/** @type {() => Live<PublicStatus>} */
+const publicStatus = () => watch('/status.json', 5000);
+
+/** @param {URLSearchParams} query */
+function signIn(query) {
+  /** @param {Values} values - a whole link is accepted too */
+  const submit = (values) => {
+    keepTicket(/ticket[= ]([^&\s]+)/.exec(values.ticket)?.[1] ?? values.ticket);
+    reset();
+  };
+  return [
+    heading('Sign in'),
+    ticket() && banner('warn', 'This ticket is not valid. It has expired or was replaced, or the node has restarted.'),
+    card('Get a ticket', [
+      h('p', {}, 'Run ', code('marchland admin dashboard'), '. It opens this page with your name and role.'),
+      form(submit, input('Or paste its ticket', 'ticket', { type: 'password', required: true }),
+        h('button.primary', {}, 'Sign in')),
+    ]),
+    shown(publicStatus(), ({ node, peers, groups }) => card(`Public status of node ${node}`, [
+      row(peers.map((it) =>
+        badge(`Node ${it.node} ${it.responds ? 'responds' : 'is down'}`, it.responds ? 'good' : 'bad'))),
+      h('details', {}, h('summary', {}, 'Replicas'), replicas(groups, query)),
+    ])),
+  ];
+}
+
+function signOut() {
+  sessionStorage.clear();
+  reset();
+}
+
+/** @param {Live<Cluster> | undefined} world - undefined for a visitor */
+function drawHealth(world) {
+  const problems = world ? world.data?.problems : publicStatus().data?.findings;
+  const { isStale } = world ?? publicStatus();
+  if (!problems && !isStale) return;
+  const { text, tone } = isStale || !problems ? { text: 'Status unknown', tone: 'warn' } : verdict(problems);
+  const name = world?.data?.world ?? 'This node';
+  find('#health').className = tone;
+  patch(find('#health'), [h('strong', {}, `${name}: ${text}`), !isStale && capital(problems?.[0]?.summary ?? '')]);
+}
+
+/** @type {(world: Live<Cluster> | undefined) => Child} the way out when this node dies */
+function otherNodes(world) {
+  const others = world?.data?.nodes.filter((it) => it.http && it.vitals && it.node !== world.data?.node) ?? [];
+  return world?.error?.status === 0 && others.length > 0 && banner('bad', row(
+    h('strong', {}, `Node ${world.data?.node}, which serves this page, is not responding.`),
+    others.slice(0, 3).map((it) => button(`Continue on node ${it.node}`, () => visit(it.http, ticket())))));
+}
+
+function draw() {
+  const { path, page, id, query } = here();
+  /** @type {Live<Operator> | undefined} */
+  const session = ticket() ? watch('operator', 5000) : undefined;
+  const isVisitor = !session || session.error?.status === 401;
+  const operator = isVisitor ? VISITOR : session.data;
+  const world = operator?.name ? cluster() : undefined;
+
+  const content = () => {
+    if (!operator) return session && shown(session, () => '');
+    if (isVisitor && page !== 'map') return signIn(query);
+    return PAGES.get(page)?.({ id, query, operator })
+      ?? [heading('Not found'), empty('There is no such page', link('#/overview', 'Go to the overview'))];
+  };
+  const main = find('main');
+  if (drawn !== path) {
+    dialog.close();
+    main.replaceChildren();
+    main.focus({ preventScroll: true });
+    scrollTo(0, 0);
+    drawn = path;
+  }
+  patch(main, [otherNodes(world), content()]);
+
+  const pages = [...PAGES.keys()].filter((name) => name !== 'players' || operator?.moderates);
+  patch(find('header nav'), (isVisitor ? ['overview', 'map'] : pages).map((name) =>
+    h('a', { href: `#/${name}`, 'aria-current': name === page && 'page' }, capital(name))));
+  if (operator) drawHealth(world);
+  const role = operator?.gives_orders ? 'Admin' : operator?.moderates ? 'Game master' : 'Viewer';
+  // The certificate of `up` has no person's name, only a long address.
+  const name = operator?.name.includes('://') ? '' : operator?.name;
+  patch(find('footer'), [
+    world && row(name, badge(role), button('Sign out', signOut)),
+    row(link('/play', 'Play'), link('/metrics', 'Metrics'), link('/status.json', 'JSON'),
+      link('/api/v1/openapi.json', 'API')),
+  ]);
+  document.title = [capital(page), world?.data?.world, 'Marchland'].filter(Boolean).join(' · ');
+  settle();
+}
+
+const navigate = () => (takeLinkedTickets() ? reset() : draw());
+addEventListener('redraw', () => queueMicrotask(draw));
+addEventListener('hashchange', navigate);
+navigate();

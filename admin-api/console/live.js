@@ -1,0 +1,90 @@
+// @ts-check
+// Data that stays fresh while it is on the screen. A page asks for what it shows each time that it is drawn, and
+// whatever the last drawing did not ask for is dropped. A hidden tab asks for nothing.
+
+import { call } from './api.js';
+import { redraw } from './dom.js';
+
+/**
+ * @template T
+ * @typedef {{ data?: T, error?: import('./api.js').ApiError, atMs: number, isStale?: boolean }} Live
+ */
+/** @typedef {Live<any> & { load: () => Promise<unknown>, everyMs: number, dueMs: number, askedMs: number }} Entry */
+
+/** Data is stale once a request for it has taken this long. */
+const SLOW_MS = 3000;
+const RETRY_MS = 3000;
+
+/** @type {Map<string, Entry>} */
+const entries = new Map();
+const wanted = new Set();
+
+/**
+ * @template T
+ * @param {string} path - or, with `load`, any name
+ * @param {number} everyMs - `Infinity` loads it once
+ * @param {() => Promise<T>} [load]
+ * @returns {Live<T>}
+ */
+export function watch(path, everyMs, load = () => call(path)) {
+  const entry = entries.get(path) ?? { load, everyMs, atMs: 0, dueMs: 0, askedMs: 0 };
+  entries.set(path, entry);
+  wanted.add(path);
+  return entry;
+}
+
+/** @type {() => Live<Cluster>} */
+export const cluster = () => watch('cluster', 2000);
+
+/** The world's clock, which may differ from the browser's. */
+export function now() {
+  const { data, atMs = 0 } = entries.get('cluster') ?? {};
+  return Date.now() + (data ? data.now_ms - atMs : 0);
+}
+
+/** Call it after each drawing. */
+export function settle() {
+  for (const path of entries.keys()) if (!wanted.has(path)) entries.delete(path);
+  wanted.clear();
+  poll();
+}
+
+/** Loads the world's state again, after a change. */
+export function refresh() {
+  for (const [path, entry] of entries) if (!path.startsWith('/play/')) entry.dueMs = 0;
+  poll();
+}
+
+/** Forgets everything, because the ticket has changed. */
+export function reset() {
+  entries.clear();
+  redraw();
+}
+
+/** @param {Entry} entry */
+async function load(entry) {
+  [entry.askedMs, entry.dueMs] = [Date.now(), Date.now() + entry.everyMs];
+  try {
+    Object.assign(entry, { data: await entry.load(), error: undefined, atMs: Date.now(), isStale: false });
+  } catch (error) {
+    const { status } = Object.assign(entry, { error, isStale: true }).error ?? {};
+    if (!status || status >= 500) entry.dueMs = Math.min(entry.dueMs, Date.now() + RETRY_MS);
+  }
+  entry.askedMs = 0;
+  redraw();
+}
+
+function poll() {
+  if (document.hidden) return;
+  for (const entry of entries.values()) {
+    // It is also overdue after the tab was hidden.
+    const waitsSinceMs = entry.askedMs || entry.dueMs || Infinity;
+    if (!entry.isStale && Date.now() - waitsSinceMs > SLOW_MS) {
+      entry.isStale = true;
+      redraw();
+    }
+    if (!entry.askedMs && Date.now() >= entry.dueMs) load(entry);
+  }
+}
+
+setInterval(poll, 200);

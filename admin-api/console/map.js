@@ -1,0 +1,142 @@
+// @ts-check
+// The Map page: regions by owner or load, and the changes to one of them.
+
+import { groundFrom } from '/play/ground.js';
+import { call } from './api.js';
+import { order } from './dialog.js';
+import { h } from './dom.js';
+import { count, extent, micros, number } from './format.js';
+import { instances } from './game.js';
+import { watch } from './live.js';
+import { changed, go, replace } from './location.js';
+import { loadHue, ownerHue } from './map-paint.js';
+import { MapView } from './map-view.js';
+import {
+  badge, banner, button, card, facts, form, heading, hint, input, link, row, select, shown, table,
+} from './widgets.js';
+
+/** @import { Live } from './live.js' */
+
+const BUSIEST = 6;
+const KEYS = 'Map of the regions. Arrow keys pan, plus and minus zoom, and Enter selects the region in the centre.';
+
+/** @type {MapView | undefined} */
+let mapView;
+
+/** @type {(region: Region, line?: import('./map-paint.js').Line) => void} */
+function split({ region }, line) {
+  replace({ tool: '' });
+  order({
+    title: `Split region ${region}`,
+    effect: 'The eastern or southern part becomes another region. Players stay connected.',
+    verb: 'Split',
+    fields: h('div.row.fields', {},
+      select('Line', 'axis', [['x', 'North to south, at x'], ['z', 'West to east, at z']], { value: line?.axis }),
+      input('Metres', 'at', { type: 'number', step: 'any', value: line?.at, placeholder: 'By load' })),
+  }, ({ axis, at }) => ({ kind: 'split', region, [axis]: at ? Number(at) : undefined }));
+}
+
+/** @type {(a: Ground, b: Ground) => boolean} */
+const shareEdge = (a, b) => (a.min_x === b.min_x && a.max_x === b.max_x && (a.min_z === b.max_z || a.max_z === b.min_z))
+  || (a.min_z === b.min_z && a.max_z === b.max_z && (a.min_x === b.max_x || a.max_x === b.min_x));
+
+/** @type {(chosen: Region, regions: Region[]) => Child} */
+function actions(chosen, regions) {
+  const { region, owner, hosts } = chosen;
+  const neighbours = regions.filter((it) => shareEdge(it, chosen)).map((it) => [`${it.region}`, `Region ${it.region}`]);
+  const nodes = hosts.filter((node) => node !== owner).map((node) => [`${node}`, `Node ${node}`]);
+  const merge = () => order({
+    title: `Merge region ${region}`,
+    effect: 'The region leaves the map, and a neighbour takes its area and everything in it. Players stay connected.',
+    verb: 'Merge',
+    fields: select('Into', 'into', neighbours),
+  }, ({ into }) => ({ kind: 'merge', region, into: Number(into) }));
+  const move = () => order({
+    title: `Move region ${region}`,
+    effect: 'Another of its hosts takes over the simulation. Players stay connected.',
+    verb: 'Move',
+    fields: select('To', 'to', [['', 'The least loaded node'], ...nodes]),
+  }, ({ to }) => ({ kind: 'move', region, to: Number(to) || undefined }));
+  const drawLine = () => {
+    replace({ tool: 'split' });
+    mapView?.canvas.scrollIntoView({ block: 'nearest' });
+  };
+  return row(button('Split', drawLine), neighbours.length > 0 && button('Merge', merge),
+    nodes.length > 0 && button('Move', move));
+}
+
+/** @type {(regions: Region[], byLoad: boolean) => Child} */
+function legend(regions, byLoad) {
+  /** @type {(hue: number, text: string) => Child} */
+  const key = (hue, text) => h('span.key', { style: `--series: hsl(${hue} 70% 48%)` }, text);
+  const owners = [...new Set(regions.flatMap((it) => it.owner ?? []))].sort((a, b) => a - b);
+  return byLoad ? [key(loadHue(0), 'Below 50%'), key(loadHue(50), '50% to 85%'), key(loadHue(85), 'From 85%')]
+    : owners.map((node) => key(ownerHue(node), `Node ${node}`));
+}
+
+/** @type {(world: World, view: View) => Child} */
+function content({ regions, map_epoch: epoch }, { query, operator }) {
+  const ground = watch('/play/map.json', Infinity, () => call('/play/map.json').then(groundFrom));
+  const [wanted, byLoad] = [query.get('region') ?? '', query.get('by') === 'load'];
+  const chosen = regions.find((it) => it.region === Number(wanted));
+  const splitting = operator.gives_orders && query.get('tool') === 'split' ? chosen : undefined;
+  /** @type {import('./map-view.js').Controls} */
+  const scene = {
+    regions, chosen, byLoad, ground: ground.data,
+    choose: (region) => go({ region: region?.region, tool: '' }),
+    split: splitting && ((line) => split(splitting, line)),
+  };
+  // The canvas is in the document once the page has been drawn.
+  queueMicrotask(() => {
+    const canvas = document.querySelector('canvas');
+    if (canvas && mapView?.canvas !== canvas) mapView = new MapView(canvas, scene);
+    mapView?.show(scene);
+  });
+  const players = regions.reduce((sum, it) => sum + it.players, 0);
+  const busiest = regions.toSorted((a, b) => b.load_percent - a.load_percent || b.players - a.players);
+  return h('div.map', {},
+    h('div.stack', {},
+      h('div.viewport', {}, h('canvas', { tabindex: 0, role: 'application', 'aria-label': KEYS }),
+        row(button('+', () => mapView?.zoom(1.5), '', 'Zoom in'),
+          button('−', () => mapView?.zoom(1 / 1.5), '', 'Zoom out'), button('Fit', () => mapView?.look()))),
+      ground.error && banner('warn', `The ground cannot be drawn: ${ground.error.message}`),
+      h('div.head', {}, row(legend(regions, byLoad)),
+        hint(`${count(regions.length, 'region')} · ${count(players, 'player')} · map epoch ${epoch}`))),
+    h('div.stack', {},
+      chosen ? card(`Region ${chosen.region}`, [
+        splitting ? row(button('Enter numbers', () => split(chosen)), button('Cancel', () => replace({ tool: '' })))
+          : operator.gives_orders && actions(chosen, regions),
+        splitting && banner('warn', 'Drag a line across the region.'),
+        facts({
+          Owner: chosen.owner ? link(`#/nodes/${chosen.owner}`, `Node ${chosen.owner}`) : badge('None', 'bad'),
+          Hosts: chosen.hosts.join(', '),
+          Load: chosen.asleep ? 'Asleep' : `${chosen.load_percent}%, ${micros(chosen.step_us)} a tick`,
+          Players: number(chosen.players),
+          Entities: number(chosen.entities),
+          Area: extent(chosen),
+        }),
+      ]) : banner('', wanted ? `Region ${wanted} is not on the map. It may host an instance.`
+        : `Select a region on the map.${operator.name ? '' : ' Sign in to see players.'}`),
+      card('Busiest regions', [
+        table(busiest.slice(0, BUSIEST), {
+          Region: (it) => link(changed({ region: it.region, tool: '' }), `Region ${it.region}`),
+          Players: (it) => number(it.players),
+          Load: (it) => `${it.load_percent}%`,
+        }),
+        regions.length > BUSIEST
+          && form(go, input('Region number', 'region', { type: 'number', value: wanted }), h('button', {}, 'Select')),
+      ])));
+}
+
+/** @type {(view: View) => Child} */
+export function map(view) {
+  /** @type {Live<World>} */
+  const world = watch('world', 1000);
+  const by = view.query.get('by') ?? '';
+  return [
+    heading('Map', h('nav.tabs', { 'aria-label': 'Colours' }, [['', 'By owner'], ['load', 'By load']]
+      .map(([value, text]) => h('a', { href: changed({ by: value }), 'aria-current': value === by && 'true' }, text)))),
+    shown(world, (it) => content(it, view)),
+    view.operator.name && instances(view),
+  ];
+}

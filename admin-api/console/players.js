@@ -1,0 +1,153 @@
+// @ts-check
+// The Players page, for game masters. Every lookup is in the audit log, so nothing here refreshes by itself.
+
+import { call } from './api.js';
+import { ask, reason } from './dialog.js';
+import { h } from './dom.js';
+import { ago, count, duration, time, words } from './format.js';
+import { refresh, watch } from './live.js';
+import { changed, go } from './location.js';
+import {
+  badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, link, prose, select, shown, table,
+} from './widgets.js';
+
+/** @import { Live } from './live.js' */
+
+const PERIODS = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days'], ['forever', 'Forever']];
+const SANCTIONS = {
+  mute: { state: 'Muted', effect: 'No character of this account can chat in this world until the mute ends.' },
+  ban: { state: 'Banned', effect: 'All characters of this account are disconnected, and cannot enter this world.' },
+};
+
+/** @type {<T>(action: object) => Live<T>} */
+const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
+
+/** @type {(action: object, done: string) => Promise<string>} */
+const act = (action, done) => call('moderation', action).then(() => done);
+
+const shownReason = () => reason('Shown to the player, and recorded in the audit log.');
+
+/** @type {(online: boolean, deleted: boolean) => Child} */
+const presence = (online, deleted) => (online ? badge('Online', 'good') : badge(deleted ? 'Deleted' : 'Offline'));
+
+const announce = () => ask({
+  title: 'Announce',
+  effect: 'Every player in this world sees the text at once.',
+  verb: 'Announce',
+  fields: input('Text', 'text', { required: true }),
+  run: ({ text }) => act({ action: 'announce', text }, 'The announcement was sent.'),
+});
+
+/** @type {(action: keyof typeof SANCTIONS, account: Account, name: string) => Child} */
+function sanction(action, { account, [action]: inForce }, name) {
+  const [verb, target, { state, effect }] = [words(inForce ? `un${action}` : action), { account }, SANCTIONS[action]];
+  const title = `${verb} ${name}`;
+  if (inForce) {
+    const run = () => act({ action: `un${action}`, target }, `The ${action} was lifted.`);
+    return button(verb, () => ask({ title, verb, effect: `The ${action} ends at once.`, run }));
+  }
+  return button(verb, () => ask({
+    title, verb, effect, isDestructive: true,
+    fields: [select('Duration', 'for', PERIODS, { value: '1d' }), shownReason()],
+    run: (values) => act({ action, target, ...values }, `${state} ${name}.`),
+  }), 'danger');
+}
+
+/** @type {(character: Character) => Child} */
+function character({ id, name, online, region, position, components, items = [], ...rest }) {
+  const [target, x, z] = [{ id }, Math.round(position?.[0] ?? 0), Math.round(position?.at(-1) ?? 0)];
+  const kick = () => ask({
+    title: `Kick ${name}`,
+    effect: 'The session ends at once. The player can sign in again.',
+    verb: 'Kick',
+    isDestructive: true,
+    fields: shownReason(),
+    run: (values) => act({ action: 'kick', target, ...values }, `Kicked ${name}.`),
+  });
+  const metres = { type: 'number', step: 'any', required: true };
+  const move = () => ask({
+    title: `Move ${name}`,
+    effect: `The character moves to the nearest free place${online ? ' at once' : ' when it next enters'}.`,
+    verb: 'Move',
+    fields: [input('Metres east', 'x', { ...metres, value: x }), input('Metres south', 'z', { ...metres, value: z })],
+    run: (to) => act({ action: 'move', target, x: Number(to.x), z: Number(to.z) }, `Moved ${name}.`),
+  });
+  const guild = components?.SocialMemberships?.seats?.find((seat) => seat.kind === 'Guild')?.key.replace(/^guild /, '');
+  const [parts, place] = [Object.entries(components ?? {}), `x ${x}, z ${z}${region ? ` in region ${region}` : ''}`];
+  return card([h('bdi', {}, name), ' ', presence(online, rest.erase_at_ms !== null)], [
+    facts({
+      'Id': id,
+      'Created': rest.created_ms ? time(rest.created_ms) : undefined,
+      'Place': position && link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place),
+      'Will move to': rest.moves_to?.join(', '),
+      'Guild': components && (guild ?? 'None'),
+    }),
+    h('details', {}, h('summary', {}, count(items.length, 'item')),
+      table(items, { Item: (it) => it.id, Kind: (it) => it.kind, Data: (it) => (it.hex ? code(it.hex) : undefined) })),
+    h('details', {}, h('summary', {}, count(parts.length, 'component')),
+      table(parts, { Component: ([name]) => name, Value: ([, value]) => json(value) })),
+  ], button('Move', move, '', `Move ${name}`), online && button('Kick', kick, 'danger', `Kick ${name}`));
+}
+
+/** @type {(id: string) => Child} */
+function account(id) {
+  /** @type {Live<Account>} */
+  const live = lookUp({ action: 'show', target: { account: id } });
+  const name = live.data?.built_in?.username ?? live.data?.characters[0]?.name ?? id;
+  /** @type {(state: string, it: Sanction | null) => Child} */
+  const inForce = (state, it) => it && banner('bad',
+    h('strong', {}, `${state} ${it.until_ms ? `until ${time(it.until_ms)}` : 'forever'}: `), it.reason);
+  return [
+    heading([link(changed({ account: '' }), 'Players'), ' / ', h('bdi', {}, name)],
+      live.data && hint(`Read ${duration(Date.now() - live.atMs)} ago`), button('Refresh', refresh)),
+    shown(live, (it) => [
+      it.warning && banner('warn', prose(it.warning)),
+      inForce('Banned', it.ban),
+      inForce('Muted', it.mute),
+      card(['Account ', it.staff && badge('Staff')], facts({
+        'Account': code(it.account),
+        'Username': it.built_in ? it.built_in.username ?? 'None (a guest)' : undefined,
+        'Created': it.built_in ? time(it.built_in.created_ms) : undefined,
+        'Characters': `${it.characters.length} of ${it.slots}`,
+      }), sanction('mute', it, name), sanction('ban', it, name)),
+      it.characters.map(character),
+      card('Logins', table(it.built_in?.logins ?? [], {
+        'Device': (login) => h('span.long', {}, login.label || 'Unnamed'),
+        'Signed in': (login) => time(login.created_ms),
+        'Last used': (login) => ago(login.refreshed_ms),
+      }, hint(it.built_in ? 'No device is signed in.' : 'Logins are kept only for built-in accounts.'))),
+    ]),
+  ];
+}
+
+/** @type {(found: Found) => Child} */
+function results({ characters, users, warning }) {
+  /** @type {(account: string, name: string) => Child} */
+  const open = (account, name) => link(changed({ account }), h('bdi.long', {}, name));
+  return [
+    warning && banner('warn', prose(warning)),
+    card('Characters', table(characters, {
+      Name: (it) => open(it.account, it.name),
+      State: (it) => presence(it.online, it.deleted),
+      Id: (it) => it.id,
+      Account: (it) => code(it.account),
+    }, empty('No character matches', 'The search matches the beginning of a name.'))),
+    users.length > 0
+      && card('Accounts', table(users, { Name: (it) => open(it.account, it.username), Id: (it) => code(it.account) })),
+  ];
+}
+
+/** @type {(view: View) => Child} */
+export function players({ query, operator }) {
+  if (!operator.moderates) return [heading('Players'), empty('Not for your role', 'This page is for game masters.')];
+  const { account: id, find: text = '' } = Object.fromEntries(query);
+  if (id) return account(id);
+  return [
+    heading('Players', button('Announce', announce)),
+    form((values) => (values.find === text ? refresh() : go(values)),
+      input('Character, username or account', 'find', { type: 'search', value: text, required: true }),
+      h('button.primary', {}, 'Search')),
+    text.trim() ? shown(lookUp({ action: 'find', text }), results)
+      : empty('Find a player', 'Type the first letters of a name. Offline players are found too.'),
+  ];
+}

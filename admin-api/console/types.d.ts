@@ -1,0 +1,97 @@
+// The parts of the API's documents that the console reads. /api/v1/openapi.json describes them.
+
+type Child = Node | string | number | false | null | undefined | Child[];
+type Values = Record<string, string>;
+
+interface Operator { name: string; gives_orders: boolean; moderates: boolean }
+interface Ground { region: number; min_x: number; min_z: number; max_x: number; max_z: number }
+interface Region extends Ground {
+  owner: number | null; hosts: number[]; players: number; entities: number; step_us: number; load_percent: number;
+  asleep: boolean; positions?: [number, number][];
+}
+interface World {
+  map_epoch: number; regions: Region[];
+  balancer: { mode: string; advice: string; players_max: number; paused_s: number };
+}
+interface ListedWorld {
+  id: number; name: string; online: boolean; players: number; maintenance: string | null; console: string;
+  here: boolean;
+}
+interface Operation {
+  id: number; kind: string; what: string; state: string; note: string; actor: string; reason: string;
+  ordered_ms: number; changed_ms: number; before: Ground[]; after: Ground[];
+}
+interface Trouble { level: 'at_risk' | 'not_served'; nodes: number[]; summary: string; cause: string; remedy: string }
+interface Vitals {
+  ready: boolean; version: string; rules_version: number | null; uptime_ms: number; cpu_percent: number | null;
+  memory_bytes: number | null; disk_free_bytes: number | null; replicas: number; regions_owned: number; clients: number;
+  certificate_ends_ms: number | null;
+}
+interface Machine {
+  node: number; state: string; zone: string; grpc: string; http: string; vitals: Vitals | null; refuses: boolean;
+}
+interface Replica {
+  group: string; replica: string; role: string; term: number; voters: string[]; tick: number; time_rate: number;
+  sessions: number; entities: number; committed_index: number; applied_index: number; durable_index: number;
+  asleep: boolean; diverged: boolean; fault?: string; halted_because?: string; awaits_rules: boolean; panics: number;
+  dead_letters: number; skipped_entries: number;
+}
+interface NodeStatus { node: number; groups: Replica[] }
+interface PublicStatus extends NodeStatus {
+  findings: Pick<Trouble, 'level' | 'summary'>[]; peers: { node: number; responds: boolean }[];
+}
+interface Cluster {
+  world: string; node: number; now_ms: number; may_fail: number; problems: Trouble[]; notices: Trouble[];
+  nodes: Machine[]; players: number; awake: number; backup_ms_ago: number | null; services: Replica[];
+  failing_regions: Replica[];
+}
+interface Sample {
+  at_ms: number; players: number; tick_us: number; tick_max_us: number; commit_us: number; commit_max_us: number;
+  handoffs_per_min: number;
+}
+interface Backups {
+  backups: { taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number }[];
+  verified: {
+    at_ms: number; by: string; sound: boolean; error: string; report: Record<string, number | unknown[]> | null;
+  } | null;
+  verifying: boolean;
+}
+interface Instances {
+  instances: {
+    template: string; id: string; region: number; state: string; players: number; parameters: Values;
+    properties: Values;
+  }[];
+  next?: string; regions: number; standbys: number;
+}
+interface Events { events: { id: number; time_ms: number; type: string; data: unknown }[] }
+interface Failure { text: string; last_ms: number; count: number }
+interface CallReport { results: { region: number | null; outcome: string; result?: unknown; error?: string }[] }
+
+type GameType = string | { named?: string; optional?: GameType; list?: GameType; map?: GameType[] };
+interface GameField { name: string; doc: string; type: GameType; default?: boolean }
+type GameTypes = Record<string, { doc: string; kind: 'struct' | 'enum' | 'oneof'; fields: GameField[] }>;
+interface Command {
+  name: string; arguments: Values; request?: { name: string; types: GameTypes } | null; character?: boolean;
+  kind?: 'service_command' | 'character_command' | 'character_query';
+}
+
+interface Found {
+  characters: { id: number; name: string; account: string; online: boolean; deleted: boolean }[];
+  users: { username: string; account: string }[]; warning: string | null;
+}
+interface Sanction { reason: string; until_ms: number | null }
+interface Character {
+  id: number; name: string; created_ms: number; online: boolean; erase_at_ms: number | null; region: number | null;
+  position?: number[]; moves_to: number[] | null; items?: { id: string; kind: number; hex: string }[];
+  components?: Record<string, unknown> & { SocialMemberships?: { seats?: { kind: string; key: string }[] } };
+}
+interface Account {
+  account: string; staff: boolean; slots: number; ban: Sanction | null; mute: Sanction | null; characters: Character[];
+  built_in: {
+    username: string | null; created_ms: number; logins: { label: string; created_ms: number; refreshed_ms: number }[];
+  } | null;
+  warning: string | null;
+}
+
+/** What a page is drawn from. */
+interface View { id: string | undefined; query: URLSearchParams; operator: Operator }

@@ -1,0 +1,60 @@
+//! Lets a node check its world with the code of the operators' tools.
+//!
+//! A node's certificate does not open the admin service. It asks its peers through the service between nodes, which has
+//! the calls that `health` and `verify` need.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use marchland_proto::cluster::operations_client::OperationsClient;
+use marchland_proto::cluster::{Journal, StatusRequest};
+use marchland_proto::net::ClusterClient;
+use tonic::Response;
+use tonic::metadata::MetadataValue;
+use tonic::transport::Channel;
+
+use super::{AdminCluster, AdminNode, CallError, Grpc};
+use crate::{AdminBackend, Answer, KnownNode};
+
+/// Short, so that the console reports a machine that is off within a few seconds.
+pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+
+#[derive(Clone)]
+pub(super) enum Route {
+    Admin,
+    Peer(Box<OperationsClient<Channel>>),
+    Own(Arc<dyn AdminBackend>),
+}
+
+impl AdminCluster {
+    pub(crate) fn inside(backend: &Arc<dyn AdminBackend>, nodes: &[KnownNode]) -> Self {
+        let client = |known: &KnownNode| AdminNode {
+            address: known.card.grpc.clone(),
+            grpc: Grpc::over(known.channel.clone()),
+            bearer: MetadataValue::from_static(""),
+            looked_up: async {}.boxed().shared(),
+            reason: String::new(),
+            probe: Arc::new(|| async { None }.boxed()),
+            route: match known.is_own {
+                true => Route::Own(backend.clone()),
+                false => Route::Peer(Box::new(OperationsClient::over(known.channel.clone()))),
+            },
+        };
+        Self { name: String::new(), connect: None, nodes: nodes.iter().map(client).collect() }
+    }
+}
+
+impl AdminNode {
+    pub(super) async fn within_own<M>(&self, limit: Duration, answer: Answer<'_, M>) -> Result<M, CallError> {
+        self.within(limit, answer.map(Response::new).map(Ok)).await
+    }
+
+    pub(crate) async fn journal(&self) -> Option<Journal> {
+        match &self.route {
+            Route::Admin => None,
+            Route::Peer(peer) => self.within(ANSWER_WITHIN, peer.clone().read_journal(StatusRequest {})).await.ok(),
+            Route::Own(backend) => Some(backend.journal()),
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! `marchland admin dashboard`.
+
+use std::io::{IsTerminal, Write};
+use std::process::{Command, Stdio};
+
+use clap::{Args, Subcommand, value_parser};
+
+use super::endpoint::EndpointArgs;
+use super::operations::{Ended, Terminal};
+use crate::client::Worlds;
+use crate::sign_in::{SignedIn, link, sign_in};
+use crate::{MINUTES_MAX, worlds};
+
+#[derive(Clone, Debug, Args)]
+pub(super) struct DashboardArgs {
+    /// Lifetime of the ticket, in minutes.
+    #[arg(long, global = true, default_value_t = 60, value_parser = value_parser!(u32).range(1..=MINUTES_MAX.into()))]
+    minutes: u32,
+    /// Only print the link. This is the default if the output is not a terminal and $BROWSER is not set.
+    #[arg(long)]
+    no_open: bool,
+    #[command(subcommand)]
+    command: Option<DashboardCommand>,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum DashboardCommand {
+    /// Create a ticket with your name and role, for the console and the HTTP API. It replaces your previous ticket.
+    SignIn,
+    /// Revoke your ticket.
+    SignOut,
+}
+
+impl<W: Write> Terminal<'_, W> {
+    pub(super) async fn dashboard(&mut self, args: &DashboardArgs, endpoint: &EndpointArgs) -> Ended {
+        let minutes = if matches!(args.command, Some(DashboardCommand::SignOut)) { 0 } else { args.minutes };
+        let others = if args.command.is_none() { self.other_worlds(endpoint, minutes).await } else { Vec::new() };
+        let mut signed_in = sign_in(self.cluster, minutes).await?;
+        if let Some(link) = link(&signed_in, &others).filter(|_| args.command.is_none()) {
+            if !args.no_open && !self.json {
+                open(&link);
+            }
+            signed_in.pages[0] = link;
+        }
+        self.print(&signed_in, |it| {
+            let first = it.ticket.as_ref().map_or("signed out".to_owned(), |ticket| format!("ticket {ticket}"));
+            [&[first][..], &it.pages, &it.unreached].concat().join("\n") + "\n"
+        })
+    }
+
+    /// A world that refuses or is down is left out: the console is needed most when something is broken.
+    async fn other_worlds(&self, endpoint: &EndpointArgs, minutes: u32) -> Vec<(u32, SignedIn)> {
+        let mut signed_in = Vec::new();
+        let listed = tokio::time::timeout(std::time::Duration::from_secs(2), worlds::list(self.cluster)).await;
+        for world in listed.into_iter().flatten().flatten().filter(|world| !world.edges.is_empty()) {
+            let Ok(other) = endpoint.connect(Worlds::Named(&world.name)).await else { continue };
+            if other.nodes.iter().all(|node| self.cluster.nodes.iter().all(|own| own.address() != node.address())) {
+                signed_in.extend(sign_in(&other.current().await, minutes).await.ok().map(|it| (world.world, it)));
+            }
+        }
+        signed_in
+    }
+}
+
+fn open(link: &str) {
+    let default = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let program = std::env::var_os("BROWSER").or(std::io::stdout().is_terminal().then(|| default.into()));
+    // A node has supplied the address, and these programs would open any file.
+    let Some(program) = program.filter(|_| link.starts_with("http://") || link.starts_with("https://")) else { return };
+    let started =
+        Command::new(&program).arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+    if let Err(error) = started {
+        marchland_types::output::error_line(format_args!("cannot start {program:?}: {error}; open a link yourself"));
+    }
+}

@@ -1,0 +1,136 @@
+//! The game's instances, events and services, for operators.
+
+use axum::extract::rejection::{JsonRejection, QueryRejection};
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use marchland_proto::cluster::outside_call::Target;
+use marchland_proto::cluster::service_request::What;
+use marchland_proto::cluster::{EventQuery, OutsideCall, ServiceOutcome};
+use marchland_proto::storage::{OperationOrder, direct_change};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::Backend;
+use super::api::{Answer, Problem, malformed, unavailable};
+use super::services::{self, Called, Events};
+use crate::AdminBackend;
+use crate::audit::{Audit, record_of, recordable};
+use crate::command::InstancePage;
+use crate::operations::random_key;
+use crate::operator::Operator;
+
+const EVENTS_PER_PAGE: u64 = 25;
+
+/// Runs a request that changes nothing. A game without that feature has the empty result.
+async fn read<T: DeserializeOwned + Default>(backend: &dyn AdminBackend, what: What) -> Answer<T> {
+    match services::ask(what, |request| backend.operate(request)).await {
+        Err(Problem(StatusCode::CONFLICT, _)) => Ok(Json(T::default())),
+        Err(problem) => Err(problem),
+        Ok(reply) => match reply.outcome() {
+            ServiceOutcome::Done => serde_json::from_str(&reply.body).map(Json).map_err(unavailable),
+            ServiceOutcome::NotFound => Ok(Json(T::default())),
+            ServiceOutcome::Invalid | ServiceOutcome::Refused => Err(malformed(reply.body)),
+            ServiceOutcome::Busy | ServiceOutcome::Failed => Err(unavailable(reply.body)),
+            ServiceOutcome::Running | ServiceOutcome::Queued => Err(unavailable("the services do not respond")),
+        },
+    }
+}
+
+pub(super) async fn list(State(backend): Backend, _: Operator) -> Answer<Vec<Value>> {
+    read(&*backend, What::List(true)).await
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct After {
+    /// The previous page's `next`.
+    after: Option<String>,
+}
+
+pub(super) async fn instances(
+    State(backend): Backend,
+    _: Operator,
+    page: Result<Query<After>, QueryRejection>,
+) -> Answer<InstancePage> {
+    let call = OutsideCall {
+        idempotency_key: random_key().ok_or_else(|| unavailable("the random number generator failed"))?,
+        actor: "console".into(),
+        name: "instance.list".into(),
+        target: Some(Target::Key(String::new())),
+        arguments: json!({ "after": page.map_err(malformed)?.after }).to_string(),
+        ..OutsideCall::default()
+    };
+    read(&*backend, What::Call(call)).await
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct UpTo {
+    /// The highest id to list.
+    up_to: Option<u64>,
+}
+
+pub(super) async fn events(
+    State(backend): Backend,
+    _: Operator,
+    page: Result<Query<UpTo>, QueryRejection>,
+) -> Answer<Events> {
+    let up_to = page.map_err(malformed)?.up_to.unwrap_or(u64::MAX);
+    let query = |after, limit| read(&*backend, What::Events(EventQuery { after, limit, reader: String::new() }));
+    let Json(Events { last, missed, .. }) = query(0, 0).await?;
+    let after = up_to.min(last).saturating_sub(EVENTS_PER_PAGE).max(missed);
+    query(after, up_to.min(last).saturating_sub(after) as u32).await
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum CallKind {
+    ServiceCommand,
+    CharacterCommand,
+    CharacterQuery,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ServiceCall {
+    name: String,
+    kind: CallKind,
+    /// The service's key, or the character's name.
+    target: String,
+    arguments: Option<Value>,
+    /// Idempotency key: a repeat returns the result, and runs nothing.
+    key: String,
+    /// For the audit log.
+    #[serde(default)]
+    reason: String,
+}
+
+pub(super) async fn call(
+    State(backend): Backend,
+    Extension(audit): Extension<Audit>,
+    operator: Operator,
+    body: Result<Json<ServiceCall>, JsonRejection>,
+) -> Called {
+    let Json(ServiceCall { name, kind, target, arguments, key, reason }) =
+        body.map_err(|bad| malformed(bad.body_text()))?;
+    let arguments = arguments.map(|json| json.to_string()).unwrap_or_default();
+    let on = if target.is_empty() { String::new() } else { format!(" on {target}") };
+    let command = recordable(&format!("{name}{on} {arguments}"));
+    // Repeats share one record.
+    let id = u64::from_le_bytes(crate::token::digest(&format!("{} {key}", operator.name())).as_chunks().0[0]);
+    let is_query = matches!(kind, CallKind::CharacterQuery);
+    let target = Some(if matches!(kind, CallKind::ServiceCommand) { Target::Key } else { Target::Character }(target));
+    let call = OutsideCall { idempotency_key: key, name, target, arguments, is_query, ..OutsideCall::default() };
+    // On a task of its own: a caller that hangs up must not separate a command from its record.
+    let work = tokio::spawn(async move {
+        let reply = services::ask(What::Call(call), |request| operator.operate(&*backend, request)).await;
+        let result = reply.and_then(|reply| services::result(reply, is_query));
+        if !is_query && matches!(result, Ok(_) | Err(Problem(StatusCode::SERVICE_UNAVAILABLE, _))) {
+            let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), &reason) };
+            audit.record(&backend, &operator, 0, format!("call {id:016x}"), record).await;
+        }
+        result
+    });
+    work.await.map_err(unavailable)?
+}

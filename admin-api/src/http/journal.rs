@@ -1,0 +1,174 @@
+//! History, failed handlers and backups. The journals of all nodes that respond are merged, so a restart leaves no gap.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::{Extension, Json};
+use futures::future::join_all;
+use marchland_proto::cluster::{BackupNote, HandlerFailure, Journal, LoadSample, VerifyNote};
+use schemars::JsonSchema;
+use serde::Serialize;
+use tokio::sync::Mutex;
+
+use super::Backend;
+use super::api::{Answer, Problem, require_admin, unavailable};
+use super::cluster::members;
+use crate::AdminBackend;
+use crate::backup::add_note;
+use crate::client::{AdminCluster, AdminNode};
+use crate::operator::Operator;
+use crate::verify::{VerifyReport, verify};
+
+/// How far a node's history reaches back.
+pub const HISTORY_MS: u64 = 3_600_000;
+/// The times of samples are multiples of this.
+pub const SAMPLE_EVERY_MS: u64 = 10_000;
+/// How long `verify` repeats attempts that fail. An attempt itself may take longer.
+const VERIFY_WITHIN: Duration = Duration::from_secs(20);
+
+async fn journals(backend: &Arc<dyn AdminBackend>) -> Result<Vec<Journal>, Problem> {
+    let cluster = AdminCluster::inside(backend, &members(&**backend)?.0);
+    Ok(join_all(cluster.nodes.iter().map(AdminNode::journal)).await.into_iter().flatten().collect())
+}
+
+/// Times are the mean and the maximum over the regions that tick.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Sample {
+    at_ms: u64,
+    players: u32,
+    /// The time to apply a tick.
+    tick_us: u64,
+    tick_max_us: u32,
+    /// The time from proposing a tick until it is committed and applied.
+    commit_us: u64,
+    commit_max_us: u32,
+    handoffs_per_min: u32,
+}
+
+pub(super) async fn history(State(backend): Backend, _: Operator) -> Answer<Vec<Sample>> {
+    let mut all: Vec<_> = journals(&backend).await?.into_iter().flat_map(|journal| journal.history).collect();
+    // A node that was cut off has seen too little, and one may have counted a region that moved twice.
+    all.sort_by_key(|sample| (sample.at_ms, sample.players));
+    let medians = all.chunk_by(|a, b| a.at_ms == b.at_ms).map(|same| same[same.len() / 2]);
+    let sample = |it: LoadSample| Sample {
+        at_ms: it.at_ms,
+        players: it.players,
+        tick_us: it.step_sum_us / u64::from(it.awake.max(1)),
+        tick_max_us: it.step_max_us,
+        commit_us: it.commit_sum_us / u64::from(it.awake.max(1)),
+        commit_max_us: it.commit_max_us,
+        handoffs_per_min: it.handoffs_per_min,
+    };
+    Ok(Json(medians.map(sample).collect()))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Failure {
+    text: String,
+    last_ms: u64,
+    /// The most times that one node has logged it.
+    count: u64,
+}
+
+pub(super) async fn failures(State(backend): Backend, _: Operator) -> Answer<Vec<Failure>> {
+    let mut merged = BTreeMap::new();
+    for HandlerFailure { text, last_ms, count } in journals(&backend).await?.into_iter().flat_map(|it| it.failures) {
+        let known = merged.entry(text.clone()).or_insert(Failure { text, last_ms, count });
+        (known.last_ms, known.count) = (known.last_ms.max(last_ms), known.count.max(count));
+    }
+    let mut all: Vec<_> = merged.into_values().collect();
+    all.sort_by_key(|failure| Reverse(failure.last_ms));
+    Ok(Json(all))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Backups {
+    /// Up to 50 sound backups, newest first.
+    backups: Vec<Backup>,
+    verified: Option<Verified>,
+    /// This node is running `verify`.
+    verifying: bool,
+}
+
+/// Of a backup by an earlier release, only the time is known.
+#[derive(Serialize, JsonSchema)]
+struct Backup {
+    taken_ms: u64,
+    number: u32,
+    /// On the machine that wrote it.
+    folder: String,
+    bytes: u64,
+    /// What the folder did not have yet.
+    new_bytes: u64,
+    characters: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Verified {
+    at_ms: u64,
+    by: String,
+    sound: bool,
+    report: Option<VerifyReport>,
+    /// Why there is no report.
+    error: String,
+}
+
+/// Locked while this node runs `verify`.
+#[derive(Clone, Default)]
+pub(super) struct Verifying(Arc<Mutex<()>>);
+
+pub(super) async fn backups(
+    State(backend): Backend,
+    Extension(verifying): Extension<Verifying>,
+    _: Operator,
+) -> Answer<Backups> {
+    // First, or a run that ends meanwhile would be shown with the result of the one before.
+    let verifying = verifying.0.try_lock().is_err();
+    let journals = journals(&backend).await?;
+    let by_time: BTreeMap<_, _> = journals.iter().flat_map(|it| &it.backups).map(|it| (it.taken_ms, it)).collect();
+    let mut notes = Vec::new();
+    by_time.into_values().for_each(|note| add_note(&mut notes, note.clone()));
+    let backups = notes.into_iter().rev().map(|note| {
+        let BackupNote { taken_ms, number, folder, bytes, new_bytes, characters, .. } = note;
+        Backup { taken_ms, number, folder, bytes, new_bytes, characters }
+    });
+    let newest = journals.into_iter().filter_map(|journal| journal.verified).max_by_key(|note| note.at_ms);
+    let verified = newest.map(|VerifyNote { at_ms, by, report, error }| {
+        let report = serde_json::from_str(&report).ok();
+        Verified { at_ms, by, sound: report.as_ref().is_some_and(VerifyReport::sound), report, error }
+    });
+    Ok(Json(Backups { backups: backups.collect(), verified, verifying }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Started {
+    /// False if it was running already.
+    started: bool,
+}
+
+pub(super) async fn start_verify(
+    State(backend): Backend,
+    Extension(verifying): Extension<Verifying>,
+    operator: Operator,
+) -> Answer<Started> {
+    require_admin(&operator, "running verify on a node requires")?;
+    let cluster = AdminCluster::inside(&backend, &members(&*backend)?.0);
+    let Ok(running) = verifying.0.try_lock_owned() else { return Ok(Json(Started { started: false })) };
+    tracing::info!(%operator, "audit: verify");
+    let runtime = tokio::runtime::Handle::current();
+    let work = move || {
+        let mut note = VerifyNote { by: operator.name().to_owned(), ..VerifyNote::default() };
+        match runtime.block_on(verify(&cluster, VERIFY_WITHIN)) {
+            Ok(report) => note.report = serde_json::json!(report).to_string(),
+            Err(error) => note.error = error.to_string(),
+        }
+        backend.note(BackupNote { verified: Some(note), ..BackupNote::default() });
+        drop(running);
+    };
+    // Comparing millions of items must not delay the health probes, which this thread answers.
+    std::thread::Builder::new().name("verify".into()).spawn(work).map_err(unavailable)?;
+    Ok(Json(Started { started: true }))
+}

@@ -1,0 +1,42 @@
+// A cluster of the demo on loopback, for the console's tests. MARCHLAND_BIN names the server.
+
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+
+export const binary = resolve(process.env.MARCHLAND_BIN);
+
+export async function up(options) {
+  const cwd = mkdtempSync(join(tmpdir(), 'marchland-console-'));
+  const line = `up --data data --ready-file ready.json --no-restart --base-port 5400 ${options}`;
+  const child = spawn(binary, line.split(' '), { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = once(child, 'exit').then(() => rmSync(cwd, { recursive: true }));
+  process.on('exit', () => child.kill());
+  const link = await new Promise((found, failed) => {
+    createInterface(child.stdout).on('line', (text) => {
+      if (text.startsWith('console at ')) found(text.split(' ')[2]);
+      if (text.startsWith('ready after ')) failed(new Error('`up` has printed no link'));
+    });
+    ended.then(() => failed(new Error('`up` has exited')));
+  });
+  const { origin, hash } = new URL(link);
+  const ticket = new URLSearchParams(hash.slice(1)).get('ticket');
+  return {
+    cwd, link, origin, ticket,
+    nodes: JSON.parse(readFileSync(join(cwd, 'ready.json'))).nodes,
+    run: async (words) => (await promisify(execFile)(binary, words.split(' '), { cwd })).stdout,
+    api: (path, body, as = ticket) => fetch(`${origin}/api/v1/${path}`, {
+      method: body ? 'POST' : 'GET',
+      headers: { authorization: `Bearer ${as}`, 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    }),
+    stop() {
+      child.kill();
+      return ended;
+    },
+  };
+}

@@ -1,0 +1,285 @@
+// Operators use the console of a real cluster in Chromium. It needs MARCHLAND_BIN, and axe-core in NODE_PATH.
+// With MARCHLAND_PICTURES, there are 200 bots, and that folder gets a picture of every page in each size and theme.
+
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { schema } from '../../../clients/web/demo-schema.js';
+import { Accounts, Client } from '../../../clients/web/index.js';
+import { launch } from '../../../clients/web/test/browser.mjs';
+import { up } from './cluster.mjs';
+
+const pictures = process.env.MARCHLAND_PICTURES;
+const NAME = '<img src=x onerror=alert(1)>';
+const SIZES = { laptop: { width: 1280, height: 800 }, phone: { width: 375, height: 740 } };
+const browser = await launch();
+const axe = createRequire(import.meta.url)('axe-core').source;
+const cluster = await up(`--worlds aurora,borealis --grid 2x1 --bots ${pictures ? 400 : 4}`);
+const { origin, api, run, nodes } = cluster;
+const admin = (words) => run(`admin --world aurora ${words}`);
+const page = await browser.newPage({ viewport: SIZES.laptop });
+const problems = [];
+page.on('pageerror', (error) => problems.push(error.stack));
+page.on('request', (it) => new URL(it.url()).hostname === '127.0.0.1' || problems.push(`it loads ${it.url()}`));
+
+const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+const press = (name, within = 'main') => page.locator(within).getByRole('button', { name, exact: true }).click();
+const fill = (label, text) => page.getByLabel(label).last().fill(text);
+const buttons = () => page.locator('main button').allInnerTexts();
+
+async function open(path) {
+  await page.goto(`${origin}/#/${path}`);
+  await page.waitForFunction((it) => document.title.toLowerCase().startsWith(it), path.split(/[/?]/)[0]);
+  await page.locator('.loading').first().waitFor({ state: 'detached' });
+}
+
+async function confirm(verb, reason) {
+  await fill('Reason', reason);
+  await press(verb, 'dialog');
+  await page.locator('dialog').waitFor({ state: 'hidden' });
+}
+
+/** Checks the current view for accessibility, overflow and markup that came from a name. */
+async function inspect(name) {
+  if (!await page.evaluate('"axe" in window')) await page.evaluate(axe);
+  const looks = [['phone', 'dark'], ...(pictures ? [['phone', 'light'], ['laptop', 'dark']] : []), ['laptop', 'light']];
+  for (const [size, colorScheme] of looks) {
+    await page.setViewportSize(SIZES[size]);
+    await page.emulateMedia({ colorScheme });
+    const found = await page.evaluate(async () => {
+      const { violations } = await window.axe.run({ resultTypes: ['violations'] });
+      const cut = [...document.querySelectorAll('html, header, footer, main, dialog, .card, td, dd')]
+        .filter((it) => it.scrollWidth > it.clientWidth + 1);
+      return [
+        ...violations.map((it) => `${it.impact} ${it.id}: ${it.nodes[0].html}`),
+        ...cut.map((it) => `${it.tagName} overflows: ${it.textContent.slice(0, 60)}`),
+        ...[...document.querySelectorAll('img[src=x]')].map(() => 'a name became markup'),
+      ];
+    });
+    problems.push(...found.map((it) => `${name}, ${size}, ${colorScheme}: ${it}`));
+    const fullPage = !await page.isVisible('dialog');
+    if (pictures) await page.screenshot({ path: join(pictures, `${name}-${size}-${colorScheme}.png`), fullPage });
+  }
+}
+
+async function signInAs(role) {
+  await run(`certs operator --name a-${role} --role ${role} --authority data --out ${role}`);
+  const { ticket, pages } = JSON.parse(await run(`admin --endpoint ${nodes[0].grpc} --authority data/authority.pem `
+    + `--certificate ${role}.pem --key ${role}.key --token-file data/admin.token --json dashboard`));
+  await page.goto(pages[0]);
+  await shows('footer', `a-${role}`);
+  return ticket;
+}
+
+const steps = {
+  async 'a visitor sees the map without players, and signs in'() {
+    await open('map?region=1');
+    await shows('main', '2 regions');
+    assert.ok(!(await buttons()).includes('Split'));
+    assert.doesNotMatch(await (await api('world', undefined, '')).text(), /positions/);
+    await open('nodes');
+    await fill('Or paste its ticket', 'wrong');
+    await page.keyboard.press('Enter');
+    await shows('main', 'This ticket is not valid');
+    await inspect('sign-in');
+    await page.goto(cluster.link);
+    await shows('.verdict', '1 node may fail');
+    assert.ok(!page.url().includes(cluster.ticket));
+  },
+
+  async 'a region is split along a dragged line, merged and moved'() {
+    await open('map');
+    const { x, y, width, height } = await page.locator('canvas').boundingBox();
+    await page.mouse.click(x + width / 4, y + height / 2);
+    await press('Split');
+    await press('Enter numbers');
+    await fill('Metres', '3');
+    await shows('dialog', 'must lie between');
+    assert.ok(await page.isDisabled('dialog .primary'));
+    await page.keyboard.press('Escape');
+    await press('Split');
+    await page.mouse.move(x + width / 4, y + height / 2 - 60);
+    await page.mouse.down();
+    await page.mouse.move(x + width / 4, y + height / 2 + 60, { steps: 3 });
+    await page.mouse.up();
+    await shows('dialog', /Dry run: split region 1 at x = \d+/);
+    const line = Number(await page.inputValue('[name=at]'));
+    await inspect('split');
+    await confirm('Split', 'the market is crowded');
+    await shows('main', '3 regions ·');
+    const { regions } = await (await api('world')).json();
+    assert.equal(regions[0].max_x, line);
+    assert.ok(Math.abs(line / regions[1].min_x - 0.5) < 0.05, `the line is at ${line}`);
+    await open('operations?kind=split');
+    await shows('tbody', 'Done');
+    assert.equal(await page.locator('main tbody tr').count(), 1, 'only the confirmed split was ordered');
+    for (const [verb, region] of [['Merge', regions[2].region], ['Move', 2]]) {
+      await open(`map?region=${region}`);
+      await press(verb);
+      await confirm(verb, 'the fair is over');
+      await page.click('#toast a');
+      await shows('.facts', 'Done');
+    }
+  },
+
+  async 'the map follows keys, and keeps its view in the URL'() {
+    await open('map');
+    await shows('main', '2 regions ·');
+    for (const key of ['+', 'ArrowRight', 'Enter']) await page.press('canvas', key);
+    await page.waitForURL((url) => /at=\d+/.test(url) && /region=2/.test(url));
+    await page.reload();
+    await shows('h2', 'Region 2');
+  },
+
+  async 'a dry run refuses a drain, and the balancer is configured'() {
+    await open('nodes');
+    await press('Drain node 3');
+    await shows('dialog', 'add a fourth');
+    await press('Close', 'dialog');
+    await press('Configure');
+    await fill('Players in a region', '300');
+    await confirm('Apply', NAME);
+    await shows('main', '300 players');
+  },
+
+  async 'commands have forms'() {
+    await open('game/commands');
+    await press('Run shop.grant');
+    await fill('Character', NAME);
+    await page.fill('[name=".ore"][type=number]', '3');
+    await fill('Reason', 'a refund');
+    await inspect('command');
+    await press('Run', 'dialog');
+    await shows('dialog', 'Done.');
+    await open('game/events');
+    await shows('tbody', /OreGranted.*"ore": 3/);
+    for (const id of ['north', 'south']) await admin(`instance spawn cave --param level=3 --id ${id}`);
+    await open('game/instances');
+    await press('Despawn cave south');
+    await confirm('Despawn', 'it is stuck');
+    assert.deepEqual(JSON.parse(await admin('--json instance list')).instances.map((it) => it.id), ['north']);
+  },
+
+  async 'a game master finds a player and bans them'() {
+    await player.call('guild.create', { name: 'Miners' });
+    await signInAs('game-master');
+    await open('players');
+    await fill('Character, username or account', '<img');
+    await page.keyboard.press('Enter');
+    await shows('tbody', 'Online');
+    await inspect('players');
+    await page.getByRole('link', { name: NAME }).click();
+    await shows('.facts', 'miners');
+    await shows('tbody', 'a phone');
+    await press('Ban');
+    await press('Ban', 'dialog');
+    assert.equal((await accounts.characters()).ban, null, 'it needs a reason');
+    await confirm('Ban', 'selling gold');
+    await shows('.banner', /Banned until .*selling gold/);
+    assert.equal((await accounts.characters()).ban.reason, 'selling gold');
+    await page.click('summary:has-text("component")');
+    await inspect('player');
+    await open('nodes');
+    assert.deepEqual(await buttons(), []);
+  },
+
+  async 'a viewer can change nothing'() {
+    const ticket = await signInAs('viewer');
+    const offered = [];
+    for (const path of ['map?region=1&tool=split', 'nodes', 'players', 'game', 'operations', 'backups']) {
+      await open(path);
+      offered.push(...await buttons());
+    }
+    assert.deepEqual(offered, ['+', '−', 'Fit', 'Filter']);
+    const changes = {
+      '/operations': { change: { kind: 'split', region: 1 } },
+      '/moderation': { action: 'announce', text: 'hello' },
+      '/calls': { command: 'shop.grant' },
+      '/game/calls': { name: 'shop.grant', kind: 'character_command', target: NAME, key: 'k' },
+      '/verify': {},
+    };
+    for (const [path, { get, post }] of Object.entries((await (await api('openapi.json')).json()).paths)) {
+      const status = async (body, as) => (await api(path.slice(1).replace(/{\w+}/g, '1'), body, as)).status;
+      if (post) assert.equal(await status(changes[path] ?? {}, ticket), changes[path] ? 403 : 401, path);
+      if (get) assert.equal(await status(undefined, 'wrong'), path === '/world' ? 200 : 401, path);
+    }
+    await page.goto(cluster.link);
+  },
+
+  async 'backups are listed, and verify runs'() {
+    await open('backups');
+    await shows('main', 'No backups reported');
+    await press('Run verify');
+    await press('Verify', 'dialog');
+    await shows('.banner', 'Sound.');
+    for (let round = 0; round < 3; round++) await admin('backup --out backups --keep 2');
+    await shows('[data-name=Number]', '3');
+    assert.deepEqual(await page.locator('[data-name=Number]').allInnerTexts(), ['3', '2']);
+  },
+
+  async 'every page is accessible and fits'() {
+    const tabs = ['instances', 'commands', 'services', 'failures', 'events'].map((tab) => `game/${tab}`);
+    for (const path of ['map?region=1', 'nodes', 'nodes/2', ...tabs, 'operations', 'backups', 'overview']) {
+      await open(path);
+      assert.equal(await page.locator('.banner.bad').count(), 0, path);
+      await inspect(path.replace(/\?.*/, '').replace('/', '-'));
+    }
+    await shows('.key', /^[1-9]\d* in the world/);
+  },
+
+  async 'the audit log has pages'() {
+    for (let round = 0; round < 27; round++) await api('moderation', { action: 'announce', text: `news ${round}` });
+    await open('operations?text=NEWS');
+    assert.equal(await page.locator('main tbody tr').count(), 25);
+    await page.click('text=Next page');
+    await shows('tbody', 'news 0');
+    assert.equal(await page.locator('main tbody tr').count(), 2);
+  },
+
+  async 'the overview switches between worlds'() {
+    await page.goto(JSON.parse(await admin('--json dashboard')).pages[0]);
+    for (const world of ['borealis', 'aurora', 'borealis', 'aurora']) {
+      await page.getByRole('button', { name: `Switch to ${world}` }).click();
+      await shows('#health', `${world}: Healthy`);
+    }
+  },
+
+  async 'a dead node is reported, and data from a dead node is stale'() {
+    await open('nodes');
+    const began = performance.now();
+    process.kill(nodes[2].pid, 'SIGKILL');
+    await shows('tr', /Node.3Down/);
+    console.log(`the killed node was reported after ${Math.round(performance.now() - began)} ms`);
+    await open('overview');
+    await shows('.problem', /Node 3 is not responding.*Remedy/);
+    await shows('.verdict', 'cannot tolerate');
+    await inspect('at-risk');
+    process.kill(nodes[0].pid, 'SIGKILL');
+    await shows('#health', 'Status unknown');
+    await shows('.stale', 'Stale: last updated');
+    await inspect('stale');
+    await press('Continue on node 2');
+    await shows('.verdict', 'Unhealthy');
+  },
+};
+
+const accounts = new Accounts({ edges: [nodes[0].ws], label: 'a phone' });
+let player;
+try {
+  await accounts.guest('the device of a tester');
+  await accounts.createCharacter(NAME);
+  player = new Client({ name: NAME, signIn: () => accounts.credentials(), schema });
+  await player.enter();
+  for (const [name, step] of Object.entries(steps)) {
+    await step();
+    console.log(`ok: ${name}`);
+  }
+  assert.deepEqual(problems, []);
+} catch (error) {
+  console.error(page.url(), await page.innerText('body'), problems);
+  throw error;
+} finally {
+  player?.leave();
+  await browser.close();
+  await cluster.stop();
+}

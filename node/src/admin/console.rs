@@ -1,0 +1,43 @@
+//! What the console needs of a node: its journal, and the way to the world's other nodes.
+
+use marchland_admin::KnownNode;
+use marchland_proto::cluster::Journal;
+use marchland_proto::storage::{NodeCard, NodeState};
+use marchland_types::NodeId;
+use marchland_types::seam::Clock;
+use tonic::transport::Channel;
+
+use super::NodeAdmin;
+
+/// Returns the channel to a node at an address.
+pub(crate) type Dial = Box<dyn Fn(NodeId, &str) -> Channel + Send + Sync>;
+
+impl<C: Clock> NodeAdmin<C> {
+    pub(crate) fn sample_load(&self) {
+        let Some(groups) = self.groups.get() else { return };
+        let regions = self
+            .replicas
+            .all()
+            .into_iter()
+            .filter_map(|(id, hosted)| Some((id, hosted.region()?.facts(), groups.raft.group(id)?.commit_us())));
+        self.clock.history.record(self.clock.wall_ms(), &regions.collect::<Vec<_>>());
+    }
+
+    pub(super) fn own_journal(&self) -> Journal {
+        Journal { history: self.clock.history.world(), failures: self.failures.all(), ..self.last_backup.notes() }
+    }
+
+    /// The world's nodes, and those that run and could be added.
+    pub(super) fn known_nodes(&self) -> Vec<KnownNode> {
+        let Some(dial) = self.dial.get() else { return Vec::new() };
+        let (members, mut nodes) = (&self.members, self.members.heard());
+        nodes.extend(members.entries().iter().filter(|it| it.state() != NodeState::Removed).map(|it| NodeId(it.node)));
+        let known = |node: NodeId| {
+            let grpc = members.reached_at(node).unwrap_or_default();
+            let channel = dial(node, &grpc);
+            let card = NodeCard { node: node.0, grpc, ..members.card(node).unwrap_or_default() };
+            KnownNode { card, state: members.state(node), is_own: node == self.node, channel }
+        };
+        nodes.into_iter().map(known).collect()
+    }
+}
