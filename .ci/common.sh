@@ -21,7 +21,8 @@ need_browser() {
   need chromium nodejs:node npm
   export NODE_PATH=$tools/node_modules MARCHLAND_TSC=$tools/node_modules/.bin/tsc
   if [ ! -d "$NODE_PATH/axe-core" ] || [ ! -x "$MARCHLAND_TSC" ]; then
-    flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund playwright-core typescript@5.9 axe-core
+    flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund \
+      playwright-core typescript@5.9 axe-core
   fi
 }
 

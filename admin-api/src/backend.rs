@@ -184,6 +184,6 @@ pub trait AdminBackend: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Pages of every node that is known, this one included, so that one dashboard shows all. May be empty.
+    /// Pages of every node that is known, this one included. May be empty.
     fn members(&self) -> Vec<MemberPages>;
 }

@@ -120,7 +120,11 @@ pub(super) struct Detail {
     positions: Option<bool>,
 }
 
-pub(super) async fn world(State(backend): Backend, headers: HeaderMap, detail: Result<Query<Detail>, QueryRejection>) -> Answer<WorldView> {
+pub(super) async fn world(
+    State(backend): Backend,
+    headers: HeaderMap,
+    detail: Result<Query<Detail>, QueryRejection>,
+) -> Answer<WorldView> {
     let is_wanted = detail.map_err(malformed)?.positions.unwrap_or(true);
     let look = LookRequest { local: true, positions: is_wanted && signed_in(&*backend, &headers).is_some() };
     let reply = checked(backend.operate(OperateRequest { what: Some(What::Look(look)) }).await)?;

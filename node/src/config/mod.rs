@@ -190,7 +190,7 @@ pub struct MemberConfig {
     pub grpc: String,
     /// Its address for players, as they reach it.
     pub ws: String,
-    /// Its pages, `http://host:port`, as operators' browsers reach them. With them one dashboard shows every node.
+    /// Its pages, `http://host:port`, as operators' browsers reach them. Links to its console use this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
 }
