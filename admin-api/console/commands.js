@@ -7,7 +7,7 @@ import { h } from './dom.js';
 import { count, words } from './format.js';
 import { formOf } from './forms.js';
 import { watch } from './live.js';
-import { badge, banner, button, card, empty, hint, input, json, shown, table } from './widgets.js';
+import { badge, banner, button, card, empty, input, json, shown, table } from './widgets.js';
 
 const RESULTS_MAX = 50;
 const EFFECTS = {
@@ -91,7 +91,7 @@ async function list(operator) {
 /** @type {(view: View) => Child} */
 export const commands = ({ operator }) => card('Commands', shown(watch('commands', Infinity, () => list(operator)),
   (all) => table(all, {
-    Command: (it) => [h('strong', {}, it.name), hint(it.request?.types[it.request.name]?.doc)],
+    Command: (it) => h('strong', {}, it.name),
     Kind: (it) => words(kindOf(it).replace('online', 'character')),
     Arguments: (it) => Object.keys(it.arguments ?? {}).join(', ') || undefined,
     Actions: (it) => (operator.gives_orders || it.kind === 'character_query'

@@ -90,6 +90,7 @@ function draw() {
   const main = find('main');
   if (drawn !== path) {
     dialog.close();
+    patch(find('#toast'), []);
     main.replaceChildren();
     main.focus({ preventScroll: true });
     scrollTo(0, 0);

@@ -72,7 +72,7 @@ export function paint(context, camera, { regions, ground, chosen, byLoad }, line
     const [x, y, w, d] = box(region);
     const isSmall = Math.min(w, d) < LABEL_PX.short;
     const rim = context.lineWidth = isSmall ? 0.5 : 3;
-    const strength = byLoad ? 0.08 + Math.min(region.load_percent, 100) / 250 : isSmall ? 0.45 : 0.16;
+    const strength = byLoad ? 0.08 + Math.min(region.load_percent, 100) / 250 : isSmall ? 0.45 : 0.06;
     [context.fillStyle, context.strokeStyle] = [colour(region, 50, strength), colour(region, 42)];
     context.fillRect(x, y, w, d);
     context.strokeRect(x + rim / 2, y + rim / 2, w - rim, d - rim);

@@ -31,7 +31,7 @@ function split({ region }, line) {
     effect: 'The eastern or southern part becomes another region. Players stay connected.',
     verb: 'Split',
     fields: h('div.row.fields', {},
-      select('Line', 'axis', [['x', 'North to south, at x'], ['z', 'West to east, at z']], { value: line?.axis }),
+      select('Line', 'axis', [['x', 'Vertical'], ['z', 'Horizontal']], { value: line?.axis }),
       input('Metres', 'at', { type: 'number', step: 'any', value: line?.at, placeholder: 'By load' })),
   }, ({ axis, at }) => ({ kind: 'split', region, [axis]: at ? Number(at) : undefined }));
 }

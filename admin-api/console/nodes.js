@@ -12,7 +12,7 @@ import {
 /** @import { Live } from './live.js' */
 
 const PAGE = 50;
-const CERTIFICATE_SOON_MS = 30 * 86_400_000;
+const DAY_MS = 86_400_000;
 
 /** @type {(machine: Machine) => Child} */
 function state({ state, vitals, refuses }) {
@@ -25,8 +25,9 @@ function state({ state, vitals, refuses }) {
 function expiry({ vitals }) {
   if (!vitals?.certificate_ends_ms) return undefined;
   const leftMs = vitals.certificate_ends_ms - now();
+  if (leftMs > 100 * 365 * DAY_MS) return 'No expiry';
   if (leftMs < 0) return badge('Expired', 'bad');
-  return leftMs < CERTIFICATE_SOON_MS ? badge(`${duration(leftMs)} left`, 'warn') : `${duration(leftMs)} left`;
+  return leftMs < 30 * DAY_MS ? badge(`${duration(leftMs)} left`, 'warn') : `${duration(leftMs)} left`;
 }
 
 const EFFECTS = {

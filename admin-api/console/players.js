@@ -13,6 +13,8 @@ import {
 
 /** @import { Live } from './live.js' */
 
+/** The page is read again after an action, which takes a few ticks to reach the character's region. */
+const TAKES_EFFECT_MS = 700;
 const PERIODS = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days'], ['forever', 'Forever']];
 const SANCTIONS = {
   mute: { state: 'Muted', effect: 'No character of this account can chat in this world until the mute ends.' },
@@ -23,7 +25,8 @@ const SANCTIONS = {
 const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
 
 /** @type {(action: object, done: string) => Promise<string>} */
-const act = (action, done) => call('moderation', action).then(() => done);
+const act = (action, done) =>
+  call('moderation', action).then(() => new Promise((resolve) => setTimeout(resolve, TAKES_EFFECT_MS, done)));
 
 const shownReason = () => reason('Shown to the player, and recorded in the audit log.');
 

@@ -73,8 +73,10 @@ impl History {
             }
         };
         let awake = regions.iter().filter(|(_, facts, _)| facts.owner && !facts.asleep);
-        let sample = *own.insert(awake.map(of_region).fold(LoadSample { at_ms, ..LoadSample::default() }, add));
+        let previous = own.replace(awake.map(of_region).fold(LoadSample { at_ms, ..LoadSample::default() }, add));
         *handoffs = regions.iter().map(|(group, facts, _)| (*group, facts.usage.handoffs)).collect();
+        // The peers' samples are as old as this node's previous one.
+        let Some(sample) = previous else { return };
         let at_ms = at_ms - at_ms % SAMPLE_EVERY_MS;
         world.retain(|earlier| (at_ms.saturating_sub(HISTORY_MS)..at_ms).contains(&earlier.at_ms));
         world.push_back(std::mem::take(peers).into_values().fold(LoadSample { at_ms, ..sample }, add));
@@ -95,9 +97,10 @@ mod tests {
     #[test]
     fn owners_are_counted_once_and_a_silent_node_drops_out() {
         let history = History::default();
-        history.hear(NodeId(2), Some(LoadSample { players: 7, step_max_us: 300, ..LoadSample::default() }));
         history.record(10_000, &[region(1, true, 50), region(2, false, 80)]);
+        history.hear(NodeId(2), Some(LoadSample { players: 7, step_max_us: 300, ..LoadSample::default() }));
         history.record(20_000, &[region(1, true, 52), region(2, true, 81)]);
+        history.record(30_000, &[]);
         let seen = Vec::from_iter(history.world().iter().map(|it| (it.players, it.step_max_us, it.handoffs_per_min)));
         assert_eq!(seen, [(12, 300, 0), (10, 100, 18)]);
     }

@@ -39,13 +39,17 @@ impl System {
     pub(crate) fn watch(&self, data: Option<PathBuf>, also: impl Fn() + Send + 'static) -> std::io::Result<()> {
         let host = self.clone();
         std::thread::Builder::new().name("host".into()).spawn(move || {
+            let mut slept = EVERY;
             loop {
                 let mut facts = read(data.as_deref());
                 let used_s = facts.cpu_s.zip(host.facts().cpu_s).map(|(now, before)| now - before);
-                facts.cpu_percent = used_s.map(|used_s| (100.0 * used_s / EVERY.as_secs_f64()).round() as u32);
+                facts.cpu_percent = used_s.map(|used_s| (100.0 * used_s / slept.as_secs_f64()).round() as u32);
                 *host.0.lock().unwrap_or_else(PoisonError::into_inner) = facts;
                 also();
-                std::thread::sleep(EVERY);
+                // All nodes read at the same moment, or the history would count a region that moves twice.
+                let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+                slept = EVERY - Duration::from_millis((now.as_millis() % EVERY.as_millis()) as u64);
+                std::thread::sleep(slept);
             }
         })?;
         Ok(())
