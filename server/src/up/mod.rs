@@ -43,6 +43,8 @@ use crate::seams::SystemEntropy;
 
 /// How long nodes may take from their start until every region has an owner.
 const READY_WITHIN: Duration = Duration::from_secs(60);
+/// A thousand regions take more than a minute on a small machine.
+const READY_PER_REGION: Duration = Duration::from_millis(240);
 /// Pause before a node that died is started again, so that one that dies at once does not spin.
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
 
@@ -304,7 +306,8 @@ impl LocalCluster {
 
     /// Waits until every region has an owner. A node that ends meanwhile is an error with its last words.
     pub async fn until_ready(&mut self) -> anyhow::Result<()> {
-        self.until_ready_within(READY_WITHIN).await
+        let regions = self.layout.nodes.first().map_or(0, |(_, config)| config.world.grid.regions());
+        self.until_ready_within(READY_WITHIN + READY_PER_REGION * regions).await
     }
 
     /// The same for a cluster that may take longer or shorter.
