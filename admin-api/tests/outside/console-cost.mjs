@@ -1,5 +1,5 @@
 // console-cost.mjs [PLAYERS]: what an open console costs three nodes with 1,000 regions, and how fast its pages are.
-// MARCHLAND_BIN names a release build. docs/console.md has the method.
+// MARCHLAND_BIN names a release build.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -11,7 +11,7 @@ import { binary, up } from './cluster.mjs';
 const [PLAYERS, BATCH, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 50, 12_000];
 const PAGES = ['overview', 'map', 'nodes', 'game', 'operations', 'backups'];
 const browser = await launch();
-const { api, nodes, link, origin, cwd, stop } = await up('--grid 40x25 --open-ground-m 8000 --social --instances');
+const { api, nodes, link, origin, cwd, stop } = await up('--grid 40x25 --open-ground-m 8000 --social=false');
 const bots = [];
 
 /** CPU time in nanoseconds: of all the nodes' threads, and of those that serve HTTP. */
