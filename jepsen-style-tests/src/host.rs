@@ -50,6 +50,10 @@ pub fn fill_disk(filler: &Path, left_bytes: u64) -> anyhow::Result<()> {
     let mut error = std::io::Error::other("never tried");
     for _ in 0..FILL_ATTEMPTS {
         let take_bytes = free_bytes(filler)?.checked_sub(left_bytes).context("the disk is fuller already")?;
+        // A failed attempt keeps what it has allocated, and fallocate refuses a length of 0.
+        if take_bytes == 0 {
+            return Ok(());
+        }
         let end = file.metadata()?.len() as libc::off_t;
         // SAFETY: plain system call on a file that is open.
         if unsafe { libc::fallocate(file.as_raw_fd(), 0, end, take_bytes as libc::off_t) } == 0 {
