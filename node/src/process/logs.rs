@@ -8,8 +8,8 @@ use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use super::failures::Failures;
 use super::rules_log::RulesLog;
+use crate::metrics::failures::Failures;
 
 /// What is shown unless `MARCHLAND_LOG` says otherwise. The raft library warns of each message that a dead peer does
 /// not get, several times a second for each group; what matters of it is said by our own code.

@@ -3,7 +3,6 @@
 mod certificates;
 mod check;
 mod discovery;
-pub(crate) mod failures;
 mod logs;
 pub mod map_report;
 pub mod note;
@@ -35,7 +34,6 @@ use marchland_types::output;
 use marchland_types::seam::{Clock, Entropy};
 
 use self::discovery::Discovery;
-use self::failures::Failures;
 use self::pages::PagesServer;
 use self::rules_log::RulesLog;
 use crate::admin::NodeAdmin;
@@ -43,7 +41,7 @@ use crate::config::{DEFAULT_FILE, LogFormat, NodeConfig, Override, WorldConfig, 
 use crate::game::served::{AnyServed, Serve};
 use crate::lifecycle::Node;
 use crate::lifecycle::signals::{NodeSignals, StopKind};
-use crate::metrics;
+use crate::metrics::{self, failures::Failures};
 use crate::seams::{Production, Seams, SystemClock, SystemEntropy};
 use crate::settings::NodeSettings;
 
