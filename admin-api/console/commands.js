@@ -14,7 +14,7 @@ const EFFECTS = {
   region_command: 'This runs in every region, or in the one that you name. It cannot be undone.',
   online_command: 'This runs on a character that is online. It cannot be undone.',
   character_command: 'This runs once on the character, now or when it next signs in. It cannot be undone.',
-  service_command: 'This runs once on a key of the service. Any change that it makes cannot be undone.',
+  service_command: 'This runs once in its service. Any change that it makes cannot be undone.',
   character_query: 'This only reads. For an offline character, the result is from when it left.',
 };
 

@@ -1,9 +1,9 @@
 // @ts-check
 // The console's frame: signing in, navigation and the health line. Each page is a function from a View to elements.
 
-import { keepTicket, takeLinkedTickets, ticket, visit } from './api.js';
+import { call, keepTicket, takeLinkedTickets, ticket, visit } from './api.js';
 import { backups } from './backups.js';
-import { dialog } from './dialog.js';
+import { dialog, notify } from './dialog.js';
 import { find, h, patch } from './dom.js';
 import { capital } from './format.js';
 import { game } from './game.js';
@@ -35,7 +35,8 @@ function signIn(query) {
   };
   return [
     heading('Sign in'),
-    ticket() && banner('warn', 'This ticket is not valid. It has expired or was replaced, or the node has restarted.'),
+    ticket() && banner('warn', 'This ticket is not valid here. It has expired or was replaced, or this node has ',
+      'restarted or joined since you signed in.'),
     card('Get a ticket', [
       h('p', {}, 'Run ', code('marchland admin dashboard'), '. It opens this page with your name and role.'),
       form(submit, input('Or paste its ticket', 'ticket', { type: 'password', required: true }),
@@ -49,9 +50,13 @@ function signIn(query) {
   ];
 }
 
-function signOut() {
+async function signOut() {
+  /** @type {Promise<{ unreached: number[] }>} */
+  const revoked = call('sign-out', {});
   sessionStorage.clear();
   reset();
+  const isRevoked = await revoked.then(({ unreached }) => unreached.length === 0, () => false);
+  notify(isRevoked ? 'Signed out.' : 'Signed out here. A node that did not respond may still accept the ticket.');
 }
 
 /** @param {Live<Cluster> | undefined} world - undefined for a visitor */
@@ -67,7 +72,10 @@ function drawHealth(world) {
 
 /** @type {(world: Live<Cluster> | undefined) => Child} the way out when this node dies */
 function otherNodes(world) {
-  const others = world?.data?.nodes.filter((it) => it.http && it.vitals && it.node !== world.data?.node) ?? [];
+  // Nodes that have run for longest are the most likely to have the ticket.
+  const others = (world?.data?.nodes ?? [])
+    .filter((it) => it.http && it.vitals && it.state === 'active' && it.node !== world?.data?.node)
+    .sort((a, b) => Number(b.vitals?.uptime_ms) - Number(a.vitals?.uptime_ms));
   return world?.error?.status === 0 && others.length > 0 && banner('bad', row(
     h('strong', {}, `Node ${world.data?.node}, which serves this page, is not responding.`),
     others.slice(0, 3).map((it) => button(`Continue on node ${it.node}`, () => visit(it.http, ticket())))));
@@ -84,8 +92,9 @@ function draw() {
   const content = () => {
     if (!operator) return session && shown(session, () => '');
     if (isVisitor && page !== 'map') return signIn(query);
-    return PAGES.get(page)?.({ id, query, operator })
-      ?? [heading('Not found'), empty('There is no such page', link('#/overview', 'Go to the overview'))];
+    const isMistyped = ['nodes', 'operations'].includes(page) && /\D/.test(id ?? '');
+    return (!isMistyped && PAGES.get(page)?.({ id, query, operator }))
+      || [heading('Not found'), empty('There is no such page', link('#/overview', 'Go to the overview'))];
   };
   const main = find('main');
   if (drawn !== path) {

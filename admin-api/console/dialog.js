@@ -53,7 +53,8 @@ export function ask({ title, effect, verb, fields, isDestructive, preview, run, 
       const [result] = await Promise.allSettled([preview(valuesOf(form))]);
       if (own !== timer) return;
       submit.disabled = result.status === 'rejected';
-      patch(previewed, result.status === 'rejected' ? refusal(result.reason) : result.value);
+      patch(previewed, result.status === 'fulfilled' ? result.value
+        : [refusal(result.reason), h('div.row', {}, button('Check again', () => check()))]);
     }, delayMs);
   };
   form.oninput = ({ target }) => {

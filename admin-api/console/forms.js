@@ -64,9 +64,12 @@ function one({ name: own, doc, type: declared, default: hasDefault }, types, pat
   const sample = `${help} JSON, such as ${JSON.stringify(example(type, types, 0))}.${variants}`;
   return leaf(field(label, h('textarea', { name, required, rows: 2 }), sample), (text) => {
     try {
-      return parse(text);
+      const [value, takesText] = [parse(text), typeof type === 'object' && type.map?.[1] === 'string'];
+      if (!takesText || value?.constructor !== Object) return value;
+      const asText = (/** @type {unknown} */ it) => (typeof it === 'string' ? it : JSON.stringify(it));
+      return Object.fromEntries(Object.entries(value).map(([key, it]) => [key, asText(it)]));
     } catch (error) {
-      throw new Error(`${label} is not valid JSON: ${error instanceof Error && error.message}`);
+      throw new Error(`The field "${words(own)}" is not valid JSON: ${error instanceof Error && error.message}`);
     }
   });
 }

@@ -14,6 +14,8 @@ import { redraw } from './dom.js';
 /** Data is stale once a request for it has taken this long. */
 const SLOW_MS = 3000;
 const RETRY_MS = 3000;
+/** A node may apply a change later than its leader, so polled data is loaded a second time. */
+const SETTLES_MS = 1200;
 
 /** @type {Map<string, Entry>} */
 const entries = new Map();
@@ -28,7 +30,7 @@ const wanted = new Set();
  */
 export function watch(path, everyMs, load = () => call(path)) {
   const entry = entries.get(path) ?? { load, everyMs, atMs: 0, dueMs: 0, askedMs: 0 };
-  entries.set(path, entry);
+  entries.set(path, Object.assign(entry, { everyMs }));
   wanted.add(path);
   return entry;
 }
@@ -53,6 +55,9 @@ export function settle() {
 export function refresh() {
   for (const [path, entry] of entries) if (!path.startsWith('/play/')) entry.dueMs = 0;
   poll();
+  for (const entry of entries.values()) {
+    if (entry.everyMs < Infinity) entry.dueMs = Math.min(entry.dueMs, Date.now() + SETTLES_MS);
+  }
 }
 
 /** Forgets everything, because the ticket has changed. */

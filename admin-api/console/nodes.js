@@ -106,7 +106,7 @@ export function replicas(all, query) {
 /** @type {(view: View) => Child} */
 function oneNode({ id, query, operator }) {
   /** @type {Live<NodeStatus>} */
-  const status = watch(`nodes/${Number(id) || 0}`, 5000);
+  const status = watch(`nodes/${id}`, 5000);
   const machine = cluster().data?.nodes.find((it) => it.node === Number(id));
   return [
     heading([link('#/nodes', 'Nodes'), ` / ${id}`], machine && operator.gives_orders && actions(machine)),
@@ -138,7 +138,7 @@ export function nodes(view) {
       'CPU': ({ vitals }) => (typeof vitals?.cpu_percent === 'number' ? `${vitals.cpu_percent}%` : undefined),
       'Memory': ({ vitals }) => bytes(vitals?.memory_bytes),
       'Disk free': ({ vitals }) => bytes(vitals?.disk_free_bytes),
-      'Replicas': ({ vitals }) => vitals && number(vitals.replicas),
+      'Replicas': ({ vitals, state }) => (vitals && state !== 'drained' ? number(vitals.replicas) : undefined),
       'Regions': ({ vitals }) => vitals && number(vitals.regions_owned),
       'Certificate': expiry,
       'Actions': mayChange && actions,

@@ -28,7 +28,8 @@ function progress(it) {
 
 /** @type {(operation: Operation, operator: Operator) => Child} */
 function cancel({ id, kind, state, what }, operator) {
-  const effect = `This stops "${what}", and undoes the steps that it has taken.`;
+  const effect = `This stops "${what}", and undoes the steps that it has taken.`
+    + (kind === 'nodes' ? ' A node that is still joining is removed from the world.' : '');
   const question = { title: `Cancel operation ${id}`, effect, verb: 'Cancel it', isDestructive: true };
   return operator.gives_orders && (state === 'preparing' || (state === 'handing_off' && kind === 'nodes'))
     && button('Cancel', () => order(question, () => ({ kind: 'cancel', id })), 'danger', question.title);
@@ -56,7 +57,7 @@ async function search({ text = '', kind, state, up_to: upTo }) {
 /** @type {(view: View) => Child} */
 function oneOperation({ id, operator }) {
   /** @type {import('./live.js').Live<Operation>} */
-  const operation = watch(`operations/${Number(id) || 0}`, 1000);
+  const operation = watch(`operations/${id}`, 1000);
   return [heading([link('#/operations', 'Operations'), ` / ${id}`]), shown(operation, (it) => card(capital(it.what), [
     facts({
       'State': progress(it),

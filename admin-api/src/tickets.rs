@@ -50,6 +50,11 @@ impl Tickets {
         self.valid().retain(|_, (operator, _)| !denied.has(&operator.certificate));
     }
 
+    /// Ends one ticket, if this node has it.
+    pub fn revoke(&self, ticket: &str) {
+        self.valid().remove(&digest(ticket));
+    }
+
     pub(crate) fn holder(&self, ticket: &str) -> Option<Operator> {
         self.valid().get(&digest(ticket)).map(|(operator, _)| operator.clone())
     }

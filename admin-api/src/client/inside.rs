@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use marchland_proto::cluster::operations_client::OperationsClient;
-use marchland_proto::cluster::{Journal, StatusRequest};
+use marchland_proto::cluster::{Journal, StatusRequest, TicketRequest};
 use marchland_proto::net::ClusterClient;
 use tonic::Response;
 use tonic::metadata::MetadataValue;
@@ -48,6 +48,19 @@ impl AdminCluster {
 impl AdminNode {
     pub(super) async fn within_own<M>(&self, limit: Duration, answer: Answer<'_, M>) -> Result<M, CallError> {
         self.within(limit, answer.map(Response::new).map(Ok)).await
+    }
+
+    /// Returns whether the node has confirmed it.
+    pub(crate) async fn revoke_ticket(&self, ticket: &str) -> bool {
+        let request = TicketRequest { ticket: ticket.to_owned(), minutes: 0 };
+        match &self.route {
+            Route::Admin => false,
+            Route::Peer(peer) => self.within(ANSWER_WITHIN, peer.clone().revoke_ticket(request)).await.is_ok(),
+            Route::Own(backend) => {
+                backend.tickets().revoke(ticket);
+                true
+            }
+        }
     }
 
     pub(crate) async fn journal(&self) -> Option<Journal> {

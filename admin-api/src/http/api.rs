@@ -11,6 +11,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use futures::future::join_all;
 use marchland_accounts::{Action, Moderation};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
@@ -27,6 +28,7 @@ use serde_json::Value;
 use super::Backend;
 use crate::AdminBackend;
 use crate::audit::Audit;
+use crate::client::AdminCluster;
 use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView, random_id};
 use crate::operator::Operator;
 
@@ -112,6 +114,23 @@ pub(super) struct OperatorView {
 pub(super) async fn operator(operator: Operator) -> Answer<OperatorView> {
     let Operator { gives_orders, moderates, .. } = operator;
     Ok(Json(OperatorView { name: operator.name().to_owned(), gives_orders, moderates }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SignedOut {
+    /// Nodes that have not answered, and may still accept the ticket.
+    unreached: Vec<u32>,
+}
+
+pub(super) async fn sign_out(State(backend): Backend, headers: HeaderMap, operator: Operator) -> Answer<SignedOut> {
+    let (ticket, known) = (bearer(&headers).unwrap_or_default(), backend.nodes());
+    // A process that is only an edge is not among the nodes.
+    backend.tickets().revoke(ticket);
+    tracing::info!(%operator, "audit: signed out");
+    let cluster = AdminCluster::inside(&backend, &known);
+    let confirmed = join_all(cluster.nodes.iter().map(|node| node.revoke_ticket(ticket))).await;
+    let unreached = known.iter().zip(confirmed).filter(|(_, confirmed)| !confirmed).map(|(it, _)| it.card.node);
+    Ok(Json(SignedOut { unreached: unreached.collect() }))
 }
 
 #[derive(Deserialize, JsonSchema)]

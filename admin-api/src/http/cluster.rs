@@ -92,6 +92,7 @@ struct Vitals {
     cpu_percent: Option<u32>,
     memory_bytes: Option<u64>,
     disk_free_bytes: Option<u64>,
+    /// Without those of the directory and the realm, as in `node list`.
     replicas: usize,
     regions_owned: usize,
     /// Connections to its edge.
@@ -109,7 +110,7 @@ fn machine((known, reply): (&KnownNode, Result<&StatusReply, &CallError>)) -> Ma
         cpu_percent: status.cpu_percent,
         memory_bytes: status.resident_bytes,
         disk_free_bytes: status.disk.map(|disk| disk.free_bytes),
-        replicas: status.groups.len(),
+        replicas: status.groups.iter().filter(|it| !is(it, GroupKind::Directory) && !is(it, GroupKind::Realm)).count(),
         regions_owned: status.groups.iter().filter(|it| it.owner && is(it, GroupKind::Region)).count(),
         clients: status.clients,
         certificate_ends_ms: status.certificates.iter().map(|certificate| certificate.ends_ms).min(),

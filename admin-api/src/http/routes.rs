@@ -20,6 +20,7 @@ const CHARACTER: &str = "/characters/{character}/{name}";
 pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
     Routes::new()
         .get("/operator", "showOperator", api::operator, "The operator that the ticket belongs to.")
+        .post("/sign-out", "signOut", api::sign_out, "Revokes the ticket on every node of this world.")
         .get("/world", "showWorld", api::world, "The regions and the balancer. Positions require a ticket.")
         .get("/worlds", "listWorlds", cluster::worlds, "The worlds of this deployment.")
         .get("/cluster", "showCluster", cluster::show, "The health of the world, and each of its nodes.")

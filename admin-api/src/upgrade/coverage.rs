@@ -27,7 +27,7 @@ impl Look {
         let old: Vec<_> = old.chain(self.placed(GroupKind::Service)).collect();
         let mut bare: Vec<_> = old.iter().filter(|entry| !entry.hosts.iter().any(|host| new.contains(host))).collect();
         let (regions, mut nodes) = (bare.len(), Vec::new());
-        // A region stands still from the moment that its last host with the old rules is replaced.
+        // A region stalls once its last host with the old rules is replaced.
         let stops = |new: &BTreeSet<u32>, node: u32| {
             old.iter().any(|entry| entry.hosts.iter().all(|host| *host == node || new.contains(host)))
         };

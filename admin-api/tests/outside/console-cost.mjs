@@ -8,10 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from '../../../clients/web/test/browser.mjs';
 import { binary, up } from './cluster.mjs';
 
-const [PLAYERS, BATCH, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 50, 12_000];
+const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 25, 10_000];
 const PAGES = ['overview', 'map', 'nodes', 'game', 'operations', 'backups'];
 const browser = await launch();
-const { api, nodes, link, origin, cwd, stop } = await up('--grid 40x25 --open-ground-m 8000 --social=false');
+const { api, run, nodes, link, origin, cwd, stop } = await up('--grid 40x25 --open-ground-m 8000');
 const bots = [];
 
 /** CPU time in nanoseconds: of all the nodes' threads, and of those that serve HTTP. */
@@ -38,7 +38,6 @@ async function until(what, test) {
 const world = async () => (await api('cluster')).json();
 
 async function measure(pages) {
-  await until('empty regions sleep', async () => (await world()).awake <= (bots.length ? 60 : 0));
   const [{ players, awake }, rows] = [await world(), {}];
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   await page.goto(link);
@@ -78,21 +77,23 @@ async function measure(pages) {
   })));
 }
 
-/** New characters are spread over all regions, and a small machine cannot tick 1,000. So they gather in 20. */
+/**
+ * New characters take turns among all regions, and a small machine cannot tick 1,000. So offline characters take the
+ * turns of all regions but the first few.
+ */
 async function populate() {
-  for (let first = 0; first < PLAYERS; first += BATCH) {
-    const line = `bots --ready-file ready.json --count ${BATCH} --seconds 1200 --name b${first}-`;
+  for (let first = 0; first < PLAYERS; first += CROWDED) {
+    const line = `bots --ready-file ready.json --count ${CROWDED} --seconds 1200 --name b${first} --behaviour wander`;
     bots.push(spawn(binary, line.split(' '), { cwd, stdio: 'ignore' }));
-    await Promise.all(Array.from({ length: BATCH }, (_, at) => first + at + 1).map((id) => {
-      const [x, z] = [3660 + id % 5 * 200 + id % 79, 3260 + id % 4 * 320 + id % 199];
-      const move = { action: 'move', target: { id }, x, z };
-      return until('a bot is moved', async () => (await api('moderation', move)).ok);
-    }));
-    await until('empty regions sleep', async () => (await world()).awake <= 150);
+    await until('the bots have entered', async () => (await world()).players >= first + CROWDED);
+    await run(`admin character seed --count ${1000 - CROWDED}`);
   }
 }
 
 try {
+  // Every region writes its first checkpoint after a minute.
+  await sleep(65_000);
+  await until('the nodes are idle', async () => (await percent())[0] < 20);
   await measure(PAGES);
   await populate();
   if (PLAYERS) await measure(PAGES);

@@ -236,6 +236,25 @@ const steps = {
     assert.equal(await page.locator('main tbody tr').count(), 2);
   },
 
+  async 'a mistyped id is not found'() {
+    for (const path of ['nodes/abc', 'operations/1x']) {
+      await open(path);
+      await shows('main', 'There is no such page');
+    }
+  },
+
+  async 'signing out revokes the ticket on every node'() {
+    const { ticket, pages } = JSON.parse(await admin('--json dashboard'));
+    const statuses = () => Promise.all(pages.map(async (it) =>
+      (await fetch(new URL('/api/v1/operator', it), { headers: { authorization: `Bearer ${ticket}` } })).status));
+    assert.deepEqual(await statuses(), [200, 200, 200]);
+    await page.goto(pages[0]);
+    await shows('.verdict', 'Healthy');
+    await press('Sign out', 'footer');
+    await shows('#toast', 'Signed out.');
+    assert.deepEqual(await statuses(), [401, 401, 401]);
+  },
+
   async 'the overview switches between worlds'() {
     await page.goto(JSON.parse(await admin('--json dashboard')).pages[0]);
     for (const world of ['borealis', 'aurora', 'borealis', 'aurora']) {

@@ -8,7 +8,7 @@ use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::{
     AuthReply, AuthRequest, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, StatusReply,
-    StatusRequest, TakeCutReply, TakeCutRequest,
+    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_proto::trace::Span;
@@ -45,6 +45,11 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
 
     async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
         Ok(Response::new(self.for_shard(&request)?.own_journal()))
+    }
+
+    async fn revoke_ticket(&self, request: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {
+        marchland_admin::AdminBackend::tickets(&**self.for_shard(&request)?).revoke(&request.get_ref().ticket);
+        Ok(Response::new(TicketReply::default()))
     }
 
     async fn take_cut(&self, request: Request<TakeCutRequest>) -> Result<Response<TakeCutReply>, Status> {

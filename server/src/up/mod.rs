@@ -43,7 +43,7 @@ use crate::seams::SystemEntropy;
 
 /// How long nodes may take from their start until every region has an owner.
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// A thousand regions take more than a minute on a small machine.
+/// A new region costs three nodes about 30 ms of CPU time, and they may share two cores with a compiler.
 const READY_PER_REGION: Duration = Duration::from_millis(240);
 /// Pause before a node that died is started again, so that one that dies at once does not spin.
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
