@@ -2,17 +2,19 @@
 // MARCHLAND_BIN names a release build.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, readdirSync } from 'node:fs';
+import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { client } from '../../../clients/web/codec.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
-import { binary, up } from './cluster.mjs';
+import { up } from './cluster.mjs';
 
-const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 25, 10_000];
+const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 8, 10_000];
 const PAGES = ['overview', 'map', 'nodes', 'game', 'operations', 'backups'];
 const browser = await launch();
-const { api, run, nodes, link, origin, cwd, stop } = await up('--grid 40x25 --open-ground-m 8000');
-const bots = [];
+const { api, run, nodes, link, origin, stop } = await up('--grid 40x25 --open-ground-m 8000');
+const sockets = [];
 
 /** CPU time in nanoseconds: of all the nodes' threads, and of those that serve HTTP. */
 function cpu() {
@@ -77,28 +79,41 @@ async function measure(pages) {
   })));
 }
 
-/**
- * New characters take turns among all regions, and a small machine cannot tick 1,000. So offline characters take the
- * turns of all regions but the first few.
- */
+/** A player who stands still. It discards its frames unparsed, which leaves the machine to the nodes. */
+async function enter(name, { http, ws }) {
+  const { token } = await (await fetch(`${http}/play/token?name=${name}`)).json();
+  const headers = {
+    'connection': 'upgrade', 'upgrade': 'websocket', 'sec-websocket-version': 13,
+    'sec-websocket-key': btoa('sixteen bytes...'), 'sec-websocket-protocol': 'marchland.v1',
+  };
+  const [, socket] = await once(get(ws.replace('ws', 'http'), { headers, agent: false }), 'upgrade');
+  const send = (message) => {
+    const bytes = client.ClientMessage.encode(message);
+    socket.write(Buffer.from([0x82, 0xfe, bytes.length >> 8, bytes.length & 255, 0, 0, 0, 0, ...bytes]));
+  };
+  send({ hello: { protocol_version: 1, sign_in: { token, character_name: name }, can_wait: true } });
+  sockets.push(socket.resume());
+  setInterval(() => socket.writable && send({ ping: { client_ms: 1 } }), 10_000).unref();
+}
+
+/** A character's id decides its first region. A small machine cannot tick 1,000, so only those of a few enter. */
 async function populate() {
-  for (let first = 0; first < PLAYERS; first += CROWDED) {
-    const line = `bots --ready-file ready.json --count ${CROWDED} --seconds 1200 --name b${first} --behaviour wander`;
-    bots.push(spawn(binary, line.split(' '), { cwd, stdio: 'ignore' }));
-    await until('the bots have entered', async () => (await world()).players >= first + CROWDED);
-    await run(`admin character seed --count ${1000 - CROWDED}`);
+  for (let at = 0; at < PLAYERS; at++) {
+    await enter(`sleeper${1000 * Math.floor(at / CROWDED) + at % CROWDED + 1}`, nodes[at % nodes.length]);
   }
+  await until('all players have entered', async () => (await world()).players === PLAYERS);
 }
 
 try {
   // Every region writes its first checkpoint after a minute.
-  await sleep(65_000);
+  await Promise.all([sleep(65_000), run(`admin character seed --count ${1000 * Math.ceil(PLAYERS / CROWDED)}`)]);
   await until('the nodes are idle', async () => (await percent())[0] < 20);
   await measure(PAGES);
   await populate();
-  if (PLAYERS) await measure(PAGES);
+  await measure(PAGES);
+  assert.ok(sockets.every((it) => it.writable), 'all players are still connected');
 } finally {
-  bots.forEach((it) => it.kill('SIGKILL'));
+  sockets.forEach((it) => it.destroy());
   await browser.close();
   await stop();
 }
