@@ -20,6 +20,8 @@ mod writer;
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use marchland_types::{GroupId, LogIndex, Position, Term};
@@ -34,7 +36,7 @@ use crate::disk::{Disk, create_dir_synced, is_full, is_refusal};
 pub struct CheckpointOptions {
     /// Checkpoints that every group keeps, at least 1. With two, a damaged one costs nothing.
     pub keep_min: usize,
-    /// Beyond those, the oldest go when all files together exceed this.
+    /// Beyond those, the oldest go when all files together exceed this. That may be noticed 1% late.
     pub retain_bytes: u64,
 }
 
@@ -124,6 +126,8 @@ pub struct Checkpoints<D: Disk> {
     disk: D,
     dir: PathBuf,
     options: CheckpointOptions,
+    /// What may still be written before the folder is measured again, which opens every file in it.
+    allowance_bytes: Arc<AtomicU64>,
 }
 
 impl<D: Disk> Checkpoints<D> {
@@ -137,12 +141,12 @@ impl<D: Disk> Checkpoints<D> {
             }
         }
         disk.sync_dir(dir).map_err(at_dir())?;
-        Ok(Self { disk, dir: dir.to_owned(), options })
+        Ok(Self { disk, dir: dir.to_owned(), options, allowance_bytes: Arc::default() })
     }
 
     /// The checkpoints in a folder, to be read: nothing is created, removed or synced. Those of a node that runs may go meanwhile.
     pub fn looked_at(disk: D, dir: &Path) -> Self {
-        Self { disk, dir: dir.to_owned(), options: CheckpointOptions::default() }
+        Self { disk, dir: dir.to_owned(), options: CheckpointOptions::default(), allowance_bytes: Arc::default() }
     }
 
     /// Writes a checkpoint and returns once it is on disk in truth; then lets go of those that need not be kept.
@@ -227,7 +231,11 @@ impl<D: Disk> Checkpoints<D> {
     }
 
     /// Lets go of the oldest checkpoints beyond what is to be kept.
-    fn retire(&self) -> Result<(), CheckpointError> {
+    fn retire(&self, written_bytes: u64) -> Result<(), CheckpointError> {
+        let spend = |left: u64| left.saturating_sub(written_bytes);
+        if self.allowance_bytes.update(Ordering::Relaxed, Ordering::Relaxed, spend) >= written_bytes {
+            return Ok(());
+        }
         let infos = self.list()?;
         let mut sized = Vec::new();
         for info in infos {
@@ -247,6 +255,8 @@ impl<D: Disk> Checkpoints<D> {
         if removed {
             self.disk.sync_dir(&self.dir).map_err(CheckpointError::io(&self.dir))?;
         }
+        let allowance_bytes = self.options.retain_bytes.saturating_sub(total_bytes).max(total_bytes / 100);
+        self.allowance_bytes.store(allowance_bytes, Ordering::Relaxed);
         Ok(())
     }
 

@@ -31,6 +31,20 @@ fn indices(checkpoints: &Checkpoints<SimDisk>, group: GroupId) -> Vec<u64> {
 }
 
 #[test]
+fn many_checkpoints_are_retired_in_batches_within_one_percent_of_the_limit() {
+    let disk = SimDisk::new(1);
+    let first = open(&disk, 0).write(&header(GROUP, 1000), body(0)).unwrap();
+    let size_bytes = crate::disk::DiskFile::len(&disk.open(&first.path).unwrap()).unwrap();
+    let checkpoints = open(&disk, 200 * size_bytes);
+    let mut counts = Vec::new();
+    for index in 1001..1207 {
+        checkpoints.write(&header(GROUP, index), body(0)).unwrap();
+        counts.push(indices(&checkpoints, GROUP).len());
+    }
+    assert_eq!(counts[197..], [199, 200, 200, 201, 202, 200, 201, 202, 200]);
+}
+
+#[test]
 fn a_checkpoint_comes_back_as_it_was() {
     let disk = SimDisk::new(1);
     let checkpoints = open(&disk, 0);

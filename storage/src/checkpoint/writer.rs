@@ -94,7 +94,7 @@ impl<D: Disk> CheckpointWriter<D> {
         point!("checkpoint.renamed");
         disk.sync_dir(&self.checkpoints.dir).map_err(CheckpointError::io(&self.checkpoints.dir))?;
         point!("checkpoint.durable");
-        if let Err(error) = self.checkpoints.retire() {
+        if let Err(error) = self.checkpoints.retire(self.offset) {
             // The checkpoint is there; what should have gone is tried again with the next one.
             tracing::warn!(%error, "cannot remove old checkpoints");
         }

@@ -56,8 +56,9 @@ impl Disk for RealDisk {
 
     fn list(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
         let paths = fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-        let mut paths: Vec<_> = paths.map_err(at(dir))?;
-        paths.sort();
+        let mut paths: Vec<PathBuf> = paths.map_err(at(dir))?;
+        // Within one folder this is the order of the paths, without parsing their components for each comparison.
+        paths.sort_unstable_by(|a, b| a.as_os_str().cmp(b.as_os_str()));
         Ok(paths)
     }
 
