@@ -105,7 +105,12 @@ pub struct RaftRestAnswer {
     pub agreed: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RaftPulse {}
+pub struct RaftPulse {
+    /// In a request, a replica whose port refuses the sender's connections. The response repeats it if the port refuses
+    /// the receiver's too. Earlier releases never do.
+    #[prost(uint64, tag = "1")]
+    pub exited: u64,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftVoteId {
     #[prost(uint64, tag = "1")]

@@ -2,6 +2,7 @@
 
 mod api;
 mod descriptors;
+mod exits;
 mod folders;
 mod group;
 mod halt;

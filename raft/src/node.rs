@@ -92,6 +92,8 @@ pub(crate) struct NodeInner {
     tasks: Mutex<Vec<AbortHandle>>,
     /// Replicas of another world that were told of. There are as many as nodes.
     strangers: Mutex<BTreeSet<ReplicaId>>,
+    /// Peers that are being checked for an exit. Several streams of a peer end together.
+    pub(crate) suspects: Mutex<BTreeSet<ReplicaId>>,
 }
 
 /// The groups of a node.
@@ -214,6 +216,10 @@ impl NodeInner {
         (turn > now + rest::AT_ONCE).then_some(turn)
     }
 
+    pub(crate) fn rank(&self, group: GroupId) -> u64 {
+        self.options.rank(group)
+    }
+
     pub(crate) fn patience(&self, group: GroupId) -> Duration {
         self.options.patience(group)
     }
@@ -315,6 +321,7 @@ impl RaftNode {
             turns: Mutex::default(),
             tasks: Mutex::default(),
             strangers: Mutex::default(),
+            suspects: Mutex::default(),
         });
         Ok(Self::run(inner, pulses))
     }

@@ -15,7 +15,7 @@ use crate::probe::Probe;
 const CHANNEL: u64 = 1 << 24;
 
 /// How many steps an election timeout is spread over; see [`Timings`].
-const RANKS: u64 = 3;
+pub(crate) const RANKS: u64 = 3;
 
 /// Where nodes are, and which replicas may speak.
 pub trait AddressBook: Send + Sync + 'static {
@@ -106,10 +106,10 @@ impl NodeOptions {
 /// step 2   380..420          800–840 ms, and only if neither of the others lives
 /// ```
 ///
-/// So a dead leader is replaced within 0.8 s. A leader that hears no majority for as long as its lease takes no proposals and
-/// sends no heartbeats for a while, so that whoever can be heard replaces it. Heartbeats are as far apart as that allows: one
-/// that is answered later than the next is due counts for nothing, and on a machine with few cores and much to do an answer
-/// may take a tenth of a second.
+/// So a silent leader is replaced within 0.8 s, and one whose process has exited much sooner. A leader that hears no
+/// majority for as long as its lease takes no proposals and pauses its heartbeats, so that a reachable replica replaces
+/// it. Heartbeats are as far apart as that allows: a response that arrives after the next one is due does not count,
+/// and on a busy machine it may take a tenth of a second.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timings {
     /// Between two heartbeats; also how long a heartbeat's answer may take. None is sent to a follower that answered an
@@ -256,7 +256,7 @@ impl NodeOptions {
         Probe::new(longest, longest * 2)
     }
 
-    fn rank(&self, group: GroupId) -> u64 {
+    pub(crate) fn rank(&self, group: GroupId) -> u64 {
         (self.addresses.rank(group).unwrap_or(u64::from(self.node.0)) + u64::from(group.serial())) % RANKS
     }
 

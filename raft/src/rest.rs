@@ -207,7 +207,7 @@ pub(crate) async fn run(node: Weak<NodeInner>, pulses: Arc<Pulses>) {
 /// One pulse to every peer, and what follows from the answers.
 async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
     let asks = pulses.asked().into_iter().map(|(peer, group)| async move {
-        let answer = node.links().ask(peer, group, Body::Pulse(RaftPulse {}), pulses.every).await;
+        let answer = node.links().ask(peer, group, Body::Pulse(RaftPulse::default()), pulses.every).await;
         if matches!(answer, Ok(Body::Pulse(_))) {
             pulses.answered(peer, Instant::now());
         }

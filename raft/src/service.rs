@@ -178,6 +178,15 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
     }
 }
 
+/// A pulse is about no group. Unless it asks about an exit, any response will do.
+async fn answer_pulse(node: &NodeInner, request: Option<Body>) -> RaftPulse {
+    match request {
+        // Boxed, or every request's future would be as large.
+        Some(Body::Pulse(it)) if it.exited != 0 && node.is_refused_by(ReplicaId(it.exited)).boxed().await => it,
+        _ => RaftPulse::default(),
+    }
+}
+
 type Envelopes = Pin<Box<dyn Stream<Item = Result<RaftBatch, Status>> + Send>>;
 
 impl RaftService {
@@ -238,11 +247,11 @@ async fn serve(
                                 peer = %caller.peer, group = %id, %from, reason = %error.reason, "raft request refused"
                             );
                         }
+                        let node = &*node;
                         running.push(async move {
                             let body = match admitted {
                                 Ok(Some(group)) => handle(&group, from, envelope.body).await,
-                                // A pulse is about no group: that it is answered is all.
-                                Ok(None) => Ok(Body::Pulse(RaftPulse {})),
+                                Ok(None) => Ok(Body::Pulse(answer_pulse(node, envelope.body).await)),
                                 Err(error) => Err(error),
                             };
                             let body = Some(body.unwrap_or_else(Body::Error));
@@ -256,6 +265,14 @@ async fn serve(
         }
     };
     tracing::debug!(peer = %caller.peer, %reason, "raft stream ended");
+    drop((running, requests, out));
+    if from.node() == caller.peer.node {
+        tokio::select! {
+            biased;
+            _ = closing.wait_for(|closing| *closing) => {}
+            () = node.check_exit(from) => {}
+        }
+    }
 }
 
 #[tonic::async_trait]

@@ -2,6 +2,7 @@
 //! One program for all of them: each further one links the whole crate again.
 
 mod cluster;
+mod exits;
 mod halt;
 mod refusals;
 mod rest;
