@@ -7,21 +7,19 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::os::fd::BorrowedFd;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::{Sink, Stream};
 use marchland_edge_core::session::{Refusal, SessionKey};
 use marchland_edge_core::{OwnView, Session, Viewer};
 use marchland_proto::client::{ServerMessage, server_message::Body};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{Transport, Tune};
 use marchland_types::GroupId;
-use marchland_types::limits::{HELLO_MAX_BYTES, RESUME_SECRET_BYTES, SERVER_MESSAGE_MAX_BYTES, WALLS_MAX_BYTES};
+use marchland_types::limits::{HELLO_MAX_BYTES, RESUME_SECRET_BYTES};
 use marchland_types::seam::{Clock, Entropy};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -31,16 +29,17 @@ use tokio_tungstenite::tungstenite::error::{CapacityError, Error as WsError};
 use tokio_tungstenite::tungstenite::protocol::{Message, WebSocketConfig};
 
 use crate::admission::{Admitted, admit};
-use crate::inbound::Inbound;
+use crate::inbound::{Inbound, poll_message};
+use crate::outbound::{HEADER_ROOM, frame};
 use crate::player_stream::PlayerStream;
 use crate::upgrade::upgrade;
 use crate::worker::Worker;
 use crate::{auth, farewell};
 
-/// Allocated for every connection. The default of the library, 128 KiB, is a quarter of an edge's work and most of its memory.
-const READ_BUFFER_BYTES: usize = 4 * 1024;
-/// Room for the largest message and for the walls, which do not wait until the socket is writable.
-const WRITE_BUFFER_MAX_BYTES: usize = SERVER_MESSAGE_MAX_BYTES + WALLS_MAX_BYTES + 2048;
+/// Allocated for every connection, but used only for [unusual reads](crate::inbound). It grows for a longer message.
+const READ_BUFFER_BYTES: usize = 512;
+/// The library writes only pongs and closes.
+const WRITE_BUFFER_MAX_BYTES: usize = 1024;
 
 /// A connection, shared by its reader and the loop that flushes frames.
 pub(crate) type ConnRef<S> = Rc<RefCell<Conn<S>>>;
@@ -62,8 +61,6 @@ pub(crate) struct Conn<S> {
     pub(crate) home: Option<GroupId>,
     /// Since when its player has been in another edge's area.
     pub(crate) misplaced_since: Option<Duration>,
-    /// The socket has not taken all that was given to it.
-    is_behind: bool,
     ending: Option<Ending>,
     reader: Option<Waker>,
     /// Its place; none if there was no room.
@@ -79,28 +76,33 @@ enum Ending {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Conn<S> {
-    /// Finishes what was written only in part. `false`: the socket takes nothing at the moment. An error is a lost socket.
-    pub(crate) fn is_writable(&mut self) -> Result<bool, WsError> {
-        if self.is_behind {
-            // Nobody waits for the socket: the next tick looks again.
-            let flushed = Pin::new(&mut self.ws).poll_flush(&mut Context::from_waker(Waker::noop()));
-            self.is_behind = flushed.is_pending();
-            if let Poll::Ready(Err(error)) = flushed {
-                return Err(error);
-            }
+    /// Finishes a partial write. `false`: the socket is full. An error means that the connection is lost.
+    pub(crate) fn is_writable(&mut self) -> io::Result<bool> {
+        self.ws.get_mut().out.try_flush()
+    }
+
+    /// The kernel's socket, if the next frame may be written straight to it.
+    pub(crate) fn descriptor(&self) -> Option<BorrowedFd<'_>>
+    where
+        S: Tune,
+    {
+        let out = &self.ws.get_ref().out;
+        match &out.stream {
+            PlayerStream::Plain(socket) if out.is_flushed() => socket.descriptor(),
+            PlayerStream::Plain(_) | PlayerStream::Tls(_) => None,
         }
-        Ok(!self.is_behind)
     }
 
-    /// Gives a message to the socket; what it does not take now is kept, and [`Conn::is_writable`] is false until it went.
-    pub(crate) fn send(&mut self, bytes: Bytes) -> Result<(), WsError> {
-        Pin::new(&mut self.ws).start_send(Message::Binary(bytes))?;
-        self.is_behind = true;
-        self.is_writable().map(|_| ())
+    /// Sends a WebSocket frame, or its rest. [`Conn::is_writable`] is false until the socket has taken all of it.
+    pub(crate) fn send(&mut self, frame: &[u8]) -> io::Result<()> {
+        self.ws.get_mut().out.send(frame)
     }
 
-    pub(crate) fn send_message(&mut self, body: Body) -> Result<(), WsError> {
-        self.send(ServerMessage { body: Some(body) }.encode_to_vec().into())
+    pub(crate) fn send_message(&mut self, body: Body) -> io::Result<()> {
+        let mut bytes = HEADER_ROOM.to_vec();
+        ServerMessage { body: Some(body) }.encode(&mut bytes)?;
+        let start = frame(&mut bytes);
+        self.send(&bytes[start..])
     }
 
     /// The reader says why and closes.
@@ -128,7 +130,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Conn<S> {
         if let fragments @ 1.. = self.ws.get_mut().take_fragments() {
             return Poll::Ready(Heard::Fragments(fragments));
         }
-        match Pin::new(&mut self.ws).poll_next(cx) {
+        match poll_message(&mut self.ws, cx) {
             Poll::Ready(Some(message)) => Poll::Ready(Heard::Said(message)),
             Poll::Ready(None) => Poll::Ready(Heard::End(Ending::Lost)),
             Poll::Pending => {
@@ -161,7 +163,6 @@ enum Greeted<S> {
 fn ws_config() -> WebSocketConfig {
     WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER_BYTES)
-        // Every message is written at once: there is one a tick.
         .write_buffer_size(0)
         .max_write_buffer_size(WRITE_BUFFER_MAX_BYTES)
         .max_message_size(Some(HELLO_MAX_BYTES))
@@ -246,7 +247,6 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         place: None,
         home: None,
         misplaced_since: None,
-        is_behind: false,
         ending: None,
         reader: None,
         admitted,
@@ -275,7 +275,8 @@ async fn read<T: Transport, C: Clock, E: Entropy>(
     loop {
         let heard = tokio::select! {
             biased;
-            () = leave.notified(), if may_be_displaced => {
+            // In a block, because even a disabled branch is evaluated.
+            () = async { leave.notified().await }, if may_be_displaced => {
                 may_be_displaced = false;
                 worker.drive(&conn, |session, _, _, out| session.handle_full(out));
                 continue;
@@ -316,14 +317,15 @@ async fn read<T: Transport, C: Clock, E: Entropy>(
             }
             Heard::Said(Ok(Message::Close(_))) => {
                 worker.drive(&conn, |session, _, _, out| session.handle_socket_lost(out));
-                farewell::answer_close(&conn).await;
+                Box::pin(farewell::answer_close(&conn)).await;
             }
             Heard::Said(Err(_)) => {
                 worker.drive(&conn, |session, _, _, out| session.handle_socket_lost(out));
             }
             Heard::End(Ending::Refused(refusal)) => {
                 worker.shared.counters.refused(refusal.code);
-                farewell::say(&conn, refusal).await;
+                // Boxed, or every reader would have room for it.
+                Box::pin(farewell::say(&conn, refusal)).await;
                 break;
             }
             Heard::End(Ending::Lost) => {

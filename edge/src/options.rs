@@ -66,6 +66,8 @@ pub struct EdgeOptions {
     pub other_edges: Vec<OtherEdge>,
     /// How long a player may stay in another edge's area before being sent there. `None`: players are never steered.
     pub steer_after: Option<Duration>,
+    /// Sends frames in batches through io_uring, if the system allows it.
+    pub io_uring: bool,
 }
 
 /// What changes when a world's nodes do.
@@ -121,6 +123,7 @@ impl EdgeOptions {
             own_node: None,
             other_edges: Vec::new(),
             steer_after: None,
+            io_uring: true,
         }
     }
 

@@ -1,6 +1,8 @@
 //! Handles a node's message: the tables first, then the sessions, then one pass that writes the frames of all clients
 //! that follow the region.
 
+use std::io;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -8,22 +10,20 @@ use marchland_edge_core::session::{SessionConfig, SessionKey};
 use marchland_edge_core::{Applied, Effect, InterestConfig, RegionMap};
 use marchland_proto::client::server_message::Body;
 use marchland_proto::cluster::{NodeToEdge, RegionBatch, SessionEnd};
-use marchland_proto::net::Transport;
+use marchland_proto::net::{Transport, Tune};
 use marchland_proto::records::OwnState;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{
     AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point,
 };
-use tokio_tungstenite::tungstenite::Error as WsError;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::connection::{Conn, ConnRef};
 use crate::directory::FIRST_MAP_EPOCH;
+use crate::outbound::{HEADER_ROOM, frame};
+use crate::ring::{Ring, SENDS_MAX};
 use crate::stats::Flushed;
 use crate::worker::{Region, State, Worker};
-
-/// Frames that are made before any of them is sent. A system call after each would push the region's tables out of the
-/// processor's cache.
-const FRAMES_AT_ONCE: usize = 64;
 
 /// Effects of a pass over many connections, performed when the tables are free again.
 type Pending<S> = Vec<(ConnRef<S>, Vec<Effect>)>;
@@ -218,7 +218,7 @@ fn key_of(character: u64, epoch: u64, attach: u32, secret_tag: u64) -> SessionKe
 }
 
 /// Sends the newest tick to every client of the region that can take it.
-fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
+fn flush<S: AsyncRead + AsyncWrite + Tune + Unpin>(
     state: &mut State<S>,
     group: GroupId,
     map: &RegionMap,
@@ -226,12 +226,13 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
     pending: &mut Pending<S>,
 ) -> Flushed {
     let mut flushed = Flushed::default();
-    let State { regions, views, writer, out, .. } = state;
+    let State { regions, views, writer, out, ring, .. } = state;
     let Some(Region { players, view, .. }) = regions.get(&group) else { return flushed };
     let mut players = players.values().peekable();
-    let mut written = Vec::with_capacity(FRAMES_AT_ONCE);
+    // In batches even without a ring: a system call after each frame would push the region's tables out of the cache.
+    let mut written = Vec::with_capacity(SENDS_MAX);
     while players.peek().is_some() {
-        for conn in players.by_ref().take(FRAMES_AT_ONCE) {
+        for conn in players.by_ref().take(SENDS_MAX) {
             let conn_mut = &mut *conn.borrow_mut();
             let Some(own) = conn_mut.own.state().copied() else { continue };
             if conn_mut.viewer.is_none() || !conn_mut.session.is_playing() {
@@ -259,28 +260,46 @@ fn flush<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin>(
                     };
                     viewer.hold_cells(views, map, interest, own.position[0], own.position[2]);
                     let from = out.len();
+                    out.extend_from_slice(&HEADER_ROOM);
                     if writer.write(views, interest, viewer, &mut conn_mut.own, replies, out) {
-                        written.push((conn, out.len() - from));
+                        flushed.frames += 1;
+                        flushed.bytes += (out.len() - from - HEADER_ROOM.len()) as u64;
+                        written.push((conn, from + frame(&mut out[from..])..out.len()));
                     }
                 }
                 Ok(false) => flushed.skipped += 1,
                 Err(error) => pending.push((conn.clone(), lose(conn_mut, &error))),
             }
         }
-        for (conn, size_bytes) in written.drain(..) {
-            flushed.frames += 1;
-            flushed.bytes += size_bytes as u64;
-            point!("edge.before_frame");
-            let conn_mut = &mut *conn.borrow_mut();
-            if let Err(error) = conn_mut.send(out.split_to(size_bytes).freeze()) {
-                pending.push((conn.clone(), lose(conn_mut, &error)));
-            }
-        }
+        send(ring, out, &written, pending);
+        written.clear();
+        out.clear();
     }
     flushed
 }
 
-fn lose<S>(conn: &mut Conn<S>, error: &WsError) -> Vec<Effect> {
+/// Sends each client its part of `out`.
+fn send<S: AsyncRead + AsyncWrite + Tune + Unpin>(
+    ring: &mut Ring,
+    out: &[u8],
+    written: &[(&ConnRef<S>, Range<usize>)],
+    pending: &mut Pending<S>,
+) {
+    let mut frames = Vec::from_iter(written.iter().map(|(conn, part)| (conn.borrow_mut(), &out[part.clone()])));
+    let mut batch = Vec::with_capacity(frames.len());
+    batch.extend(frames.iter_mut().filter_map(|(conn, frame)| Some((conn.descriptor()?, frame))));
+    ring.send(&mut batch);
+    for ((mut conn_mut, rest), (conn, _)) in frames.into_iter().zip(written) {
+        point!("edge.before_frame");
+        if !rest.is_empty()
+            && let Err(error) = conn_mut.send(rest)
+        {
+            pending.push(((*conn).clone(), lose(&mut conn_mut, &error)));
+        }
+    }
+}
+
+fn lose<S>(conn: &mut Conn<S>, error: &io::Error) -> Vec<Effect> {
     tracing::debug!(character = conn.own.state().map(|own| own.character), %error, "player: connection lost");
     let mut effects = Vec::new();
     conn.session.handle_socket_lost(&mut effects);

@@ -33,6 +33,7 @@ use crate::connection::{ConnRef, welcome};
 use crate::line::Line;
 use crate::links::Link;
 use crate::reach::Reach;
+use crate::ring::Ring;
 use crate::routes::Owners;
 
 /// How often routes are looked after while there are clients.
@@ -108,6 +109,7 @@ pub(crate) struct State<S> {
     pub(crate) reach: Reach,
     pub(crate) writer: FrameWriter,
     pub(crate) out: BytesMut,
+    pub(crate) ring: Ring,
 }
 
 impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
@@ -117,6 +119,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
         let mut news = shared.peers.subscribe();
         let (peers, session) = (news.borrow_and_update().clone(), shared.options.session.clone());
         let reach = Reach::new(shared.options.own_node);
+        let ring = if shared.options.io_uring { Ring::open() } else { Ring::default() };
         let mut stop = shared.stop.subscribe();
         let worker = Rc::new(Worker {
             shared,
@@ -137,6 +140,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
                 reach,
                 writer: FrameWriter::default(),
                 out: BytesMut::new(),
+                ring,
             }),
             feeds: RefCell::default(),
             channels: RefCell::default(),
@@ -208,8 +212,11 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             self.look_after_routes();
             if round % SESSIONS_EVERY == 0 {
                 let all: Vec<_> = self.state.borrow().connections.values().cloned().collect();
+                let now = self.clock.monotonic();
                 for conn in all {
-                    self.drive(&conn, |session, now, config, out| session.handle_time(now, config, out));
+                    let mut effects = Vec::new();
+                    conn.borrow_mut().session.handle_time(now, &self.session.borrow(), &mut effects);
+                    self.perform(&conn, effects);
                 }
             }
         }

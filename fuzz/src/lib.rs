@@ -6,6 +6,7 @@ mod checkpoint;
 mod client;
 mod cluster;
 mod configuration;
+mod frames;
 mod handshake;
 mod jwt;
 mod log;
@@ -19,13 +20,14 @@ mod token;
 #[allow(dead_code)]
 mod edge {
     pub(crate) mod inbound;
+    pub(crate) mod outbound;
     pub(crate) mod player_stream;
     pub(crate) mod proxy;
     pub(crate) mod upgrade;
 }
 
 // Where those files look for them.
-use edge::{inbound, player_stream};
+use edge::{inbound, outbound, player_stream};
 
 /// What the edge agrees to.
 pub(crate) const SUBPROTOCOL: &str = "marchland.v1";
@@ -41,9 +43,10 @@ pub struct Target {
 }
 
 /// Every target. `fuzz/run` has the same list.
-pub static TARGETS: [Target; 10] = [
+pub static TARGETS: [Target; 11] = [
     Target { name: "client", seeds: client::seeds, run: client::run },
     Target { name: "handshake", seeds: handshake::seeds, run: handshake::run },
+    Target { name: "frames", seeds: frames::seeds, run: frames::run },
     Target { name: "token", seeds: token::seeds, run: token::run },
     Target { name: "jwt", seeds: jwt::seeds, run: jwt::run },
     Target { name: "cluster", seeds: cluster::seeds, run: cluster::run },

@@ -74,6 +74,8 @@ pub struct NodeSettings {
     pub edge_limits: EdgeLimits,
     /// How long a player may stay in another edge's area.
     pub steer_after: Option<Duration>,
+    /// Whether the edge may use io_uring.
+    pub io_uring: bool,
     /// Proxies before the edge.
     pub proxies: Proxies,
     /// Who sees whom.
@@ -220,6 +222,7 @@ impl NodeSettings {
                 ..EdgeLimits::default()
             },
             steer_after: config.edge.steer_after_s.map(|after_s| Duration::from_secs(after_s.into())),
+            io_uring: config.edge.io_uring.unwrap_or(true),
             proxies: config.edge.proxies().map_err(SettingsError::Proxies)?,
             interest: InterestConfig {
                 radius_m: config.edge.view_radius_m,

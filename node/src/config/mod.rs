@@ -298,6 +298,9 @@ pub struct EdgeConfig {
     /// Seconds after which a player in another edge's area is sent there. Without it, players are never steered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub steer_after_s: Option<u32>,
+    /// `false` sends without io_uring, even where the system allows it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub io_uring: Option<bool>,
     /// Certificate and key for `wss`; without them players connect by `ws`.
     pub tls: Option<EdgeTlsConfig>,
 }
@@ -313,6 +316,7 @@ impl Default for EdgeConfig {
             view_radius_m: limits::VIEW_RADIUS_M,
             visible_max: limits::VISIBLE_DEFAULT,
             steer_after_s: None,
+            io_uring: None,
             tls: None,
         }
     }

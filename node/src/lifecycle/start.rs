@@ -307,6 +307,7 @@ impl<'a, S: Seams> Start<'a, S> {
             proxies: settings.proxies.clone(),
             interest: settings.interest,
             steer_after: settings.steer_after,
+            io_uring: settings.io_uring,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
             session: SessionConfig { walls, instance_walls, ..SessionConfig::of_world(&settings.world_name) },

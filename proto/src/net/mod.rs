@@ -27,6 +27,7 @@ mod validity;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -99,6 +100,11 @@ pub trait Tune {
 
     /// For a connection within the cluster: no delay.
     fn tune_for_cluster(&self) -> io::Result<()>;
+
+    /// The kernel's socket, if writing to it directly is the same as writing to this stream.
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        None
+    }
 }
 
 /// TCP by tokio.
@@ -164,5 +170,9 @@ impl Tune for tokio::net::TcpStream {
 
     fn tune_for_cluster(&self) -> io::Result<()> {
         self.set_nodelay(true)
+    }
+
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        Some(self.as_fd())
     }
 }

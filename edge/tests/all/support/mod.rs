@@ -320,7 +320,9 @@ impl World {
     }
 
     pub fn options(&self) -> EdgeOptions {
-        EdgeOptions::of_world("127.0.0.1:0", WORLD, "aurora", self.nodes.clone())
+        // CI runs these tests a second time with this variable.
+        let io_uring = std::env::var_os("MARCHLAND_TEST_PLAIN_SENDS").is_none();
+        EdgeOptions { io_uring, ..EdgeOptions::of_world("127.0.0.1:0", WORLD, "aurora", self.nodes.clone()) }
     }
 
     /// An edge on a thread of its own.

@@ -212,6 +212,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         edge_workers: 1,
         edge_limits: EdgeLimits::default(),
         steer_after: None,
+        io_uring: false,
         proxies: Proxies::default(),
         interest: InterestConfig::default(),
         edge_tls: None,
