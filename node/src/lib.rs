@@ -20,11 +20,11 @@ mod settings;
 
 mod members;
 
+mod metrics;
+
 mod clocks;
 
 mod game;
-
-mod metrics;
 
 mod storage;
 
