@@ -96,8 +96,10 @@ async fn a_character_catches_up_after_its_region_changed_its_owner() {
     for _ in 0..40 {
         walker.step().await;
     }
-    cluster.kill(owner + 1);
+    // An owner that exits is replaced before any moves pile up.
+    cluster.signal(owner + 1, libc::SIGSTOP);
     walker.until("its moves pile up", |waits_ms| waits_ms > 4 * USUAL_MS).await;
+    cluster.kill(owner + 1);
     let mut most_ms = 0;
     for _ in 0..10 {
         most_ms = most_ms.max(walker.step().await);

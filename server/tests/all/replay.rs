@@ -111,9 +111,13 @@ impl Cluster {
 
     /// Kills a node, which is started again. Returns its process id.
     pub(crate) fn kill(&self, number: usize) -> i64 {
+        self.signal(number, libc::SIGKILL)
+    }
+
+    pub(crate) fn signal(&self, number: usize, signal: i32) -> i64 {
         let pid = self.ready().expect("ready")["nodes"][number - 1]["pid"].as_i64().expect("a pid");
         // SAFETY: plain system call; a process that our own child started.
-        assert_eq!(unsafe { libc::kill(pid as i32, libc::SIGKILL) }, 0);
+        assert_eq!(unsafe { libc::kill(pid as i32, signal) }, 0);
         pid
     }
 
