@@ -473,7 +473,7 @@ impl Inner {
         answer
     }
 
-    fn tick(&mut self) {
+    pub fn tick(&mut self) {
         if self.owner == 0 || self.paused {
             return;
         }
