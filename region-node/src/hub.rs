@@ -11,6 +11,7 @@
 //! A compromised edge learns no more about other edges' players than nearby players can see. It acts only for sessions
 //! whose secret it has (`proofs`), and receives only the hidden entities that its own clients may see (`hidden`).
 
+mod cells;
 mod guests;
 mod hidden;
 mod proofs;
@@ -30,6 +31,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 
 use crate::port::EdgeId;
+use cells::cell_parts;
 use guests::Guests;
 use hidden::{Edge, Hidden, Secrets, Shown};
 use proofs::Proofs;
@@ -437,11 +439,16 @@ impl Hub {
                 continue;
             }
             let mut batch = empty_batch(self.group, self.region, &stamp);
-            batch.own = own.remove(edge).map_or_else(Bytes::new, BytesMut::freeze);
-            batch.cells = match link.cells.len() <= parts.len() {
-                true => link.cells.iter().filter_map(|c| parts.get(c)).cloned().collect(),
-                false => parts.iter().filter(|(c, _)| link.cells.contains(c)).map(|(_, p)| p.clone()).collect(),
-            };
+            batch.own = own.remove(edge).map_or_else(Bytes::new, Bytes::from);
+            batch.cells.reserve_exact(link.cells.len().min(parts.len()));
+            // Both are sorted, so one pass finds the cells that they share.
+            let mut wanted = link.cells.iter().peekable();
+            for (cell, part) in &parts {
+                while wanted.next_if(|other| *other < cell).is_some() {}
+                if wanted.peek() == Some(&cell) {
+                    batch.cells.push(part.clone());
+                }
+            }
             link.tell_sessions(&mut batch, &changes, source);
             let owed = (std::mem::take(&mut link.fresh), std::mem::take(&mut link.fresh_sessions));
             view_into(&mut batch, &owed.0, &owed.1, source, |character| link.speaks_for(character, source));
@@ -461,13 +468,15 @@ impl Hub {
 
 impl Hub {
     /// Own states for the edges that have the sessions.
-    fn own_states(&self, states: &[OwnState], source: &impl ViewSource) -> BTreeMap<EdgeId, BytesMut> {
-        let mut own: BTreeMap<EdgeId, BytesMut> = BTreeMap::new();
+    fn own_states(&self, states: &[OwnState], source: &impl ViewSource) -> BTreeMap<EdgeId, Vec<u8>> {
+        let mut own = BTreeMap::new();
         for state in states {
             let character = CharacterId(state.character);
             for edge in self.watchers.get(&character).into_iter().flatten() {
                 if self.speaks_for(*edge, character, source) {
-                    state.put(own.entry(*edge).or_default());
+                    let room =
+                        || Vec::with_capacity(self.links[edge].sessions.len().min(states.len()) * OwnState::SIZE);
+                    state.put(own.entry(*edge).or_insert_with(room));
                 }
             }
         }
@@ -535,42 +544,6 @@ fn view_into(
         }
         batch.own = own.freeze();
     }
-}
-
-/// Each changed cell's part, built once for all edges.
-fn cell_parts(changes: &TickChanges) -> BTreeMap<CellId, CellPart> {
-    #[derive(Default)]
-    struct Building {
-        motion: BytesMut,
-        part: CellPart,
-    }
-    let mut cells: BTreeMap<CellId, Building> = BTreeMap::new();
-    for (motion, cell, previous) in &changes.moved {
-        motion.put(&mut cells.entry(*cell).or_default().motion);
-        if let Some(previous) = previous {
-            cells.entry(*previous).or_default().part.left.push(motion.slot);
-        }
-    }
-    for (record, cell) in &changes.entities {
-        cells.entry(*cell).or_default().part.entities.push(record.clone());
-    }
-    for (slot, cell) in &changes.left {
-        cells.entry(*cell).or_default().part.left.push(*slot);
-    }
-    for (handed, cell) in &changes.handed {
-        cells.entry(*cell).or_default().part.handed.push(*handed);
-    }
-    for (event, cell) in &changes.events {
-        cells.entry(*cell).or_default().part.events.push(event.clone());
-    }
-    cells
-        .into_iter()
-        .map(|(cell, Building { motion, mut part })| {
-            part.cell = cell.pack();
-            part.motion = motion.freeze();
-            (cell, part)
-        })
-        .collect()
 }
 
 #[cfg(test)]
