@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use marchland_edge_core::{FrameWriter, RegionMap, SessionConfig, Views};
+use marchland_edge_core::{Effect, FrameWriter, RegionMap, SessionConfig, Views};
 use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId};
@@ -93,6 +93,8 @@ pub(crate) struct Worker<T: Transport, C, E> {
     /// A connection ended.
     left: Notify,
     next_id: Cell<u64>,
+    /// Empty. It saves an allocation for each message of a client.
+    spare_effects: Cell<Vec<Effect>>,
     /// Readers that have not ended yet.
     open: Cell<usize>,
 }
@@ -155,6 +157,7 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
             sweep_soon: Notify::new(),
             left: Notify::new(),
             next_id: Cell::new(0),
+            spare_effects: Cell::default(),
             open: Cell::new(0),
         });
         worker.take_peers(peers);

@@ -119,6 +119,8 @@ pub(crate) struct Part {
 pub struct PickScratch {
     /// Nearness and key; smaller is nearer. A key is a slot, counted on through all parts.
     candidates: Vec<(f32, u32)>,
+    /// Squared distance and slot of one part's entities that may be in range.
+    near: Vec<(f32, u32)>,
     /// By key: the pick that marked it last.
     marks: Vec<u32>,
     pick: u32,
@@ -308,41 +310,48 @@ impl Viewer {
         let enter = radius * radius;
         let stay = (radius + hysteresis) * (radius + hysteresis);
         let [x, z] = [own.at[0] as f32, own.at[2] as f32];
-        let PickScratch { candidates, marks, pinned, bases, .. } = scratch;
+        let PickScratch { candidates, near, marks, pinned, bases, .. } = scratch;
         for (i, part) in self.parts.iter().enumerate() {
             let (view, base) = (&views[part.view], bases[i]);
             let own_slot = self.own_slot(view, own.slot);
-            for &cell in &part.cells {
-                for &slot in view.slots_in(cell) {
+            // About half are in range, so a branch here would often be mispredicted.
+            let mut count = 0;
+            for slots in part.cells.iter().map(|cell| view.slots_in(*cell)) {
+                if near.len() < count + slots.len() {
+                    near.resize(count + slots.len(), (0.0, 0));
+                }
+                for &slot in slots {
                     let hot = &view.hot[slot as usize];
                     let (dx, dz) = (hot.at[0] as f32 - x, hot.at[2] as f32 - z);
                     let distance2 = dx * dx + dz * dz;
-                    let key = base + slot;
-                    let known = marks[key as usize] == mark_seen;
-                    if distance2 > if known { stay } else { enter } || slot == own_slot {
-                        continue;
-                    }
-                    let facts = &view.facts[slot as usize];
-                    if !facts.may_see(self.character) || pinned.contains(&key) {
-                        continue;
-                    }
-                    if several && self.is_elsewhere(views, facts.entity, i, slot) {
-                        continue;
-                    }
-                    let counted = if known {
-                        let nearer = (distance2.sqrt() - hysteresis).max(0.0);
-                        nearer * nearer
-                    } else {
-                        distance2
-                    };
-                    candidates.push((counted * facts.nearness, key));
+                    near[count] = (distance2, slot);
+                    count += usize::from(distance2 <= stay);
                 }
+            }
+            for &(distance2, slot) in &near[..count] {
+                let key = base + slot;
+                let known = marks[key as usize] == mark_seen;
+                if (distance2 > enter && !known) || slot == own_slot {
+                    continue;
+                }
+                let facts = &view.facts[slot as usize];
+                if !facts.may_see(self.character) || pinned.contains(&key) {
+                    continue;
+                }
+                if several && self.is_elsewhere(views, facts.entity, i, slot) {
+                    continue;
+                }
+                let nearer = (distance2.sqrt() - hysteresis).max(0.0);
+                let counted = std::hint::select_unpredictable(known, nearer * nearer, distance2);
+                candidates.push((counted * facts.nearness, key));
             }
         }
         let most = config.visible_max.saturating_sub(self.limbo.len());
         if scratch.candidates.len() > most {
             if most > 0 {
-                scratch.candidates.select_nth_unstable_by(most - 1, |a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
+                // One integer compares without branches. The only negative nearness is that of pinned entities.
+                let order = |(nearness, key): &(f32, u32)| i64::from(nearness.to_bits() as i32) << 32 | i64::from(*key);
+                scratch.candidates.select_nth_unstable_by_key(most - 1, order);
             }
             scratch.candidates.truncate(most);
         }

@@ -25,19 +25,23 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         conn: &ConnRef<T::Stream>,
         event: impl FnOnce(&mut Session, Duration, &SessionConfig, &mut Vec<Effect>),
     ) {
-        let mut effects = Vec::new();
+        let mut effects = self.spare_effects.take();
         event(&mut conn.borrow_mut().session, self.clock.monotonic(), &self.session.borrow(), &mut effects);
         self.perform(conn, effects);
     }
 
     /// Performs effects in order, and what follows from them.
     pub(crate) fn perform(self: &Rc<Self>, conn: &ConnRef<T::Stream>, effects: Vec<Effect>) {
+        if effects.capacity() == 0 {
+            return;
+        }
         let mut queue = VecDeque::from(effects);
         while let Some(effect) = queue.pop_front() {
             let mut more = Vec::new();
             self.perform_one(conn, effect, &mut more);
             queue.extend(more);
         }
+        self.spare_effects.set(queue.into());
     }
 
     fn perform_one(self: &Rc<Self>, conn: &ConnRef<T::Stream>, effect: Effect, more: &mut Vec<Effect>) {
