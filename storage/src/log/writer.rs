@@ -202,7 +202,7 @@ impl<D: Disk> LogWriter<D> {
     }
 
     /// Tells everybody what came of a batch, and tidies up a little.
-    fn complete(&mut self, taken: Taken, written: Result<(), (&'static str, io::Error)>) -> Turn {
+    fn complete(&mut self, mut taken: Taken, written: Result<(), (&'static str, io::Error)>) -> Turn {
         match written {
             Ok(()) => {}
             Err((_, error)) if is_refusal(&error) => {
@@ -217,7 +217,8 @@ impl<D: Disk> LogWriter<D> {
         self.goes_on();
         let (operations, batch_bytes) = (taken.operations.len(), taken.bytes);
         self.shared.counters.operations.fetch_add(operations as u64, Ordering::Relaxed);
-        for done in taken.operations.into_iter().filter_map(|queued| queued.done) {
+        // The records are freed afterwards, when no caller waits.
+        for done in taken.operations.iter_mut().filter_map(|queued| queued.done.take()) {
             done(Ok(()));
         }
         // A segment that the system does not let retire waits for the next batch. To try again at once would spin.
@@ -267,6 +268,7 @@ impl<D: Disk> LogWriter<D> {
         let mut taken = Taken::default();
         let mut guard = self.shared.lock();
         let state = &mut *guard;
+        taken.operations.reserve(state.queue.len());
         while state.queue.front().is_some_and(|queued| taken.bytes + queued.bytes <= space) {
             let queued = state.queue.pop_front().expect("looked at");
             taken.bytes += queued.bytes;
