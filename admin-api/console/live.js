@@ -14,6 +14,7 @@ import { redraw } from './dom.js';
 /** Data is stale once a request for it has taken this long. */
 const SLOW_MS = 3000;
 const RETRY_MS = 3000;
+const MANY_REGIONS = 300;
 /** A node may apply a change later than its leader, so polled data is loaded a second time. */
 const SETTLES_MS = 1200;
 
@@ -30,7 +31,7 @@ const wanted = new Set();
  */
 export function watch(path, everyMs, load = () => call(path)) {
   const entry = entries.get(path) ?? { load, everyMs, atMs: 0, dueMs: 0, askedMs: 0 };
-  entries.set(path, Object.assign(entry, { everyMs }));
+  entries.set(path, entry);
   wanted.add(path);
   return entry;
 }
@@ -66,9 +67,17 @@ export function reset() {
   redraw();
 }
 
+/** Responses cost the nodes more in a large world, so it is polled half as often. */
+function slowdown() {
+  /** @type {[Cluster?, World?]} a visitor has only the second */
+  const [health, world] = [entries.get('cluster')?.data, entries.get('world')?.data];
+  const sizes = [world?.regions.length, ...(health?.nodes ?? []).map((it) => it.vitals?.replicas)];
+  return sizes.some((size = 0) => size > MANY_REGIONS) ? 2 : 1;
+}
+
 /** @param {Entry} entry */
 async function load(entry) {
-  [entry.askedMs, entry.dueMs] = [Date.now(), Date.now() + entry.everyMs];
+  [entry.askedMs, entry.dueMs] = [Date.now(), Date.now() + entry.everyMs * slowdown()];
   try {
     Object.assign(entry, { data: await entry.load(), error: undefined, atMs: Date.now(), isStale: false });
   } catch (error) {

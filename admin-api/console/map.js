@@ -128,15 +128,10 @@ function content({ regions, map_epoch: epoch }, { query, operator }) {
       ])));
 }
 
-/** A large world is loaded less often, which keeps the cost for its nodes level. */
-const MS_PER_REGION = 2.5;
-let everyMs = 1000;
-
 /** @type {(view: View) => Child} */
 export function map(view) {
   /** @type {Live<World>} */
-  const world = watch('world', everyMs);
-  everyMs = Math.max(1000, MS_PER_REGION * (world.data?.regions.length ?? 0));
+  const world = watch('world', 1000);
   const by = view.query.get('by') ?? '';
   return [
     heading('Map', h('nav.tabs', { 'aria-label': 'Colours' }, [['', 'By owner'], ['load', 'By load']]

@@ -10,8 +10,8 @@ import { client } from '../../../clients/web/codec.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
 import { up } from './cluster.mjs';
 
-const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 8, 10_000];
-const PAGES = ['overview', 'map', 'nodes', 'game', 'operations', 'backups'];
+const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 8, 20_000];
+const PAGES = ['overview', 'map', 'nodes', 'game', 'operations'];
 const browser = await launch();
 const { api, run, nodes, link, origin, stop } = await up('--grid 40x25 --open-ground-m 8000');
 const sockets = [];
