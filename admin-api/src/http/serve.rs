@@ -18,7 +18,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use hyper::Request;
@@ -31,6 +31,7 @@ use marchland_proto::net::{AcceptBackoff, Listener, skip_proxy_protocol};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
 
 use super::{Caller, PROBES, RESPOND_WITHIN};
 
@@ -46,6 +47,8 @@ const HEAD_MAX_BYTES: usize = 32 * 1024;
 const FIELDS_MAX: usize = 64;
 /// A connection is closed after this time, however busy: one that never reads its answer holds its place no longer.
 const CONNECTION_LIFE: Duration = Duration::from_secs(30);
+/// A later response closes its connection, and announces that. A close between two requests could cross the second.
+const REUSED_FOR: Duration = Duration::from_secs(CONNECTION_LIFE.as_secs() - 2 * RESPOND_WITHIN.as_secs());
 /// Time that answers under way have at shutdown.
 const DRAIN: Duration = Duration::from_secs(1);
 
@@ -126,12 +129,21 @@ impl Place {
     }
 }
 
-async fn answer(router: Router, place: Arc<Place>, request: Request<Incoming>) -> Result<Response, Infallible> {
+async fn answer(
+    router: Router,
+    place: Arc<Place>,
+    opened: Instant,
+    request: Request<Incoming>,
+) -> Result<Response, Infallible> {
     if !PROBES.contains(&request.uri().path()) && !place.take().await {
         let text = "all connections are in use; try again\n";
         return Ok((StatusCode::SERVICE_UNAVAILABLE, [(header::RETRY_AFTER, "1")], text).into_response());
     }
-    TowerToHyperService::new(router).call(request).await
+    let mut response = TowerToHyperService::new(router).call(request).await?;
+    if opened.elapsed() >= REUSED_FOR {
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+    }
+    Ok(response)
 }
 
 async fn one<S>(
@@ -159,7 +171,8 @@ async fn one<S>(
         .max_buf_size(HEAD_MAX_BYTES)
         .max_headers(FIELDS_MAX)
         .half_close(false);
-    let service = service_fn(|request| answer(router.clone(), place.clone(), request));
+    let opened = Instant::now();
+    let service = service_fn(|request| answer(router.clone(), place.clone(), opened, request));
     let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service));
     let mut life = pin!(tokio::time::sleep(CONNECTION_LIFE));
     let mut leaving = false;
@@ -175,13 +188,35 @@ async fn one<S>(
             () = life.as_mut() => if leaving { return } else {
                 leaving = true;
                 connection.as_mut().graceful_shutdown();
-                life.as_mut().reset(tokio::time::Instant::now() + RESPOND_WITHIN);
+                life.as_mut().reset(Instant::now() + RESPOND_WITHIN);
             },
             _ = closed.changed(), if !leaving => {
                 leaving = true;
                 connection.as_mut().graceful_shutdown();
-                life.as_mut().reset(tokio::time::Instant::now() + DRAIN);
+                life.as_mut().reset(Instant::now() + DRAIN);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_busy_connection_is_closed_only_with_notice() {
+        let ((mut client, server), (_closing, closed)) = (tokio::io::duplex(1024), tokio::sync::watch::channel(false));
+        let place = Arc::new(Place::new(&Arc::new(Semaphore::new(1))));
+        tokio::spawn(one(server, [127, 0, 0, 1].into(), Router::new(), place, closed));
+        let (mut responses, mut count) = (Vec::with_capacity(4096), 0);
+        while !String::from_utf8_lossy(&responses).contains("connection: close") {
+            client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+            assert_ne!(client.read_buf(&mut responses).await.unwrap(), 0);
+            count += 1;
+            tokio::time::sleep(Duration::from_secs(4)).await;
+        }
+        assert_eq!(count, 6);
     }
 }
