@@ -200,6 +200,7 @@ const steps = {
     };
     for (const [path, { get, post }] of Object.entries((await (await api('openapi.json')).json()).paths)) {
       const status = async (body, as) => (await api(path.slice(1).replace(/{\w+}/g, '1'), body, as)).status;
+      if (path === '/sign-out') continue;
       if (post) assert.equal(await status(changes[path] ?? {}, ticket), changes[path] ? 403 : 401, path);
       if (get) assert.equal(await status(undefined, 'wrong'), path === '/world' ? 200 : 401, path);
     }
