@@ -2,12 +2,12 @@
 // Asks every node for `/play/regions.json`, and explains a pause in the stream of frames.
 //
 // A node has failed if it answered before the pause, and afterwards is silent or has restarted. A handover, a border
-// crossing and a slow browser leave all nodes running. The Godot demo has the same rules in `outage.gd`.
+// crossing and a slow browser leave all nodes running. The Godot demo has the same rules in `moment.gd`.
 
 import { reachable } from './sign-in.js';
 
 const ANSWER_MS = 2000;
-/** With the default timeouts, an election takes at least 640 ms. A handover takes less. */
+/** A longer pause is explained at once. A killed owner causes a shorter one, which the next survey explains. */
 const PAUSE_MS = 600;
 /** Allows for clocks that run at slightly different speeds. */
 const DRIFT_MS = 250;
@@ -69,6 +69,9 @@ export class Servers {
   #addresses = new Map();
   /** @type {Moment|undefined} */
   #last;
+  /** @type {[Moment, Moment]|undefined} the frames around the longest pause since the latest survey */
+  #longest;
+  #explainedAt = -Infinity;
   /** @type {Survey} */
   latest = { askedAt: -Infinity, answeredAt: -Infinity, uptimes: new Map(), regions: [] };
 
@@ -105,7 +108,15 @@ export class Servers {
     this.#last = { ...now, survey: this.latest };
     if (!before) return '';
     const isSteady = now.at - before.at < PAUSE_MS && now.resumes === before.resumes && now.signIns === before.signIns;
-    return isSteady ? '' : explain(before, { ...now, survey: await this.survey() });
+    if (!isSteady) {
+      [this.#longest, this.#explainedAt] = [undefined, now.at];
+      return explain(before, { ...now, survey: await this.survey() });
+    }
+    let [from, to] = this.#longest ?? [before, this.#last];
+    if (now.at - before.at > to.at - from.at) [from, to] = [before, this.#last];
+    this.#longest = before.survey === this.latest ? [from, to] : undefined;
+    const isNews = !this.#longest && from.survey.askedAt >= this.#explainedAt;
+    return isNews ? explain(from, { ...to, survey: this.latest }) : '';
   }
 
   /** @param {Answer} answer */

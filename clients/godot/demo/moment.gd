@@ -5,7 +5,8 @@ extends RefCounted
 ## A node has failed if it answered before the pause, and afterwards is silent or has restarted. A
 ## handover, a border crossing and a slow client leave all nodes running.
 
-## With the default timeouts, an election takes at least 640 ms. A handover takes less.
+## A longer pause is explained at once. A killed owner causes a shorter one, which the next survey
+## explains.
 const PAUSE_MS := 600
 
 var at_ms := 0

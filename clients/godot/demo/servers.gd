@@ -24,6 +24,9 @@ var _next_survey_ms := 0
 var _frames := 0
 var _reconnects := 0
 var _last: DemoMoment
+# The frames around the longest pause since the latest survey.
+var _longest: Array[DemoMoment] = []
+var _explained_ms := 0
 
 
 func _ready() -> void:
@@ -53,6 +56,7 @@ func watch(origin: String) -> void:
 	_origin = origin
 	_addresses.clear()
 	_last = null
+	_longest.clear()
 	_next_survey_ms = 0
 	latest = DemoSurvey.new()
 	set_process(true)
@@ -61,10 +65,25 @@ func watch(origin: String) -> void:
 func _on_frame() -> void:
 	var before := _last
 	_last = _now()
-	if before == null or not _last.follows_pause(before):
+	if before == null:
 		return
 	var after := _now()
-	after.survey = await _survey()
+	if after.follows_pause(before):
+		_longest.clear()
+		_explained_ms = after.at_ms
+		after.survey = await _survey()
+		_explain(before, after)
+		return
+	if _longest.is_empty() or after.at_ms - before.at_ms > _longest[1].at_ms - _longest[0].at_ms:
+		_longest = [before, after]
+	if before.survey != latest:
+		_longest[1].survey = latest
+		if before.survey.asked_ms >= _explained_ms:
+			_explain(_longest[0], _longest[1])
+		_longest.clear()
+
+
+func _explain(before: DemoMoment, after: DemoMoment) -> void:
 	var note := after.explain(before)
 	if not note.is_empty() and is_processing():
 		explained.emit(note)

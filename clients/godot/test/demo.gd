@@ -157,6 +157,8 @@ func _fits_screens() -> void:
 				root.get_visible_rect().encloses(box) and boxes.filter(box.intersects).size() == 1
 			)
 		_check("the panels fit %s" % screen, boxes.all(fits))
+		if not boxes.all(fits):
+			print("in %s: %s" % [root.get_visible_rect(), boxes])
 		var points := boxes[-1].size.y * root.content_scale_factor / SCREENS[screen]
 		_check("buttons are large enough for a finger", points >= 44.0)
 

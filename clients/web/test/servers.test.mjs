@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { explain } from '../servers.js';
+import { Servers, explain } from '../servers.js';
 
 const survey = (at, owner, uptimes) =>
   ({ askedAt: at, answeredAt: at + 5, regions: [{ region: 1, owner }], uptimes: new Map(uptimes) });
@@ -48,4 +48,20 @@ test('"nothing lost" needs the same session, with its inputs and ticks', () => {
   assert.equal(note(3, running(1, 3), { signIns: 2 }), 'Server 2 failed, back after 0.8 s, signed in again');
   assert.equal(note(3, running(1, 3), { appliedSeq: 8 }), 'Server 2 failed, back after 0.8 s');
   assert.equal(note(3, running(1, 3), { tick: 49 }), 'Server 2 failed, back after 0.8 s');
+});
+
+test('a short pause is explained by the next survey, a long one at once, and each only once', async () => {
+  for (const [pause, wanted] of [[200, ['', '0.2', '']], [800, ['0.8', '', '']]]) {
+    const survey = (at, owner, ...nodes) => ({
+      askedAt: at, answeredAt: at, regions: [{ region: 1, owner }], uptimes: new Map(nodes.map((it) => [it, at])),
+    });
+    const [servers, later] = [new Servers(''), survey(pause, 3, 1, 3)];
+    Object.assign(servers, { latest: survey(0, 2, 1, 2, 3), survey: async () => later });
+    const frame = (at) => servers.frame({ at, region: 1, tick: at, appliedSeq: 1, resumes: 0, signIns: 1 });
+    await frame(0);
+    const notes = [await frame(pause)];
+    servers.latest = later;
+    notes.push(await frame(pause + 50), await frame(pause + 100));
+    assert.deepEqual(notes, wanted.map((it) => it && `Server 2 failed, back after ${it} s, nothing lost`));
+  }
 });
