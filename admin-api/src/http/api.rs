@@ -4,6 +4,7 @@
 //! give orders. Without a ticket there is only the map, as this node knows it and without players' positions.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{FromRequestParts, Path, Query, State};
@@ -24,13 +25,17 @@ use marchland_proto::storage::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::time::{Instant, sleep};
 
 use super::Backend;
 use crate::AdminBackend;
 use crate::audit::Audit;
 use crate::client::AdminCluster;
-use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, WorldView, random_id};
+use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, PAUSE, WorldView, random_id};
 use crate::operator::Operator;
+
+/// Longer than an election, and short enough for the last attempt to end before the response is due.
+const REPEAT_FOR: Duration = Duration::from_millis(1500);
 
 /// A refusal with its cause.
 pub(crate) struct Problem(pub(super) StatusCode, pub(super) String);
@@ -96,8 +101,22 @@ pub(super) fn checked(reply: OperateReply) -> Result<OperateReply, Problem> {
     Err(Problem(status, reply.reason))
 }
 
+/// Waits out a change of the directory's leader, unless a repeat could start a second operation.
+async fn operate(backend: &dyn AdminBackend, operator: &Operator, what: What) -> Result<OperateReply, Problem> {
+    let may_repeat = !matches!(&what, What::Order(order) if order.key.is_empty());
+    let end = Instant::now() + REPEAT_FOR;
+    loop {
+        match checked(operator.operate(backend, OperateRequest { what: Some(what.clone()) }).await) {
+            Err(Problem(StatusCode::SERVICE_UNAVAILABLE, _)) if may_repeat && Instant::now() < end => {
+                sleep(PAUSE).await
+            }
+            result => return result,
+        }
+    }
+}
+
 async fn ask(backend: &dyn AdminBackend, operator: &Operator, what: What) -> Result<Vec<OperationView>, Problem> {
-    let reply = checked(operator.operate(backend, OperateRequest { what: Some(what) }).await)?;
+    let reply = operate(backend, operator, what).await?;
     Ok(reply.operations.into_iter().map(Into::into).collect())
 }
 
@@ -151,7 +170,7 @@ pub(super) async fn world(
 }
 
 pub(super) async fn nodes(State(backend): Backend, operator: Operator) -> Answer<Vec<MemberView>> {
-    let reply = checked(operator.operate(&*backend, OperateRequest { what: Some(What::Nodes(true)) }).await)?;
+    let reply = operate(&*backend, &operator, What::Nodes(true)).await?;
     Ok(Json(reply.nodes.into_iter().map(Into::into).collect()))
 }
 
