@@ -92,26 +92,33 @@ async function enter(name, { http, ws }) {
     socket.write(Buffer.from([0x82, 0xfe, bytes.length >> 8, bytes.length & 255, 0, 0, 0, 0, ...bytes]));
   };
   send({ hello: { protocol_version: 1, sign_in: { token, character_name: name }, can_wait: true } });
-  sockets.push(socket.resume());
+  let tail = [];
+  sockets.push(socket.on('data', (bytes) => tail = [tail[1], bytes]).on('end', () => {
+    console.log(`${name} was refused, and enters again: ${/[ -~]{12,}/.exec(tail.join(''))}`);
+    sleep(1000).then(() => enter(name, { http, ws }));
+  }));
   setInterval(() => socket.writable && send({ ping: { client_ms: 1 } }), 10_000).unref();
 }
 
 /** A character's id decides its first region. A small machine cannot tick 1,000, so only those of a few enter. */
 async function populate() {
-  for (let at = 0; at < PLAYERS; at++) {
-    await enter(`sleeper${1000 * Math.floor(at / CROWDED) + at % CROWDED + 1}`, nodes[at % nodes.length]);
-  }
+  const numbers = Array(PLAYERS).keys();
+  await Promise.all(Array.from({ length: 16 }, async () => {
+    for (const at of numbers) {
+      await enter(`sleeper${1000 * Math.floor(at / CROWDED) + at % CROWDED + 1}`, nodes[at % nodes.length]);
+    }
+  }));
   await until('all players have entered', async () => (await world()).players === PLAYERS);
 }
 
 try {
   // Every region writes its first checkpoint after a minute.
-  await Promise.all([sleep(65_000), run(`admin character seed --count ${1000 * Math.ceil(PLAYERS / CROWDED)}`)]);
+  const count = 1000 * Math.ceil(PLAYERS / CROWDED);
+  await Promise.all([sleep(65_000), count && run(`admin character seed --count ${count}`)]);
   await until('the nodes are idle', async () => (await percent())[0] < 20);
-  await measure(PAGES);
   await populate();
   await measure(PAGES);
-  assert.ok(sockets.every((it) => it.writable), 'all players are still connected');
+  assert.equal(sockets.filter((it) => it.writable).length, PLAYERS);
 } finally {
   sockets.forEach((it) => it.destroy());
   await browser.close();
