@@ -4,11 +4,11 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::fake::{Node, world};
+use crate::fake::{Node, endpoint, serve_node, world};
 use marchland_admin::MemberPages;
 use marchland_admin::health::Finding;
 use marchland_admin::http::{CONNECTIONS_MAX, WAITING_MAX, router, serve};
-use marchland_proto::net::Listener;
+use marchland_proto::net::{Listener, TokioTransport};
 use marchland_types::LogIndex;
 use marchland_types::soak::latency_bound;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -310,4 +310,21 @@ async fn shutdown_ends_idle_connections_too() {
     tokio::time::sleep(Duration::from_millis(50)).await;
     stop.send(()).unwrap();
     timeout(latency_bound(3000), served).await.expect("stops within its drain time").unwrap();
+}
+
+#[tokio::test]
+async fn an_operation_waits_for_a_leader_only_if_it_has_a_key() {
+    let node = Node::new(1, &world());
+    let cluster = endpoint(vec![serve_node(node.clone()).await]).connect(&TokioTransport).unwrap();
+    let ticket = marchland_admin::sign_in::sign_in(&cluster, 10).await.unwrap().ticket.unwrap();
+    let (address, _stop, _) = start(node.clone()).await;
+    for (key, status) in [("", 503), ("fair", 200)] {
+        node.world.lock().unwrap().leaderless = 1;
+        let body = format!(r#"{{"change": {{"kind": "split", "region": 1}}, "key": "{key}"}}"#);
+        // `ask` ends the request with a line break.
+        let fields = format!("content-type: application/json\r\ncontent-length: {}\r\n", body.len() + 2);
+        let rest = format!("authorization: Bearer {ticket}\r\n{fields}\r\n{body}");
+        assert_eq!(ask(&address, "POST", "/api/v1/operations", &rest).await.0, status);
+    }
+    assert_eq!(node.world.lock().unwrap().operations.len(), 1);
 }

@@ -48,6 +48,8 @@ pub struct World {
     pub seeded: BTreeMap<GroupId, Vec<(u64, u32)>>,
     /// Parts, and orders for the map, that get no answer before one does.
     pub stumbles: u32,
+    /// Operators' requests that still find no leader.
+    pub leaderless: u32,
     /// Orders for the map that are obeyed without an answer.
     pub lost_answers: u32,
     /// The region map in force, and its epoch.
@@ -143,6 +145,7 @@ pub fn world() -> Arc<Mutex<World>> {
         next_character: 42,
         seeded: BTreeMap::new(),
         stumbles: 0,
+        leaderless: 0,
         lost_answers: 0,
         map: five_regions(),
         map_epoch: 1,
@@ -378,7 +381,11 @@ impl AdminBackend for Node {
 
     /// Unlike a directory, it ignores keys: every order begins an operation.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
-        let World { operations: all, map, owner, .. } = &mut *self.world.lock().unwrap();
+        let World { operations: all, map, owner, leaderless, .. } = &mut *self.world.lock().unwrap();
+        if *leaderless > 0 {
+            *leaderless -= 1;
+            return Box::pin(async { OperateReply { code: Code::Unavailable as u32, ..OperateReply::default() } });
+        }
         let region = |ground: &Neighbour| RegionLook { ground: Some(*ground), owner: *owner, ..RegionLook::default() };
         let world = matches!(request.what, Some(What::Look(_)))
             .then(|| WorldLook { regions: map.iter().map(region).collect(), ..WorldLook::default() });
