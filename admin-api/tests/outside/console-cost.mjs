@@ -10,7 +10,7 @@ import { client } from '../../../clients/web/codec.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
 import { up } from './cluster.mjs';
 
-const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 8, 20_000];
+const [PLAYERS, CROWDED, WINDOW_MS] = [Number(process.argv[2] ?? 2000), 16, 20_000];
 const PAGES = ['overview', 'map', 'nodes', 'game', 'operations'];
 const browser = await launch();
 const { api, run, nodes, link, origin, stop } = await up('--grid 40x25 --open-ground-m 8000');
@@ -91,32 +91,29 @@ async function enter(name, { http, ws }) {
     const bytes = client.ClientMessage.encode(message);
     socket.write(Buffer.from([0x82, 0xfe, bytes.length >> 8, bytes.length & 255, 0, 0, 0, 0, ...bytes]));
   };
-  send({ hello: { protocol_version: 1, sign_in: { token, character_name: name }, can_wait: true } });
-  let tail = [];
-  sockets.push(socket.on('data', (bytes) => tail = [tail[1], bytes]).on('end', () => {
-    console.log(`${name} was refused, and enters again: ${/[ -~]{12,}/.exec(tail.join(''))}`);
-    sleep(1000).then(() => enter(name, { http, ws }));
-  }));
+  send({ hello: { protocol_version: 1, sign_in: { token, character_name: name } } });
+  sockets.push(socket);
   setInterval(() => socket.writable && send({ ping: { client_ms: 1 } }), 10_000).unref();
+  await once(socket, 'data');
+  socket.pause();
 }
 
-/** A character's id decides its first region. A small machine cannot tick 1,000, so only those of a few enter. */
+/** New characters take turns among the regions. A small machine cannot tick 1,000, so offline ones take most turns. */
 async function populate() {
-  const numbers = Array(PLAYERS).keys();
-  await Promise.all(Array.from({ length: 16 }, async () => {
-    for (const at of numbers) {
-      await enter(`sleeper${1000 * Math.floor(at / CROWDED) + at % CROWDED + 1}`, nodes[at % nodes.length]);
-    }
-  }));
+  for (let first = 0; first < PLAYERS; first += CROWDED) {
+    const numbers = Array.from({ length: Math.min(CROWDED, PLAYERS - first) }, (_, at) => first + at);
+    await Promise.all(numbers.map((it) => enter(`player${it}`, nodes[it % nodes.length])));
+    await run(`admin character seed --count ${1000 - CROWDED}`);
+  }
+  sockets.forEach((it) => it.resume());
   await until('all players have entered', async () => (await world()).players === PLAYERS);
 }
 
 try {
   // Every region writes its first checkpoint after a minute.
-  const count = 1000 * Math.ceil(PLAYERS / CROWDED);
-  await Promise.all([sleep(65_000), count && run(`admin character seed --count ${count}`)]);
-  await until('the nodes are idle', async () => (await percent())[0] < 20);
-  await populate();
+  const checkpoints = sleep(80_000);
+  await until('empty regions sleep', async () => (await world()).awake === 0);
+  await Promise.all([checkpoints, populate()]);
   await measure(PAGES);
   assert.equal(sockets.filter((it) => it.writable).length, PLAYERS);
 } finally {
