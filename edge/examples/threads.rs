@@ -35,7 +35,8 @@ fn enter(address: SocketAddr, number: u64) -> TcpStream {
     ws.into_inner()
 }
 
-#[tokio::main(flavor = "current_thread")]
+// The worker drives the listening socket while `enter` blocks.
+#[tokio::main(worker_threads = 1)]
 async fn frames_per_s(workers: usize) -> f64 {
     let world = World::start(40).await;
     let edge = world.edge(EdgeOptions { workers, ..world.options() }).await;
