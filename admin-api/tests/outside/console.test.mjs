@@ -14,7 +14,7 @@ const NAME = '<img src=x onerror=alert(1)>';
 const SIZES = { laptop: { width: 1280, height: 800 }, phone: { width: 375, height: 740 } };
 const browser = await launch();
 const axe = createRequire(import.meta.url)('axe-core').source;
-const cluster = await up(`--worlds aurora,borealis --grid 2x1 --bots ${pictures ? 400 : 4}`);
+const cluster = await up(`--grid 2x1 --bots ${pictures ? 200 : 2}`);
 const { origin, api, run, nodes } = cluster;
 const admin = (words) => run(`admin --world aurora ${words}`);
 const page = await browser.newPage({ viewport: SIZES.laptop });
@@ -252,16 +252,24 @@ const steps = {
     await page.goto(pages[0]);
     await shows('.verdict', 'Healthy');
     await press('Sign out', 'footer');
-    await shows('#toast', 'Signed out.');
+    await shows('#toast p', 'Signed out.');
     assert.deepEqual(await statuses(), [401, 401, 401]);
   },
 
   async 'the overview switches between worlds'() {
-    await page.goto(JSON.parse(await admin('--json dashboard')).pages[0]);
-    for (const world of ['borealis', 'aurora', 'borealis', 'aurora']) {
-      await page.getByRole('button', { name: `Switch to ${world}` }).click();
-      await shows('#health', `${world}: Healthy`);
+    // Small and short-lived: six nodes of a development build saturate two cores, and keep losing their leaders.
+    const pair = await up('--worlds aurora,borealis --nodes 2', 5450);
+    try {
+      await page.goto(JSON.parse(await pair.run('admin --world aurora --json dashboard')).pages[0]);
+      for (const world of ['borealis', 'aurora', 'borealis', 'aurora']) {
+        await page.getByRole('button', { name: `Switch to ${world}` }).click();
+        await shows('#health', `${world}: Healthy`);
+      }
+    } finally {
+      await pair.stop();
     }
+    await page.goto(JSON.parse(await admin('--json dashboard')).pages[0]);
+    await shows('.verdict', '1 node may fail');
   },
 
   async 'a dead node is reported, and data from a dead node is stale'() {
