@@ -52,6 +52,14 @@ impl Walker {
         Self { client, moves: VecDeque::new(), walked_at: Instant::now() }
     }
 
+    async fn send_move(&mut self, walked_ms: u32) {
+        // With all that may be on their way, a player stands.
+        if let Ok(seq) = self.client.input(What::Move(Move { x: 0.5, z: 0.5, yaw: 0 }), walked_ms) {
+            self.moves.push_back((seq, walked_ms));
+            self.client.flush().await.expect("sent");
+        }
+    }
+
     /// Walks for a step, and says how much movement waits in the region.
     async fn step(&mut self) -> u32 {
         let until = self.walked_at + STEP;
@@ -60,12 +68,7 @@ impl Walker {
         }
         let passed = self.walked_at.elapsed().min(Duration::from_millis(250)).as_millis() as u32;
         self.walked_at = Instant::now();
-        let walked_ms = passed * self.client.view.time_rate() / 100;
-        // With all that may be on their way, a player stands.
-        if let Ok(seq) = self.client.input(What::Move(Move { x: 0.5, z: 0.5, yaw: 0 }), walked_ms) {
-            self.moves.push_back((seq, walked_ms));
-            self.client.flush().await.expect("sent");
-        }
+        self.send_move(passed * self.client.view.time_rate() / 100).await;
         let (own, applied) = (self.client.view.own(), self.client.view.applied_seq());
         while self.moves.front().is_some_and(|(seq, _)| *seq <= own.move_seq) {
             self.moves.pop_front();
@@ -77,7 +80,8 @@ impl Walker {
     async fn until(&mut self, what: &str, is_so: impl Fn(u32) -> bool) -> Duration {
         let began = Instant::now();
         while !is_so(self.step().await) {
-            assert!(began.elapsed() < WITHIN, "not within {WITHIN:?}: {what}");
+            let (rate, moves) = (self.client.view.time_rate(), &self.moves);
+            assert!(began.elapsed() < WITHIN, "not within {WITHIN:?}: {what}; time rate {rate}, unfinished {moves:?}");
         }
         began.elapsed()
     }
@@ -86,7 +90,7 @@ impl Walker {
 #[tokio::test]
 async fn a_character_catches_up_after_its_region_changed_its_owner() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut cluster = Cluster::start(folder.path());
+    let mut cluster = Cluster::start_with(folder.path(), &["--bots", "0"]);
     let ready = cluster.ready().expect("ready");
     let nodes = ready["nodes"].as_array().expect("nodes");
     let is_owner = |node: &Value| owns_a_region(node["http"].as_str().expect("an address"));
@@ -96,8 +100,11 @@ async fn a_character_catches_up_after_its_region_changed_its_owner() {
     for _ in 0..40 {
         walker.step().await;
     }
-    // An owner that exits is replaced before any moves pile up.
+    // The backlog depends on the election's length and on the region's time rate, so add a known amount.
     cluster.signal(owner + 1, libc::SIGSTOP);
+    for _ in 0..3 {
+        walker.send_move(250).await;
+    }
     walker.until("its moves pile up", |waits_ms| waits_ms > 4 * USUAL_MS).await;
     cluster.kill(owner + 1);
     let mut most_ms = 0;
