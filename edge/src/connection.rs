@@ -20,6 +20,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{Transport, Tune};
 use marchland_types::GroupId;
 use marchland_types::limits::{HELLO_MAX_BYTES, RESUME_SECRET_BYTES};
+use marchland_types::prefetch::prefetch;
 use marchland_types::seam::{Clock, Entropy};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -130,6 +131,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Conn<S> {
         if let fragments @ 1.. = self.ws.get_mut().take_fragments() {
             return Poll::Ready(Heard::Fragments(fragments));
         }
+        self.session.prefetch();
         match poll_message(&mut self.ws, cx) {
             Poll::Ready(Some(message)) => Poll::Ready(Heard::Said(message)),
             Poll::Ready(None) => Poll::Ready(Heard::End(Ending::Lost)),
@@ -281,7 +283,10 @@ async fn read<T: Transport, C: Clock, E: Entropy>(
                 worker.drive(&conn, |session, _, _, out| session.handle_full(out));
                 continue;
             }
-            heard = poll_fn(|cx| conn.borrow_mut().poll_heard(cx)) => heard,
+            heard = poll_fn(|cx| {
+                prefetch(&*conn);
+                conn.borrow_mut().poll_heard(cx)
+            }) => heard,
         };
         match heard {
             Heard::Said(Ok(Message::Binary(bytes))) => {

@@ -7,11 +7,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use marchland_edge_core::session::{SessionConfig, SessionKey};
-use marchland_edge_core::{Applied, Effect, InterestConfig, RegionMap};
+use marchland_edge_core::{Applied, Effect, InterestConfig, RegionMap, Viewer};
 use marchland_proto::client::server_message::Body;
 use marchland_proto::cluster::{NodeToEdge, RegionBatch, SessionEnd};
 use marchland_proto::net::{Transport, Tune};
 use marchland_proto::records::OwnState;
+use marchland_types::prefetch::prefetch;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{
     AttachNumber, CharacterId, GroupId, LogIndex, NodeId, ReplicaId, SecretTag, SessionEpoch, planted, point,
@@ -76,6 +77,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             }
             point!("edge.batch_heard");
             region.route.heard(now);
+            if !batch.own.is_empty() {
+                prefetch_all(region.players.values(), |conn| conn.session.prefetch());
+            }
             let applied = view.apply(batch);
             if matches!(applied, Applied::Tick | Applied::Early) {
                 region.route.served(now);
@@ -208,6 +212,12 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     }
 }
 
+/// Prefetches connections, and then what `inner` reaches through them.
+fn prefetch_all<'a, S: 'a>(conns: impl Iterator<Item = &'a ConnRef<S>> + Clone, inner: impl Fn(&Conn<S>)) {
+    conns.clone().for_each(|conn| prefetch(&**conn));
+    conns.for_each(|conn| inner(&conn.borrow()));
+}
+
 fn key_of(character: u64, epoch: u64, attach: u32, secret_tag: u64) -> SessionKey {
     SessionKey {
         character: CharacterId(character),
@@ -232,6 +242,7 @@ fn flush<S: AsyncRead + AsyncWrite + Tune + Unpin>(
     // In batches even without a ring: a system call after each frame would push the region's tables out of the cache.
     let mut written = Vec::with_capacity(SENDS_MAX);
     while players.peek().is_some() {
+        prefetch_all(players.clone().take(SENDS_MAX), |conn| conn.viewer.iter().for_each(Viewer::prefetch));
         for conn in players.by_ref().take(SENDS_MAX) {
             let conn_mut = &mut *conn.borrow_mut();
             let Some(own) = conn_mut.own.state().copied() else { continue };

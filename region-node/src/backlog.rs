@@ -14,6 +14,7 @@ use marchland_proto::storage::{
 };
 use marchland_types::level;
 use marchland_types::limits::{INPUTS_PER_TICK_MAX, LOG_ENTRY_MAX_BYTES};
+use marchland_types::prefetch::prefetch;
 use prost::Message;
 
 /// Above this many waiting inputs, readers pause. Half of what one tick may carry, so that a burst still fits.
@@ -104,6 +105,7 @@ impl Backlog {
     /// A session's inputs.
     pub fn session(&mut self, inputs: SessionInputs) {
         self.counted(self.count + inputs.inputs.len().max(1));
+        prefetch(&inputs.inputs[..]);
         self.waiting.sessions.push(inputs);
     }
 

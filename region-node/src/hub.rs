@@ -27,6 +27,7 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::records::{Motion, OwnState};
 use marchland_types::{CellId, CharacterId, GroupId, LogIndex, MapEpoch, NodeId, RegionId, ReplicaId, Tick, planted};
+use smallvec::SmallVec;
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 
@@ -202,13 +203,15 @@ impl Link {
     }
 }
 
+type Watchers = BTreeMap<CharacterId, SmallVec<[EdgeId; 1]>>;
+
 /// Streams of edges to one region.
 pub struct Hub {
     group: GroupId,
     region: RegionId,
     links: BTreeMap<EdgeId, Link>,
     /// Which edges follow a session.
-    watchers: BTreeMap<CharacterId, Vec<EdgeId>>,
+    watchers: Watchers,
     hidden: Hidden,
     guests: Guests,
     /// Batches that a full stream did not take.
@@ -484,7 +487,7 @@ impl Hub {
     }
 }
 
-fn forget(watchers: &mut BTreeMap<CharacterId, Vec<EdgeId>>, character: CharacterId, edge: EdgeId) {
+fn forget(watchers: &mut Watchers, character: CharacterId, edge: EdgeId) {
     if let Some(edges) = watchers.get_mut(&character) {
         edges.retain(|e| *e != edge);
         if edges.is_empty() {

@@ -9,6 +9,8 @@ pub mod limits;
 pub mod output;
 pub mod planted;
 pub mod points;
+#[doc(hidden)]
+pub mod prefetch;
 pub mod seam;
 #[doc(hidden)]
 pub mod soak;

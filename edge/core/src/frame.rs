@@ -202,9 +202,11 @@ fn put_others<'a>(
     for run in runs.iter_mut() {
         run.clear();
     }
+    let mut has_new_looks = false;
     for seen in &viewer.seen[..changes.crossed_from] {
         let (view, Terms { sent, follows, .. }) = terms_of(seen);
         let hot = &view.hot[seen.slot as usize];
+        has_new_looks |= hot.looked > sent;
         if hot.moved <= sent {
             continue;
         }
@@ -225,7 +227,7 @@ fn put_others<'a>(
         put_absolute(runs, seen.alias, &terms_of(seen).0.hot[seen.slot as usize], true);
     }
     put_runs(out, runs);
-    for seen in &viewer.seen[..changes.crossed_from] {
+    for seen in &viewer.seen[..if has_new_looks { changes.crossed_from } else { 0 }] {
         let (view, terms) = terms_of(seen);
         if view.hot[seen.slot as usize].looked > terms.sent {
             put_look(out, view, seen);

@@ -15,6 +15,7 @@ mod cells;
 mod crossing;
 
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISIBLE_MAX};
+use marchland_types::prefetch::prefetch;
 
 use crate::view::RegionView;
 use crate::views::{ViewId, Views};
@@ -219,6 +220,12 @@ impl Viewer {
         }
     }
 
+    /// Starts loading what its next frame needs into the cache.
+    pub fn prefetch(&self) {
+        prefetch(&self.parts[..]);
+        prefetch(&self.seen[..]);
+    }
+
     /// Whose view it is.
     #[must_use]
     pub fn character(&self) -> u64 {
@@ -314,6 +321,7 @@ impl Viewer {
         for (i, part) in self.parts.iter().enumerate() {
             let (view, base) = (&views[part.view], bases[i]);
             let own_slot = self.own_slot(view, own.slot);
+            part.cells.iter().for_each(|cell| prefetch(view.slots_in(*cell)));
             // About half are in range, so a branch here would often be mispredicted.
             let mut count = 0;
             for slots in part.cells.iter().map(|cell| view.slots_in(*cell)) {
@@ -328,6 +336,7 @@ impl Viewer {
                     count += usize::from(distance2 <= stay);
                 }
             }
+            near[..count].iter().for_each(|(_, slot)| prefetch(&view.facts[*slot as usize].audience));
             for &(distance2, slot) in &near[..count] {
                 let key = base + slot;
                 let known = marks[key as usize] == mark_seen;

@@ -8,6 +8,7 @@ use marchland_proto::cluster::EdgeToRegion;
 use marchland_proto::storage::{AttachOrder, DetachOrder, SessionInputs, stored_input::What};
 use marchland_types::GroupId;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
+use marchland_types::prefetch::prefetch;
 
 use crate::session::SessionKey;
 
@@ -145,6 +146,7 @@ impl Uplink {
     #[must_use]
     pub fn take(&mut self) -> EdgeToRegion {
         let group = self.pending.group;
+        self.pending.inputs.iter().for_each(|session| prefetch(&session.inputs[..]));
         self.inputs_bytes = 0;
         std::mem::replace(&mut self.pending, EdgeToRegion { group, ..EdgeToRegion::default() })
     }

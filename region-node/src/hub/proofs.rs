@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use marchland_types::{CharacterId, SecretTag};
+use smallvec::SmallVec;
 
 /// Hashes that are kept for one character: whoever knows no secret can come over an honest edge too, again and again.
 const HASHES_MAX: usize = 8;
@@ -15,7 +16,10 @@ const HASH_MAX_BYTES: usize = 32;
 
 /// What one edge has shown, by the sessions that it follows.
 #[derive(Debug, Default)]
-pub(super) struct Proofs(BTreeMap<CharacterId, Vec<Box<[u8]>>>);
+pub(super) struct Proofs(BTreeMap<CharacterId, SmallVec<[Hash; 1]>>);
+
+/// Inline, because each input and each own state is checked against it.
+type Hash = SmallVec<[u8; HASH_MAX_BYTES]>;
 
 impl Proofs {
     pub(super) fn is_empty(&self) -> bool {

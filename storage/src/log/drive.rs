@@ -72,7 +72,10 @@ impl<D: Disk> LogWriter<D> {
                 spin();
             }
         }
-        let _ = self.shared.bell_heard.recv();
+        // `recv` would yield several times before it sleeps, and each yield can be a context switch.
+        let mut bell = crossbeam_channel::Select::new();
+        bell.recv(&self.shared.bell_heard);
+        let _ = bell.select().recv(&self.shared.bell_heard);
         let waited = began.elapsed();
         self.gather();
         waited

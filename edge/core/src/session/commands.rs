@@ -12,6 +12,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredAction, StoredInput, StoredMove, stored_input};
 use marchland_types::level;
 use marchland_types::limits::{ACTION_MAX_BYTES, INPUT_MAX_MS, INPUTS_PER_MESSAGE_MAX, UNACKED_COMMANDS_MAX};
+use marchland_types::prefetch::prefetch;
 
 use super::{Effect, Playing, Refusal, Session, State};
 use crate::rate::TokenBucket;
@@ -90,6 +91,14 @@ impl Playing {
 }
 
 impl Session {
+    /// Starts loading its queues of inputs into the cache.
+    pub fn prefetch(&self) {
+        if let State::Playing(playing) = &self.state {
+            playing.pace.prefetch();
+            prefetch(playing.unacked.inputs.as_slices().0);
+        }
+    }
+
     pub(super) fn take_commands(&mut self, now: Duration, commands: Commands, out: &mut Vec<Effect>) {
         let State::Playing(playing) = &mut self.state else { return };
         let acked = commands.acked_reply_seq.min(playing.replies.sent());

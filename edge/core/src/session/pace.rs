@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 
 use marchland_proto::records::OwnState;
 use marchland_types::limits::{INPUT_MAX_MS, QUEUED_MOVES_MAX, TICK_MS, UNACKED_COMMANDS_MAX};
+use marchland_types::prefetch::prefetch;
 
 /// Movement that waits in the region, in milliseconds, from which on there is something to catch up with. A client that
 /// helps begins at 100.
@@ -34,6 +35,10 @@ pub(super) struct Pace {
 }
 
 impl Pace {
+    pub(super) fn prefetch(&self) {
+        prefetch(self.moves.as_slices().0);
+    }
+
     /// The length with which a new move goes on.
     pub(super) fn take(&mut self, seq: u64, duration_ms: u32) -> u32 {
         let taken_ms = match &mut self.allowance_ms {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredInput, StoredMove, stored_input};
 use marchland_types::limits::{ACTION_MAX_BYTES, QUEUED_MOVES_MAX};
+use marchland_types::prefetch::prefetch;
 use marchland_types::{CharacterId, CommandSeq, planted};
 
 use super::Failure;
@@ -19,6 +20,15 @@ use crate::region::Region;
 use crate::session::{MOVE_DURATION_MAX_MS, QueuedMove, REPLY_MAX_BYTES};
 
 impl<G: Game> Region<G> {
+    /// Inputs name their sessions in no useful order, while this pass reads the tables sequentially.
+    pub(crate) fn prefetch_sessions(&self) {
+        for (_, session) in self.world.state.sessions.iter() {
+            prefetch(session);
+            prefetch(&session.secret_hash[..]);
+        }
+        self.world.state.movers.iter().for_each(|(_, mover)| prefetch(mover.queue.as_slices().0));
+    }
+
     /// Takes a session's inputs; `left` bounds those of the whole tick.
     pub(crate) fn take_inputs(&mut self, inputs: &SessionInputs, left: &mut usize, effects: &mut Effects<G>) {
         let Some(slot) = self.begin_inputs(inputs) else { return };

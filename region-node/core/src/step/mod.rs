@@ -84,6 +84,7 @@ impl<G: Game> Region<G> {
         for order in &entry.orders {
             self.take_order(index, order, effects);
         }
+        self.prefetch_sessions();
         let mut left = INPUTS_PER_TICK_MAX;
         for inputs in &entry.sessions {
             self.take_inputs(inputs, &mut left, effects);
