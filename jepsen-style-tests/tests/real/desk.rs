@@ -1,5 +1,6 @@
 //! An operator at a terminal.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -68,6 +69,19 @@ impl<'a> Desk<'a> {
             Ok(self.admin("health").await?["serving"] == nodes)
         };
         cluster.until(&format!("{nodes} nodes are well"), is_well).await
+    }
+
+    /// Waits until a bot has changed its region twice. It turns back once its frames have shown the first crossing.
+    pub async fn until_crossing(&self, cluster: &Cluster, bot: &str) -> anyhow::Result<()> {
+        let regions = RefCell::new(Vec::new());
+        let has_returned = async || {
+            let shown = self.admin(&format!("player show {bot}")).await?;
+            let mut regions = regions.borrow_mut();
+            regions.push(shown["characters"][0]["region"].as_u64().context("it is in no region")?);
+            regions.dedup();
+            Ok(regions.len() > 2)
+        };
+        cluster.until(&format!("{bot} crosses a border twice"), has_returned).await
     }
 
     /// Waits until a node that was just started could be added.

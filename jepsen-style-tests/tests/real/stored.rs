@@ -126,7 +126,10 @@ pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     bots.args(["--url", &cluster.ready()?.nodes[0].ws, "--http", &site]);
     let mut bots = bots.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     all_here(&cluster, 4).await?;
-    Desk::of(scene, &cluster).admin("world replicas 3").await?;
+    // The conversion can take less time than the walk to a border.
+    let desk = Desk::of(scene, &cluster);
+    desk.until_crossing(&cluster, "new-0").await?;
+    desk.admin("world replicas 3").await?;
     let counts = until_even(&cluster, &[1, 2, 3, 4, 5]).await?;
     let found = cluster.verify().await?;
     let acked = judge(&end_bots(&mut bots).await?)?;
