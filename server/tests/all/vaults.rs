@@ -24,9 +24,9 @@ fn seven_vaults_are_filled_backed_up_and_restored_and_another_number_is_refused(
     succeeds(first.path(), &["admin", "--ready-file", "ready.json", "character", "seed", "--count", "70"]);
     succeeds(first.path(), &["admin", "--ready-file", "ready.json", "backup", "--out", &backups]);
     cluster.stop();
-    // The directory, seven vaults and the region.
+    // The directory, seven vaults, four service groups and the region.
     let checked = succeeds(second.path(), &["restore", "--from", &backups, "--check"]);
-    assert!(checked.contains("9 groups, 70 characters"), "{checked}");
+    assert!(checked.contains("13 groups, 70 characters"), "{checked}");
     succeeds(second.path(), &["restore", "--from", &backups, "--data", "cluster"]);
     let mut cluster = Cluster::start_with(second.path(), &[]);
     succeeds(second.path(), &["verify", "--ready-file", "ready.json"]);
