@@ -1,5 +1,6 @@
 //! A running cluster, as `up` and the measurements see it.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -91,7 +92,10 @@ fn figures(view: &ClusterView) -> String {
     let mut text = format!("nodes {up}/{}", view.nodes.len());
     let groups: Vec<_> = view.nodes.iter().filter_map(|n| n.status.as_ref()).flat_map(|s| &s.groups).collect();
     let regions: BTreeSet<&str> = groups.iter().filter(|g| g.is_region()).map(|g| g.group.as_str()).collect();
-    let owned: Vec<_> = groups.iter().filter(|g| g.owner).collect();
+    let mut owned: Vec<_> = groups.iter().filter(|g| g.owner).collect();
+    // An owner that was paused can answer before it learns of its successor.
+    owned.sort_by_key(|g| (&g.group, Reverse(g.term)));
+    owned.dedup_by_key(|g| &g.group);
     let (players, entities) =
         owned.iter().fold((0, 0), |(p, e), g| (p + u64::from(g.sessions), e + u64::from(g.entities)));
     match (&owned[..], regions.len()) {
@@ -113,4 +117,23 @@ fn figures(view: &ClusterView) -> String {
         text.push_str(" | A REPLICA HAS DIVERGED");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_admin::client::NodeAnswer;
+    use marchland_admin::status::{NodeView, ReplicaView};
+
+    use super::*;
+
+    #[test]
+    fn a_replaced_owner_is_not_counted() {
+        let nodes = [4, 5, 3].map(|term| {
+            let group = "region(1/1)".to_owned();
+            let groups = vec![ReplicaView { group, term, owner: true, sessions: 20, ..ReplicaView::default() }];
+            NodeAnswer { address: String::new(), status: Some(NodeView { groups, ..NodeView::default() }), error: None }
+        });
+        let line = figures(&ClusterView { nodes: nodes.into() });
+        assert!(line.contains("term 5, 20 players"), "{line}");
+    }
 }

@@ -59,7 +59,7 @@ impl Override {
     }
 
     /// The variables that lack only a second underscore to be a setting, each with its right spelling.
-    pub(crate) fn misspelled() -> impl Iterator<Item = (String, String)> {
+    pub fn misspelled() -> impl Iterator<Item = (String, String)> {
         variables().filter(|it| !it.is_setting()).filter_map(|it| Some((it.variable.clone(), it.respelled()?)))
     }
 

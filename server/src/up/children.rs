@@ -123,9 +123,9 @@ impl NodeProcess {
         super::reasons::why_ended(&super::reasons::tail(&self.log, self.begins).ok()?)
     }
 
-    /// The last lines that it printed, for an error message.
+    /// The last lines that it printed since its latest start, for an error message.
     pub fn last_words(&self) -> String {
-        let text = std::fs::read_to_string(&self.log).unwrap_or_else(|e| format!("(no log: {e})"));
+        let text = super::reasons::tail(&self.log, self.begins).unwrap_or_else(|e| format!("(no log: {e})"));
         let lines: Vec<_> = text.lines().collect();
         lines[lines.len().saturating_sub(8)..].join("\n")
     }

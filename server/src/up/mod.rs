@@ -37,7 +37,7 @@ use self::ready::{ReadyFile, ReadyNode};
 use self::rules_log::RulesLog;
 use crate::bots::{Behaviour, BotOptions, Bots};
 use crate::cluster::Cluster;
-use crate::config::{DemoEdition, GridConfig, GroundConfig, Reader, WorldConfig};
+use crate::config::{DemoEdition, GridConfig, GroundConfig, Override, Reader, WorldConfig};
 use crate::node::{ServeAny, map_report, note};
 use crate::seams::SystemEntropy;
 
@@ -382,6 +382,9 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
         layout.nodes.iter().try_for_each(|(file, config)| note::take_away(file, config))?;
     }
     println!("cluster {} in {}", layout.cluster.cluster, layout.data.display());
+    for (name, right) in Override::misspelled() {
+        output::error_line(format_args!("note: {name} is ignored: did you mean {right}?"));
+    }
     let log_path = (args.print_rules_log || args.check_determinism).then(|| layout.data.join("rules.log"));
     let mut rules_log = log_path.as_deref().map(RulesLog::create).transpose()?;
     let options = args.node_options(log_path.as_deref());

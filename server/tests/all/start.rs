@@ -9,6 +9,8 @@ use marchland_server::seams::{SystemClock, SystemEntropy};
 use marchland_server::up::layout::{Asked, Layout};
 use marchland_types::seam::Clock;
 
+use crate::replay;
+
 fn marchland(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_marchland")).args(arguments).output().expect("the binary runs")
 }
@@ -267,4 +269,18 @@ fn a_node_with_a_bare_configuration_name_warns_of_nothing_and_survives_a_closed_
     unsafe { libc::kill(node.id() as i32, libc::SIGINT) };
     assert!(node.wait().expect("a child").success(), "it logs its shutdown to the closed pipe: {log}");
     assert!(!log.contains("cannot note") && config.with_extension("world").exists(), "{log}");
+}
+
+#[test]
+fn up_reports_the_mistyped_variables_of_this_start_only() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), replay::free_base_port().to_string());
+    let refusal = |variable| {
+        let mut up = replay::marchland(&["up", "--nodes", "1", "--data", "cluster", "--base-port", &port]);
+        let output = up.current_dir(&folder).env(variable, "two").env("MARCHLAND_EDGE_IO_URING", "false").output();
+        String::from_utf8(output.unwrap().stderr).unwrap()
+    };
+    let first = refusal("MARCHLAND_EDGE__IOURING");
+    assert!(first.contains("IOURING") && first.contains("did you mean MARCHLAND_EDGE__IO_URING?"), "{first}");
+    let second = refusal("MARCHLAND_EDGE__THREADS");
+    assert!(second.contains("MARCHLAND_EDGE__THREADS") && !second.contains("IOURING"), "{second}");
 }
