@@ -58,6 +58,8 @@ pub struct Genesis {
     /// only in a region's state: the instance that it hosts now
     #[prost(message, optional, tag = "11")]
     pub instance: ::core::option::Option<Instance>,
+    #[prost(uint32, tag = "12")]
+    pub behaviour: u32,
 }
 /// One use of a pooled region.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -254,6 +256,8 @@ pub struct Barrier {
     pub content_hash: u64,
     #[prost(bool, tag = "3")]
     pub activate: bool,
+    #[prost(uint32, tag = "4")]
+    pub behaviour: u32,
 }
 /// Taken by the receiver at last + 1 only.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -62,6 +62,9 @@ pub use crate::service::{
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 
+/// The version of this layer's behaviour that new worlds get. An existing world keeps its own until its next upgrade.
+pub const BEHAVIOUR: u32 = 2;
+
 /// What most rules need.
 pub mod prelude {
     pub use std::collections::{BTreeMap, BTreeSet};

@@ -55,6 +55,7 @@ impl<G: Game> Region<G> {
             model: Genesis {
                 rules_version: self.rules_version(),
                 content_hash: self.content_hash(),
+                behaviour: Some(world.behaviour()).filter(|version| *version > 1).unwrap_or_default(),
                 ..self.genesis_entry()?.clone()
             },
             map_epoch: world.map().0,

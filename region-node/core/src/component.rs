@@ -269,6 +269,8 @@ pub struct Registry {
     pub(crate) columns: BTreeMap<u32, Box<dyn Column>>,
     pub(crate) resources: BTreeMap<u32, Box<dyn Column>>,
     pub(crate) on_ghosts: BTreeMap<u32, OnGhosts>,
+    /// See [`Registry::add_lasting_resource`].
+    pub(crate) lasting: Vec<u32>,
 }
 
 impl Registry {
@@ -288,6 +290,12 @@ impl Registry {
     pub fn add_resource<R: Component>(&mut self) {
         let before = self.resources.insert(R::TAG, Box::new(Typed::<Cell<R>>::new(R::TAG, R::NAME)));
         assert!(before.is_none(), "two resources have the tag {}", R::TAG);
+    }
+
+    /// Registers a resource that a pooled region keeps from one instance to the next.
+    pub fn add_lasting_resource<R: Component>(&mut self) {
+        self.add_resource::<R>();
+        self.lasting.push(R::TAG);
     }
 
     /// Like [`Registry::column`], for a resource.
@@ -321,6 +329,7 @@ impl Registry {
         let share = |columns: &BTreeMap<u32, Box<dyn Column>>| {
             columns.iter().map(|(tag, column)| (*tag, column.share())).collect()
         };
-        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts: self.on_ghosts.clone() }
+        let (on_ghosts, lasting) = (self.on_ghosts.clone(), self.lasting.clone());
+        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts, lasting }
     }
 }

@@ -3,7 +3,8 @@
 use std::f32::consts::TAU;
 
 use bytes::Bytes;
-use marchland_types::EntityId;
+use marchland_proto::storage::GameMessage;
+use marchland_types::{EntityId, GroupId};
 
 use crate::channel::Body;
 use crate::game::{ActionName, Game};
@@ -80,27 +81,49 @@ pub struct WholeWorld<'a> {
     pub regions: Vec<&'a World>,
     /// Every entity once, including those between two regions. Characters in vaults are missing.
     pub entities: Vec<Record>,
+    /// The keys and values of all service groups' records.
+    pub records: Vec<(Bytes, Bytes)>,
+    /// The game's messages that a group has sent and their receiver has not taken yet, each with that receiver.
+    pub messages: Vec<(GroupId, GameMessage)>,
 }
 
 impl<'a> WholeWorld<'a> {
     /// Collects the entities of these regions.
     pub fn of<G: Game>(regions: impl IntoIterator<Item = &'a Region<G>>) -> Self {
-        let (regions, mut entities) = (Vec::from_iter(regions), Vec::new());
+        Self::with_services(regions, |_, _| u64::MAX)
+    }
+
+    /// Also collects the regions' messages to service groups. `taken(receiver, sender)` is the number of the last one
+    /// that such a group has handled. The caller adds the groups' records and messages.
+    pub fn with_services<G: Game>(
+        regions: impl IntoIterator<Item = &'a Region<G>>,
+        taken: impl Fn(GroupId, GroupId) -> u64,
+    ) -> Self {
+        let (regions, mut entities, mut sent) = (Vec::from_iter(regions), Vec::new(), Vec::new());
         for region in &regions {
             let world = region.world();
             entities.extend(world.entities().filter_map(|view| Record::of(world, view.slot, false)));
             let mut encoded: Vec<_> = world.state.dormants.iter().map(|(_, dormant)| &dormant.record).collect();
             for (to, messages) in region.outbox() {
                 let receiver = regions.iter().find(|other| other.world().group() == to);
-                let taken = receiver.map_or(u64::MAX, |receiver| receiver.taken_from(world.group()));
+                let taken = receiver.map_or_else(|| taken(to, world.group()), |it| it.taken_from(world.group()));
                 for message in messages.filter(|message| message.seq > taken) {
                     if let Some(Body::Handoff(handoff)) = &message.body {
                         encoded.extend(std::iter::once(&handoff.record).chain(&handoff.attached));
+                    }
+                    let returned = if let Some(Body::Moved(it)) = &message.body { it.message.as_deref() } else { None };
+                    if let Some(Body::Game(game)) = &returned.unwrap_or(message).body {
+                        sent.push((to, game.clone()));
                     }
                 }
             }
             entities.extend(encoded.into_iter().filter_map(|bytes| Record::take(bytes).ok()));
         }
-        Self { regions: regions.into_iter().map(Region::world).collect(), entities }
+        Self {
+            regions: regions.into_iter().map(Region::world).collect(),
+            entities,
+            records: Vec::new(),
+            messages: sent,
+        }
     }
 }

@@ -172,6 +172,18 @@ pub trait Game: Send + Sync + Sized + 'static {
         &[]
     }
 
+    /// The newest version of the framework's behaviour that this build has. Unlike the rules, a build also runs every
+    /// earlier version, and asks [`World::behaviour`] which one is in force. An upgrade that raises only this version
+    /// calls [`Game::upgraded`] with the game's own rules.
+    fn behaviour(&self) -> u32 {
+        1
+    }
+
+    /// Counts the undelivered messages that a region keeps for operators.
+    fn kept(&self, _world: &World) -> crate::service::KeptCounts {
+        crate::service::KeptCounts::default()
+    }
+
     /// What the page `/play` shows of the game, for whoever tries it before it has a client of its own. `None` is for the demo world, whose
     /// messages the page knows by itself.
     fn guide(&self) -> Option<Guide> {

@@ -8,6 +8,7 @@
 //! tick's number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated
 //! is in an order that the state alone decides.
 
+mod behaviour;
 mod census;
 mod channel;
 mod checkpoint;
@@ -80,7 +81,9 @@ pub use crate::step::{ATTACHED_MAX, DWELL_MS, HYSTERESIS_M, SKIP_REASON_MAX_BYTE
 pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
-pub use crate::upgrade::{RulesId, StateFacts, Untaken, asks_for_rules, order_rules, state_facts, try_rules};
+pub use crate::upgrade::{
+    RulesId, StateFacts, Untaken, activate_rules, asks_for_rules, order_rules, state_facts, try_rules,
+};
 pub use crate::view::RegionView;
 pub use crate::world::core::ORDERS_REMEMBERED;
 pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};

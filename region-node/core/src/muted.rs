@@ -2,6 +2,7 @@
 
 use marchland_types::EntityId;
 
+use crate::behaviour::Behaviour;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::{Component, Registry};
 use crate::game::Game;
@@ -34,6 +35,9 @@ impl Registry {
         game.components(&mut registry);
         if !registry.columns.contains_key(&Muted::TAG) {
             registry.add::<Muted>();
+        }
+        if !registry.resources.contains_key(&Behaviour::TAG) {
+            registry.add_lasting_resource::<Behaviour>();
         }
         registry
     }

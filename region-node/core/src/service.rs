@@ -19,6 +19,9 @@ use crate::hash::hash;
 
 /// The code of every `GameMessage` to or from a service group.
 pub const MESSAGE_CODE: u32 = 1_000_001;
+/// The code and body of the event after which an edge sets `resync`, because the region has dropped events. Clients
+/// read it as the removal of a component that does not exist.
+pub const EVENTS_DROPPED: (u32, &[u8]) = (1_000_000, &[0x08, 0]);
 /// The built-in service that remembers calls from outside.
 pub const OUTSIDE: u32 = 218_768_916;
 /// The built-in service that keeps the event log.
@@ -176,6 +179,17 @@ pub struct Output {
     pub pool_wanted: u32,
 }
 
+/// The undelivered messages that a group keeps, by their state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct KeptCounts {
+    /// The receiver refused them or is gone, and the sender asked for no refund.
+    pub refused: u64,
+    /// They are retried automatically.
+    pub retrying: u64,
+    /// They wait for an operator.
+    pub failed: u64,
+}
+
 /// A game's services. [`Game::services`](crate::Game::services) returns them.
 pub trait Services: Send + Sync + 'static {
     /// How many raft groups store the keys. It cannot change during a world's life.
@@ -189,6 +203,16 @@ pub trait Services: Send + Sync + 'static {
 
     /// The game's background tasks, by name.
     fn tasks(&self) -> Vec<(String, TaskBody)>;
+
+    /// The key of the record that counts kept messages, if the game keeps any. At most one group has the record.
+    fn kept_key(&self) -> Option<Bytes> {
+        None
+    }
+
+    /// Decodes that record.
+    fn kept_counts(&self, _record: &[u8]) -> KeptCounts {
+        KeptCounts::default()
+    }
 }
 
 /// The code of a background task. The error is shown to operators.

@@ -77,8 +77,17 @@ impl std::fmt::Display for RulesId {
 /// The entry after which a region waits for these rules, or with `activate` the one by which it has them.
 #[must_use]
 pub fn order_rules(rules: RulesId, activate: bool) -> Vec<u8> {
-    let RulesId { rules_version, content_hash } = rules;
-    let barrier = Barrier { rules_version, content_hash, activate };
+    barrier_entry(rules, activate, 0)
+}
+
+/// The entry that gives a region these rules, and at least this [behaviour](Game::behaviour).
+#[must_use]
+pub fn activate_rules(rules: RulesId, behaviour: u32) -> Vec<u8> {
+    barrier_entry(rules, true, behaviour)
+}
+
+fn barrier_entry(RulesId { rules_version, content_hash }: RulesId, activate: bool, behaviour: u32) -> Vec<u8> {
+    let barrier = Barrier { rules_version, content_hash, activate, behaviour };
     RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Barrier(barrier)) }.encode_to_vec()
 }
 
@@ -138,7 +147,7 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
     let read = Region::decode_to_upgrade(game.clone(), state);
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {error}")))?;
     let own = RulesId::of(&**game);
-    for entry in [order_rules(own, false), order_rules(own, true)] {
+    for entry in [order_rules(own, false), activate_rules(own, game.behaviour())] {
         apply_whole(&mut region, &entry)?;
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;

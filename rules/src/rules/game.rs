@@ -46,6 +46,10 @@ impl Game for Rules {
         self.content_hash
     }
 
+    fn behaviour(&self) -> u32 {
+        crate::BEHAVIOUR
+    }
+
     fn components(&self, registry: &mut Registry) {
         self.wrapped().inspect(|game| game.components(registry));
         self.app.components.values().for_each(|component| (component.register)(registry));
@@ -139,8 +143,10 @@ impl Game for Rules {
     }
 
     fn upgraded(&self, raw: &mut Context<'_, Self>, from: RulesId) {
-        self.wrapped().inspect(|game| game.upgraded(raw, from));
-        self.with_ctx(raw, |ctx| self.upgrade(ctx));
+        // An upgrade of only the framework's behaviour must not repeat the game's migrations.
+        let has_new_rules = from != RulesId::of(self);
+        self.wrapped().filter(|_| has_new_rules).inspect(|game| game.upgraded(raw, from));
+        self.with_ctx(raw, |ctx| self.upgrade(ctx, has_new_rules));
     }
 
     fn redrawn(&self, raw: &mut Context<'_, Self>, before: Option<[[f32; 2]; 2]>) {

@@ -98,7 +98,7 @@ impl Rules {
 
     /// # Panics
     /// If a step fails. The engine tries an upgrade on a copy first, and refuses it if it panics.
-    pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>) {
+    pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>, has_new_rules: bool) {
         self.record_schema(ctx);
         if !ctx.raw.is_pooled() {
             ctx.greet_registry();
@@ -109,7 +109,7 @@ impl Rules {
             self.equip(ctx, entity);
         }
         let is_standby = ctx.raw.is_pooled() && ctx.instance().is_none();
-        for hook in self.app.hooks.upgraded.iter().filter(|_| !is_standby) {
+        for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
         }
     }

@@ -385,6 +385,14 @@ impl<'a, G: Game> Context<'a, G> {
         self.world.state.channels.waiting(by) + self.outputs.posts.iter().filter(|(group, _)| *group == by).count()
     }
 
+    /// The messages that this handler has posted, which it may still amend.
+    pub fn posted_mut(&mut self) -> impl Iterator<Item = &mut GameMessage> {
+        self.outputs
+            .posts
+            .iter_mut()
+            .filter_map(|(_, body)| if let MessageBody::Game(it) = body { Some(it) } else { None })
+    }
+
     /// Sends a message to another group. It arrives once, in order.
     pub fn post(&mut self, to: GroupId, message: GameMessage) -> Result<(), PostError> {
         use prost::Message as _;

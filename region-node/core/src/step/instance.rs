@@ -89,7 +89,8 @@ impl<G: Game> Region<G> {
         for timer in timers.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.world.put_timer(timer, None);
         }
-        for column in self.world.state.components.resources.values_mut() {
+        let registry = &mut self.world.state.components;
+        for (_, column) in registry.resources.iter_mut().filter(|(tag, _)| !registry.lasting.contains(tag)) {
             column.remove(RESOURCE_SLOT);
         }
     }

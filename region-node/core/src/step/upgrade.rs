@@ -19,18 +19,20 @@ use crate::region::{ApplyFault, Region};
 use crate::upgrade::RulesId;
 
 impl<G: Game> Region<G> {
-    /// Lifts the barrier. The region may have kept its rules: then nothing else happens.
+    /// Lifts the barrier. Nothing else happens if the region keeps its rules and its behaviour.
     pub(super) fn activate(
         &mut self,
         index: LogIndex,
         to: RulesId,
+        behaviour: u32,
         effects: &mut Effects<G>,
     ) -> Result<(), ApplyFault> {
+        let is_corrected = self.world.raise_behaviour(behaviour);
         let core = &mut self.world.state.core;
         let from = core.rules();
         core.barrier = None;
         effects.applied = Applied::Activated;
-        if from == to {
+        if from == to && !is_corrected {
             return Ok(());
         }
         (core.rules_version, core.content_hash) = (to.rules_version, to.content_hash);

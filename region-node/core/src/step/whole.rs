@@ -45,6 +45,7 @@ impl<G: Game> Region<G> {
         core.content_hash = genesis.content_hash;
         core.map_epoch = MapEpoch(genesis.map_epoch);
         self.world.state.map = Arc::new(std::mem::take(&mut genesis.map));
+        self.world.raise_behaviour(std::mem::take(&mut genesis.behaviour));
         self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
         self.world.look_at_map();
@@ -101,7 +102,7 @@ impl<G: Game> Region<G> {
         let to = RulesId { rules_version: barrier.rules_version, content_hash: barrier.content_hash };
         if barrier.activate {
             self.check_rules(index, to.rules_version, to.content_hash)?;
-            return self.activate(index, to, effects);
+            return self.activate(index, to, barrier.behaviour, effects);
         }
         self.world.state.core.barrier = Some(to);
         effects.applied = Applied::Barrier;

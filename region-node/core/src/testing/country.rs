@@ -22,7 +22,7 @@ use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::{ENTRY_FORMAT, Region};
-use crate::upgrade::{RulesId, Untaken, order_rules, try_rules};
+use crate::upgrade::{RulesId, Untaken, activate_rules, order_rules, try_rules};
 
 /// Entries between two restores of a second replica.
 const RESTORE_EVERY: u64 = 64;
@@ -117,6 +117,20 @@ impl<G: Game> Country<G> {
     /// # Panics
     /// When the game cannot make a region of them.
     pub fn with_cells(game: Arc<G>, parameters: &[u8], grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Self {
+        Self::with_behaviour(game, parameters, grid, [origin, size], 1)
+    }
+
+    /// Like [`Country::with_cells`], for a world that starts with this [behaviour](Game::behaviour).
+    ///
+    /// # Panics
+    /// If the game refuses the parameters.
+    pub fn with_behaviour(
+        game: Arc<G>,
+        parameters: &[u8],
+        grid: [u32; 2],
+        [origin, size]: [[f32; 2]; 2],
+        behaviour: u32,
+    ) -> Self {
         let (map, [columns, rows]) = (cells(grid, origin, size), grid);
         let mut country = Self {
             parts: BTreeMap::new(),
@@ -137,6 +151,7 @@ impl<G: Game> Country<G> {
                 parameters: Bytes::copy_from_slice(parameters),
                 map: country.map.iter().filter(|other| are_neighbours(&own, other)).copied().collect(),
                 map_epoch: 1,
+                behaviour,
                 ..Genesis::default()
             };
             country.add(genesis);
@@ -207,7 +222,7 @@ impl<G: Game> Country<G> {
             let load = || Region::decode(game.clone(), &state).map_err(|error| Untaken(error.to_string()));
             part.region = load()?;
             part.replica = part.replica.as_ref().map(|_| load()).transpose()?;
-            part.apply(&order_rules(RulesId::of(&*game), true));
+            part.apply(&activate_rules(RulesId::of(&*game), game.behaviour()));
         }
         self.game = game;
         Ok(())

@@ -202,7 +202,9 @@ fn a_cut_is_taken_before_the_message_that_carries_it() {
 #[test]
 fn ticks_wait_behind_a_barrier() {
     let mut play = Play::new();
-    let barrier = |activate| region_entry::Body::Barrier(Barrier { rules_version: 3, content_hash: 0xfeed, activate });
+    let barrier = |activate| {
+        region_entry::Body::Barrier(Barrier { rules_version: 3, content_hash: 0xfeed, activate, behaviour: 0 })
+    };
     assert_eq!(play.entry(barrier(false)).applied, Applied::Barrier);
     let tick = play.region.tick();
     let effects = play.messages(vec![message(1, letter(1, 0))]);
