@@ -79,6 +79,7 @@ impl Run for App {
                 command::main(|_| {
                     let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
                     game.map_report().inspect(|report| report.log());
+                    game.log_table_warnings();
                     Ok(Served { game: Arc::clone(game), parameters: parameters.clone(), map_json: map_json.clone() })
                 })
             }

@@ -10,7 +10,7 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::{Layer, Registry};
 
-/// Runs `work`, and prints the summary and warnings of each map that it loads.
+/// Runs `work`, and prints the summary and warnings of each map and table that it loads.
 pub fn printed<T>(work: impl FnOnce() -> T) -> T {
     tracing::subscriber::with_default(Registry::default().with(Printer), work)
 }
@@ -19,7 +19,7 @@ struct Printer;
 
 impl<S: Subscriber> Layer<S> for Printer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        if event.metadata().target() == "marchland_maps" {
+        if matches!(event.metadata().target(), "marchland_maps" | "marchland_tables") {
             let label = if *event.metadata().level() == Level::WARN { "warning: " } else { "" };
             event.record(&mut |_: &Field, message: &dyn Debug| output::line(format_args!("{label}{message:?}")));
         }

@@ -54,6 +54,7 @@ pub struct App {
     pub(crate) retired: Vec<&'static str>,
     /// Each is a `Table` of its type, with its hash.
     pub(crate) tables: Vec<(Box<dyn Any + Send + Sync>, u64)>,
+    pub(crate) table_warnings: Vec<crate::TableError>,
     pub(crate) wrapped: Option<Box<dyn Wrapped>>,
     pub(crate) parameters: Bytes,
     map: Option<Content>,
@@ -195,6 +196,7 @@ impl App {
             }
             Ok(table) => {
                 let hash = mix(R::CODE.into(), table.hash);
+                self.table_warnings.extend_from_slice(table.warnings());
                 self.tables.push((Box::new(table), hash));
             }
             Err(errors) => self.errors.extend(errors.into_iter().map(SetupError::Table)),

@@ -91,6 +91,13 @@ impl Rules {
         self.land.map.as_ref().map(|map| &map.report)
     }
 
+    /// Logs the [warnings](Table::warnings) of all tables. [`App::build`] runs before the server has a log.
+    pub fn log_table_warnings(&self) {
+        for warning in &self.app.table_warnings {
+            tracing::warn!(target: "marchland_tables", "table {warning}");
+        }
+    }
+
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
     #[must_use]
     pub fn parameters(&self) -> Bytes {

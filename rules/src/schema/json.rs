@@ -38,12 +38,6 @@ impl Definition {
     pub(crate) fn names(&self) -> String {
         self.fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>().join(", ")
     }
-
-    /// Spreadsheets capitalise words as they are typed, so an exact match is only preferred.
-    fn variant(&self, name: &str) -> Option<&Field> {
-        let exact = self.fields.iter().find(|variant| variant.name == name);
-        exact.or_else(|| self.fields.iter().find(|variant| variant.name.eq_ignore_ascii_case(name)))
-    }
 }
 
 impl Field {
@@ -52,12 +46,50 @@ impl Field {
     }
 }
 
+/// A name without its case and word separators, so that "Max health" matches `max_health`.
+pub(crate) fn plain_name(name: &str) -> String {
+    name.to_lowercase().replace([' ', '_', '-', '\u{a0}', '.', '[', ']'], "")
+}
+
+/// Where JSON comes from, which decides how strictly it is read.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Origin {
+    /// Logs contain calls that were refused, so accepting more here would change their replay.
+    Caller,
+    /// A variant may be spelled in another style, such as `TWO_HANDED`.
+    Table,
+    /// It was valid when it was stored, so a missing field was added later, and reads as zero or its default.
+    Stored,
+}
+
 impl Types {
     /// Encodes JSON as a message of the named type. Unknown fields are refused, and so are missing ones, unless they
     /// are containers or have a default. Numbers, booleans and durations such as `"1.5s"` may be given as text.
     pub fn encode_json(&self, type_name: &str, json: &Json) -> Result<Vec<u8>, JsonError> {
+        self.encode_json_from(Origin::Caller, type_name, json)
+    }
+
+    pub(crate) fn encode_json_from(&self, origin: Origin, type_name: &str, json: &Json) -> Result<Vec<u8>, JsonError> {
         let mut out = Vec::new();
-        self.write_message(&self.definitions[type_name], json, &mut out).map(|()| out)
+        Encoder { types: self, origin }.write_message(&self.definitions[type_name], json, &mut out).map(|()| out)
+    }
+}
+
+struct Encoder<'a> {
+    types: &'a Types,
+    origin: Origin,
+}
+
+impl Encoder<'_> {
+    /// Spreadsheets capitalise words as they are typed, so an exact match is only preferred.
+    fn variant<'a>(&self, definition: &'a Definition, name: &str) -> Option<&'a Field> {
+        let all = || definition.fields.iter();
+        let exact = all().find(|variant| variant.name == name);
+        exact.or_else(|| all().find(|variant| variant.name.eq_ignore_ascii_case(name))).or_else(|| {
+            let name = (self.origin == Origin::Table).then(|| plain_name(name))?;
+            let mut similar = all().filter(|variant| plain_name(&variant.name) == name);
+            similar.next().filter(|_| similar.next().is_none())
+        })
     }
 
     fn write_message(&self, definition: &Definition, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
@@ -67,7 +99,7 @@ impl Types {
                 Json::Object(object) if object.len() == 1 => object.iter().next(),
                 _ => None,
             };
-            let chosen = chosen.and_then(|(name, data)| Some((definition.variant(name)?, data)));
+            let chosen = chosen.and_then(|(name, data)| Some((self.variant(definition, name)?, data)));
             let (variant, data) = chosen.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
             return self
                 .write_field(&variant.ty, variant.number, data, out)
@@ -85,7 +117,7 @@ impl Types {
         for field in &definition.fields {
             let written = match object.get(&field.name).filter(|value| !value.is_null()) {
                 Some(value) => self.write_field(&field.ty, field.number, value, out),
-                None if field.is_required() => {
+                None if field.is_required() && self.origin != Origin::Stored => {
                     Err(JsonError::new(format!("missing; expected {}, because it is not an Option", field.ty)))
                 }
                 None => Ok(()),
@@ -113,9 +145,9 @@ impl Types {
             }
             (Type::List(_) | Type::Map(..), _) => return Err(JsonError::expected(format!("a {ty}"), json)),
             (Type::Scalar(scalar), _) => written = write_scalar(*scalar, number, json, out),
-            (Type::Named(name), _) => match &self.definitions[name] {
+            (Type::Named(name), _) => match &self.types.definitions[name] {
                 definition if definition.kind == Kind::Enum => {
-                    let variant = json.as_str().and_then(|name| definition.variant(name));
+                    let variant = json.as_str().and_then(|name| self.variant(definition, name));
                     let variant = variant.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
                     write_key(number, WireType::Varint, out);
                     write_varint(variant.number.into(), out);
@@ -125,7 +157,9 @@ impl Types {
         }
         written
     }
+}
 
+impl Types {
     /// Decodes a message of the named type. Absent fields appear with their zero values.
     pub fn to_json(&self, type_name: &str, bytes: &[u8]) -> Result<Json, DecodeError> {
         let definition = self.definitions.get(type_name).ok_or(DecodeError::Invalid)?;

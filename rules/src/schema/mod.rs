@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 pub use self::change::{Incompatible, Shape};
 pub(crate) use self::change::{Role, StoredType, check_upgrade};
 pub use self::json::JsonError;
+pub(crate) use self::json::{Origin, plain_name};
 use crate::wire::DecodeError;
 use crate::{Pcg, SeenBy};
 

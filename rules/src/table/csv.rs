@@ -1,19 +1,24 @@
 //! Reads CSV as spreadsheets save it in any locale. Rows are numbered as a spreadsheet shows them.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value as Json};
 
-use super::{Fault, Row};
-use crate::schema::{Definition, Field, JsonError, Scalar, Type};
+use super::{Fault, Row, cell};
+use crate::schema::{Definition, Field, JsonError, Kind, Scalar, Type, Types, plain_name};
 
-/// Separates the elements of a list within a cell.
-const LIST_SEPARATOR: char = '|';
-
-/// Passes each row to `add` until that returns false.
-pub(super) fn read(text: &str, row_type: &Definition, add: &mut dyn FnMut(Row<'_>) -> bool) -> Result<(), Fault> {
+/// Passes each row to `add` until that returns false. Returns the warnings.
+pub(super) fn read(
+    text: &str,
+    types: &Types,
+    row_type: &Definition,
+    add: &mut dyn FnMut(Row<'_>) -> bool,
+) -> Result<Vec<Fault>, Fault> {
     let (delimiter, text) = delimiter(text);
     let mut builder = csv::ReaderBuilder::new();
     let mut reader = builder.delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
     let (mut columns, mut row, mut rest) = (None, 0, text);
+    let (mut warnings, mut doubts) = (Vec::new(), BTreeMap::new());
     let mut record = csv::StringRecord::new();
     while reader.read_record(&mut record).map_err(|error| Fault::new("", error.to_string()))? {
         // The reader skips empty lines and accepts an unclosed quote, so both are found in the text that it consumed.
@@ -28,19 +33,26 @@ pub(super) fn read(text: &str, row_type: &Definition, add: &mut dyn FnMut(Row<'_
             continue;
         }
         let Some(columns) = &columns else {
-            columns = Some(header(&cells, row_type, row)?);
+            columns = Some(header(&cells, types, row_type, row, &mut warnings)?);
             continue;
         };
-        let place = |field: &str| match columns.iter().position(|column| column.name() == Some(field)) {
-            Some(at) => format!("row {row}, column {} ({field})", letters(at)),
-            None => format!("row {row}"),
+        let place_of = |at: usize| format!("row {row}, column {} ({})", letters(at), columns[at].path().join("."));
+        let place = |path: &[String]| match columns.iter().position(|column| column.contains(path)) {
+            Some(at) => (place_of(at), columns[at].path().len()),
+            None => (format!("row {row}"), 0),
         };
-        if !add(Row { values: values(&cells, columns, delimiter), place: &place }) {
+        // One warning for each column is enough.
+        let mut doubt = |at: usize, text: &str| {
+            let problem = format!("{text:?} is read as one element; write several as a|b|c, or use a JSON list");
+            doubts.entry(at).or_insert_with(|| Fault::new(place_of(at), problem));
+        };
+        if !add(Row { values: values(&cells, columns, delimiter, &mut doubt), place: &place }) {
             break;
         }
     }
+    warnings.extend(doubts.into_values());
     columns
-        .map(drop)
+        .map(|_| warnings)
         .ok_or_else(|| Fault::new("", format!("the file is empty; expected a row with {}", row_type.names())))
 }
 
@@ -56,106 +68,137 @@ fn delimiter(text: &str) -> (u8, &str) {
 }
 
 enum Column<'a> {
-    Field(&'a Field),
-    /// Its header starts with `#`.
-    Comment,
+    /// A field, with the nested structs that lead to it, outermost first.
+    Field(Vec<&'a Field>, &'a Field),
+    /// Its header starts with `#`, or matches no field.
+    Ignored,
     Unnamed,
 }
 
-impl Column<'_> {
-    fn name(&self) -> Option<&str> {
-        if let Self::Field(field) = self { Some(&field.name) } else { None }
+impl<'a> Column<'a> {
+    /// The header `power.type` is the field `power_type`, or else the field `type` of the struct in `power`.
+    fn find(header: &str, types: &'a Types, within: &'a Definition, mut parents: Vec<&'a Field>) -> Option<Self> {
+        let named = |name: &str| within.fields.iter().find(|field| plain_name(&field.name) == plain_name(name));
+        if let Some(field) = named(header) {
+            return Some(Self::Field(parents, field));
+        }
+        let (parent, rest) = header.split_once('.')?;
+        let parent = named(parent)?;
+        parents.push(parent);
+        Self::find(rest, types, nested(parent, types)?, parents)
+    }
+
+    fn path(&self) -> Vec<&'a str> {
+        let Self::Field(parents, field) = self else { return Vec::new() };
+        parents.iter().chain([field]).map(|field| field.name.as_str()).collect()
+    }
+
+    /// Whether its cells hold the value at this path.
+    fn contains(&self, path: &[impl AsRef<str>]) -> bool {
+        matches!(self, Self::Field(..)) && Vec::from_iter(path.iter().map(AsRef::as_ref)).starts_with(&self.path())
     }
 }
 
-fn header<'a>(cells: &[&str], row_type: &'a Definition, row: usize) -> Result<Vec<Column<'a>>, Fault> {
-    // "Max health" is the field `max_health`.
-    let plain = |name: &str| name.to_lowercase().replace([' ', '_', '-', '\u{a0}'], "");
-    let mut columns: Vec<Column<'a>> = Vec::new();
+/// The definition of a field that is one struct, or an optional one.
+fn nested<'a>(field: &Field, types: &'a Types) -> Option<&'a Definition> {
+    let Type::Named(name) = element(&field.ty) else { return None };
+    Some(&types.definitions[name]).filter(|it| it.kind == Kind::Struct && !matches!(field.ty, Type::List(_)))
+}
+
+/// The fields below `parents` that have no column, and whether each is required.
+fn absent(columns: &[Column<'_>], types: &Types, within: &Definition, parents: &[&str]) -> Vec<(String, bool)> {
+    let mut found = Vec::new();
+    for field in &within.fields {
+        let path = [parents, &[&field.name]].concat();
+        match (columns.iter().find(|column| column.path().starts_with(&path)), nested(field, types)) {
+            (None, _) => found.push((format!("`{}`", path.join(".")), field.is_required())),
+            (Some(column), Some(inner)) if column.path() != path => found.extend(absent(columns, types, inner, &path)),
+            (Some(_), _) => {}
+        }
+    }
+    found
+}
+
+fn header<'a>(
+    cells: &[&str],
+    types: &'a Types,
+    row_type: &'a Definition,
+    row: usize,
+    warnings: &mut Vec<Fault>,
+) -> Result<Vec<Column<'a>>, Fault> {
+    let (mut columns, mut unused) = (Vec::<Column<'a>>::new(), Vec::new());
     for (at, cell) in cells.iter().map(|cell| cell.trim()).enumerate() {
-        let fault = |problem: String| Err(Fault::new(format!("row {row}, column {}", letters(at)), problem));
-        columns.push(match row_type.fields.iter().find(|field| plain(&field.name) == plain(cell)) {
+        columns.push(match Column::find(cell, types, row_type, Vec::new()) {
             _ if cell.is_empty() => Column::Unnamed,
-            _ if cell.starts_with('#') => Column::Comment,
-            Some(field) if columns.iter().any(|column| column.name() == Some(&field.name)) => {
-                return fault(format!("the column {cell:?} appears twice"));
+            _ if cell.starts_with('#') => Column::Ignored,
+            Some(new) if columns.iter().any(|old| old.contains(&new.path()) || new.contains(&old.path())) => {
+                let place = format!("row {row}, column {}", letters(at));
+                return Err(Fault::new(place, format!("the column {cell:?} appears twice")));
             }
-            Some(field) => Column::Field(field),
-            None => return fault(format!("unknown column {cell:?}; expected {}, or # for notes", row_type.names())),
+            Some(column) => column,
+            None => {
+                unused.push(format!("{cell:?} ({})", letters(at)));
+                Column::Ignored
+            }
         });
     }
-    let is_missing = |field: &&Field| field.is_required() && columns.iter().all(|at| at.name() != Some(&field.name));
-    match row_type.fields.iter().find(is_missing) {
-        Some(field) => Err(Fault::new(format!("row {row}"), format!("the column `{}` is missing", field.name))),
-        None => Ok(columns),
+    let fault = |problem: String| Fault::new(format!("row {row}"), problem);
+    let (absent, unused) = (absent(&columns, types, row_type, &[]), unused.join(", "));
+    if !unused.is_empty() && columns.iter().all(|column| column.path().is_empty()) {
+        return Err(fault(format!("expected a header with {}, found {unused}", row_type.names())));
     }
+    if let Some((name, _)) = absent.iter().find(|(_, is_required)| *is_required) {
+        let hint = if unused.is_empty() { "" } else { "; unused columns: " };
+        return Err(fault(format!("the column {name} is missing{hint}{unused}")));
+    }
+    if !unused.is_empty() {
+        let advice = match Vec::from_iter(absent.into_iter().map(|(name, _)| name)).join(", ").as_str() {
+            "" => "start a header with # to mark its column as unused".to_owned(),
+            names => format!("check the spelling, because there is no column for {names}"),
+        };
+        warnings.push(fault(format!("unused columns: {unused}; {advice}")));
+    }
+    Ok(columns)
 }
 
-fn values(cells: &[&str], columns: &[Column<'_>], delimiter: u8) -> Result<Json, JsonError> {
-    let mut values = Map::new();
-    for at in 0..cells.len().max(columns.len()) {
-        let cell = cells.get(at).map_or("", |cell| cell.trim());
-        match columns.get(at).unwrap_or(&Column::Unnamed) {
-            Column::Field(field) if cell.is_empty() && (field.default || field.ty != Type::Scalar(Scalar::String)) => {}
-            Column::Field(field) => {
-                let value = value(cell, &field.ty, delimiter).map_err(|error| error.within(&field.name))?;
-                values.insert(field.name.clone(), value);
-            }
+fn values(
+    cells: &[&str],
+    columns: &[Column<'_>],
+    delimiter: u8,
+    doubt: &mut dyn FnMut(usize, &str),
+) -> Result<Json, JsonError> {
+    let cell_at = |at: usize| cells.get(at).map_or("", |cell| cell.trim());
+    let is_blank =
+        |path: &[&str]| (0..columns.len()).all(|at| cell_at(at).is_empty() || !columns[at].path().starts_with(path));
+    let mut values = Json::Object(Map::new());
+    'cells: for at in 0..cells.len().max(columns.len()) {
+        let (cell, column) = (cell_at(at), columns.get(at).unwrap_or(&Column::Unnamed));
+        let (parents, field) = match column {
+            Column::Field(parents, field) => (parents, field),
             Column::Unnamed if !cell.is_empty() => {
                 return Err(JsonError::new(format!("column {} has the value {cell:?} but no header", letters(at))));
             }
-            Column::Unnamed | Column::Comment => {}
+            Column::Unnamed | Column::Ignored => continue,
+        };
+        let mut object = &mut values;
+        for (depth, parent) in parents.iter().enumerate() {
+            if cell.is_empty() && !parent.is_required() && is_blank(&column.path()[..=depth]) {
+                continue 'cells;
+            }
+            object = &mut object[&parent.name];
         }
+        object[&field.name] = match cell.is_empty() && (field.default || field.ty != Type::Scalar(Scalar::String)) {
+            true => Json::Null,
+            false => cell::value(cell, &field.ty, delimiter, &mut |text| doubt(at, text))
+                .map_err(|error| column.path().into_iter().rfold(error, JsonError::within))?,
+        };
     }
-    Ok(Json::Object(values))
+    Ok(values)
 }
 
 /// The type of the values in an optional field or a list.
 pub(super) fn element(ty: &Type) -> &Type {
     if let Type::Optional(ty) | Type::List(ty) = ty { ty } else { ty }
-}
-
-fn value(cell: &str, ty: &Type, delimiter: u8) -> Result<Json, JsonError> {
-    Ok(match ty {
-        Type::Optional(ty) => value(cell, ty, delimiter)?,
-        Type::Scalar(Scalar::String) => cell.into(),
-        _ if cell.starts_with(['[', '{']) => {
-            serde_json::from_str(cell).map_err(|error| JsonError::new(format!("invalid JSON: {error}")))?
-        }
-        Type::List(ty) => {
-            cell.split(LIST_SEPARATOR).map(|one| value(one.trim(), ty, delimiter)).collect::<Result<_, _>>()?
-        }
-        Type::Scalar(scalar) => number(cell, *scalar, delimiter)?.into(),
-        Type::Named(_) | Type::Map(..) => cell.into(),
-    })
-}
-
-/// Rewrites a number as Rust parses it. A spreadsheet that separates cells with commas writes `1,234.5`. One that
-/// separates them with semicolons writes `1.234,5` or `1 234,5`, but people who edit such a file also type `1.5`.
-fn number(cell: &str, scalar: Scalar, delimiter: u8) -> Result<String, JsonError> {
-    let text = cell.replace([' ', '\u{a0}', '\u{202f}', '\'', '’'], "").replace('−', "-");
-    let is_float = matches!(scalar, Scalar::F32 | Scalar::F64 | Scalar::Duration);
-    let is_grouped = |mark: char, decimal: char| {
-        let whole = text.trim_start_matches('-').split(decimal).next().unwrap_or_default();
-        let (first, groups) = whole.split_once(mark).unwrap_or_default();
-        (1..=3).contains(&first.len()) && !first.starts_with('0') && groups.split(mark).all(|group| group.len() == 3)
-    };
-    let has_one_mark = text.matches([',', '.']).count() == 1;
-    let text = match (delimiter, is_grouped(',', '.'), is_grouped('.', ',')) {
-        (b',', true, _) => text.replace(',', ""),
-        (b',', false, _) => text,
-        (b';', true, _) if has_one_mark && is_float => text.replace(',', "."),
-        (b'\t', _, true) if has_one_mark && is_float => text,
-        (_, true, _) | (_, _, true) if has_one_mark => {
-            return Err(JsonError::new(format!("{cell:?} is ambiguous; write it without a thousands separator")));
-        }
-        (_, true, _) => text.replace(',', ""),
-        (_, _, true) => text.replace('.', "").replace(',', "."),
-        _ => text.replace(',', "."),
-    };
-    // A column that is formatted with decimals shows 5 as 5.00.
-    let whole = [".0", ".00"].iter().find_map(|zeros| text.strip_suffix(zeros)).filter(|_| !is_float);
-    Ok(whole.unwrap_or(&text).to_owned())
 }
 
 /// A column's name in a spreadsheet: A to Z, then AA.

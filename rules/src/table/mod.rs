@@ -1,5 +1,6 @@
 //! Tables of game data, such as items and prices, read from CSV or TOML at startup.
 
+mod cell;
 mod csv;
 mod toml;
 
@@ -10,7 +11,7 @@ use marchland_region_core::hash;
 use serde_json::Value as Json;
 
 use crate::limits::TABLE_MAX_BYTES;
-use crate::schema::{JsonError, Scalar, Type, Types};
+use crate::schema::{JsonError, Origin, Scalar, Type, Types};
 use crate::{Content, Message};
 
 /// The field by which [`Table::by_id`] finds a row.
@@ -25,6 +26,7 @@ pub struct Table<R> {
     by_id: BTreeMap<String, usize>,
     /// Of the values, so that saving the file in another way does not change the world's content.
     pub(crate) hash: u64,
+    warnings: Vec<TableError>,
 }
 
 /// A mistake in a table.
@@ -54,9 +56,11 @@ impl Fault {
 /// A row as a format's reader delivers it.
 struct Row<'a> {
     values: Result<Json, JsonError>,
-    /// Names the place of a field in the file.
-    place: &'a dyn Fn(&str) -> String,
+    place: &'a Place<'a>,
 }
+
+/// Names the place in the file of the value at a path, and counts the parts of the path that this name covers.
+type Place<'a> = dyn Fn(&[String]) -> (String, usize) + 'a;
 
 impl<R> Deref for Table<R> {
     type Target = [R];
@@ -72,16 +76,22 @@ impl<R: Message> Table<R> {
         self.by_id.get(&id.to_string()).map(|at| &self.rows[*at])
     }
 
+    /// Possible mistakes that did not prevent loading, such as unused columns.
+    #[must_use]
+    pub fn warnings(&self) -> &[TableError] {
+        &self.warnings
+    }
+
     /// Reads a `.csv`, `.tsv` or `.toml` file. [`App::table`](crate::App::table) calls this.
     pub fn load(path: &'static str, bytes: &[u8]) -> Result<Self, Vec<TableError>> {
         let types = Types::of::<R>();
-        let mut table = Self { rows: Vec::new(), by_id: BTreeMap::new(), hash: 0 };
+        let mut table = Self { rows: Vec::new(), by_id: BTreeMap::new(), hash: 0, warnings: Vec::new() };
         let mut faults = Vec::new();
         let mut add = |row: Row<'_>| {
             if let Err(error) = row.values.and_then(|values| table.add(&types, &values)) {
-                let field = error.path.first().map_or("", String::as_str);
-                let inner = JsonError { path: error.path.iter().skip(1).cloned().collect(), problem: error.problem };
-                faults.push(Fault::new((row.place)(field), inner.to_string()));
+                let (place, named) = (row.place)(&error.path);
+                let inner = JsonError { path: error.path.into_iter().skip(named).collect(), problem: error.problem };
+                faults.push(Fault::new(place, inner.to_string()));
             }
             faults.len() < ERRORS_MAX
         };
@@ -90,15 +100,17 @@ impl<R: Message> Table<R> {
             _ if bytes.len() > TABLE_MAX_BYTES => {
                 Err(Fault::new("", format!("the file has {} bytes, but the limit is {TABLE_MAX_BYTES}", bytes.len())))
             }
-            "csv" | "tsv" | "txt" => text(bytes).and_then(|text| csv::read(&text, definition, &mut add)),
-            "toml" => text(bytes).and_then(|text| toml::read(&text, &mut add)),
+            "csv" | "tsv" | "txt" => text(bytes).and_then(|text| csv::read(&text, &types, definition, &mut add)),
+            "toml" => text(bytes).and_then(|text| toml::read(&text, &mut add)).map(|()| Vec::new()),
             _ => Err(Fault::new("", "expected a .csv, .tsv or .toml file")),
         };
-        faults.extend(read.err());
-        if faults.is_empty() {
-            return Ok(table);
+        let in_file = |Fault { place, problem }| TableError { file: path, place, problem };
+        match read {
+            Ok(warnings) if faults.is_empty() => {
+                Ok(Self { warnings: warnings.into_iter().map(in_file).collect(), ..table })
+            }
+            read => Err(faults.into_iter().chain(read.err()).map(in_file).collect()),
         }
-        Err(faults.into_iter().map(|Fault { place, problem }| TableError { file: path, place, problem }).collect())
     }
 
     fn add(&mut self, types: &Types, values: &Json) -> Result<(), JsonError> {
@@ -108,7 +120,7 @@ impl<R: Message> Table<R> {
             return Err(JsonError::new("expected a duration with a unit, such as \"1.5s\"").within(&field.name));
         }
         let unreadable = |error: crate::wire::DecodeError| JsonError::new(error.to_string());
-        let row = R::decode(&types.encode_json(R::NAME, values)?).map_err(unreadable)?;
+        let row = R::decode(&types.encode_json_from(Origin::Table, R::NAME, values)?).map_err(unreadable)?;
         let bytes = row.encode();
         if let Some(id) = types.to_json(R::NAME, &bytes).map_err(unreadable)?.get(ID) {
             let text = id.as_str().map_or_else(|| id.to_string(), str::to_owned);

@@ -30,9 +30,10 @@ pub(super) fn read(text: &str, add: &mut dyn FnMut(Row<'_>) -> bool) -> Result<(
     }
     rows.sort_by_key(|(_, row)| row.span().start);
     for (number, (id, row)) in (1..).zip(rows) {
-        let place = |field: &str| {
+        let place = |path: &[String]| {
+            let field = path.first().map_or("", String::as_str);
             let start = row.get_ref().get(field).map_or(row.span(), Spanned::span).start;
-            format!("{} (row {number}{}{field})", at(start), if field.is_empty() { "" } else { ", " })
+            (format!("{} (row {number}{}{field})", at(start), if field.is_empty() { "" } else { ", " }), 1)
         };
         let mut values = json(row.get_ref());
         if let (Some(id), Json::Object(values)) = (id, &mut values) {

@@ -86,7 +86,7 @@ fn a_mistake_names_file_row_and_column() {
         (format!("{header}\n\"x,1,1,yes,Rare\ny,2,1,no,Rare\n"), "row 2: a quoted cell has no closing quote"),
         (format!("{header}\nx,1.200,1,yes,Rare\n").replace(',', ";"), "(base_price): \"1.200\" is ambiguous"),
         (PLAIN.replace("1.5s", "90"), "(cooldown): expected a duration such as"),
-        (PLAIN.replace("weight", "wieght"), "row 1, column C: unknown column \"wieght\""),
+        (PLAIN.replace("weight", "wieght"), "`weight` is missing; unused columns: \"wieght\" (C)"),
         (PLAIN.replace("weight", "# weight"), "row 1: the column `weight` is missing"),
         (PLAIN.replace("tags", "Weight"), "column G: the column \"Weight\" appears twice"),
         (String::new(), "the file is empty"),
@@ -105,6 +105,103 @@ fn a_mistake_names_file_row_and_column() {
         assert_contains(load("wares.toml", text).unwrap_err(), expected);
     }
     assert_eq!(load("wares.csv", format!("{header}{}", "\nx".repeat(50))).unwrap_err().lines().count(), 10);
+}
+
+#[derive(Message, Debug, PartialEq)]
+enum Effect {
+    Slow,
+    ToHitCurse,
+}
+
+#[derive(Message, Debug, PartialEq)]
+struct Power {
+    r#type: Effect,
+    label: String,
+    level: Option<u8>,
+}
+
+#[derive(Message, Debug)]
+struct Loot {
+    ids: Vec<u32>,
+    zones: BTreeSet<i64>,
+    odds: Vec<f32>,
+    names: Vec<String>,
+    effects: Vec<Effect>,
+    waits: Vec<Duration>,
+    gold_max: Option<u32>,
+    power: Option<Power>,
+}
+
+/// The rows followed by the warnings, or else the first error.
+fn loot(text: &str) -> String {
+    match Table::<Loot>::load("loot.csv", text.as_bytes()) {
+        Ok(table) => table.warnings().iter().fold(format!("{:?}", &table[..]), |all, one| format!("{all} {one}")),
+        Err(errors) => errors[0].to_string(),
+    }
+}
+
+#[test]
+fn several_values_in_a_cell_are_never_silently_read_as_one() {
+    const ANY: &str = ",;\t";
+    for (delimiters, column, cell, expected, warns) in [
+        (ANY, "ids", "710,720,730", "is ambiguous; write a list as 1|2|3", false),
+        (ANY, "ids", "710,720", "is ambiguous", false),
+        (ANY, "zones", "-710 720", "is ambiguous", false),
+        (ANY, "odds", "710,720,730", "is ambiguous", false),
+        (ANY, "odds", "0.5 1", "is ambiguous", false),
+        (ANY, "odds", "1, 5", "is ambiguous", false),
+        (";\t", "ids", "4,0", "is ambiguous", false),
+        (ANY, "ids", "710,720, 730", "expected an integer", false),
+        (ANY, "ids", "1 2|3", "expected an integer", false),
+        (ANY, "gold_max", "10 20", "expected an integer", false),
+        (ANY, "waits", "1 2s", "expected a duration", false),
+        (",", "waits", "1,50s", "expected a duration", false),
+        (ANY, "ids", "710, 720", "[710, 720]", false),
+        (ANY, "ids", "8,16,0", "[8, 16, 0]", false),
+        (ANY, "zones", "3 1 2", "{1, 2, 3}", false),
+        (ANY, "effects", "TOHIT_CURSE,slow, To-hit curse", "[ToHitCurse, Slow, ToHitCurse]", false),
+        (ANY, "gold_max", "1 200 300", "Some(1200300)", false),
+        (ANY, "ids", "1,000,000", "[1000000]", true),
+        (ANY, "ids", "1 200|5", "[1200, 5]", true),
+        (ANY, "names", "fur,fang", "[\"fur,fang\"]", true),
+        (";\t", "odds", "1,5", "[1.5]", true),
+        (";\t", "odds", "1,5|2", "[1.5, 2.0]", false),
+        (";\t", "waits", "1,5 s", "[1.5s]", false),
+    ] {
+        for delimiter in delimiters.chars() {
+            let read = loot(&format!("{column}{delimiter}#\n\"{cell}\"\n"));
+            assert_contains(&read, expected);
+            assert_eq!(read.contains("is read as one element"), warns, "{read}");
+        }
+    }
+}
+
+#[test]
+fn a_header_with_a_dot_names_a_flat_or_a_nested_field() {
+    for (text, expected) in [
+        ("gold.max\n4", "gold_max: Some(4)"),
+        ("power.type,Power.Label\nTOHIT_CURSE,", "ToHitCurse, label: \"\", level: None"),
+        ("ids,power.type,power.label\n1,,", "power: None"),
+        ("power.label,power.type\nx,FAST", "row 2, column B (power.type): expected one of Slow"),
+        ("power.label,power.type\nx,", "row 2, column B (power.type): missing"),
+        ("power.label\nx", "row 1: the column `power.type` is missing"),
+        ("power.type,power", "appears twice"),
+        ("power,power.type", "appears twice"),
+        ("power.type,power.label,power.levl", "`power.level`"),
+        ("Loot of the forest\nids\n1", "row 1: expected a header with ids"),
+    ] {
+        assert_contains(loot(text), expected);
+    }
+}
+
+#[test]
+fn an_unused_column_is_a_warning_that_names_the_fields_without_a_column() {
+    assert_eq!(load("wares.csv", PLAIN).unwrap().warnings(), []);
+    let table = load("wares.csv", PLAIN.replace("tags", "tgas")).unwrap();
+    assert_eq!(
+        table.warnings()[0].to_string(),
+        "wares.csv: row 1: unused columns: \"tgas\" (G); check the spelling, because there is no column for `tags`"
+    );
 }
 
 proptest! {
