@@ -316,7 +316,13 @@ fn checksum(section: u64, version: u16, length: u64, bytes: &[u8]) -> u32 {
 #[derive(Clone, Copy, Debug)]
 pub struct StoredState<'a>(pub(crate) &'a [u8]);
 
-impl StoredState<'_> {
+impl<'a> StoredState<'a> {
+    /// Wraps the output of [`RegionView::encode`].
+    #[must_use]
+    pub fn new(bytes: &'a [u8]) -> Self {
+        Self(bytes)
+    }
+
     /// A resource, or `None` if it is absent or cannot be decoded.
     #[must_use]
     pub fn resource<R: Component>(&self) -> Option<R> {

@@ -230,6 +230,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         Ok(())
     }
 
+    /// Decides whether this build may start from a checkpoint that has its own version and content hash. It can refuse
+    /// a change that the hash does not cover.
+    fn resumes(&self, _state: StoredState<'_>) -> Result<(), String> {
+        Ok(())
+    }
+
     /// These rules take over a world that had others until now, `from`: fills in what those did not know, once in the life of each region.
     /// Components have been read by then, see [`crate::Component::take`], the ground is this build's, and no character stands in a wall. A
     /// panic here is found before the world is touched, when a new build tries its rules on a copy of the state.

@@ -13,7 +13,7 @@ use crate::attributes::{Member, Options, Role, doc, members};
 
 pub(crate) fn expand(input: &DeriveInput, options: &Options, role: Role) -> syn::Result<TokenStream> {
     let body = match &input.data {
-        Data::Struct(data) => structure(input, options, &Body::of(quote!(Self), &data.fields)?),
+        Data::Struct(data) => structure(input, options, &Body::of(quote!(Self), &options.name, &data.fields)?),
         Data::Enum(data) => {
             let variants = variants(input, data)?;
             let has_data = data.variants.iter().any(|variant| !matches!(variant.fields, Fields::Unit));
@@ -69,7 +69,7 @@ struct Body {
 }
 
 impl Body {
-    fn of(path: TokenStream, fields: &Fields) -> syn::Result<Self> {
+    fn of(path: TokenStream, type_name: &str, fields: &Fields) -> syn::Result<Self> {
         let name = |(at, field): (usize, &syn::Field)| match &field.ident {
             Some(ident) => ident.unraw().to_string(),
             None if fields.len() == 1 => "value".to_owned(),
@@ -99,6 +99,7 @@ impl Body {
         let numbers = members.iter().map(|member| member.number);
         let described =
             all().map(|((member, codec), _)| describe(member, member.number, quote!(#codec::describe(types))));
+        let names = members.iter().map(|member| &member.name);
         Ok(Self {
             pattern: quote!(#path { #(#keys: #locals),* }),
             fixed_size: quote!(true #(&& #codecs::FIXED_SIZE)*),
@@ -110,7 +111,10 @@ impl Body {
                 #(#numbers => #codecs::read_field(#locals, key, input),)*
                 _ => input.skip(key),
             }),
-            describe: quote!(::std::vec![#(#described),*]),
+            describe: quote!({
+                #(types.note_field(#type_name, #names, #codecs::SET);)*
+                ::std::vec![#(#described),*]
+            }),
         })
     }
 }
@@ -156,7 +160,10 @@ fn methods(
         fn write_fields(&self, out: &mut ::std::vec::Vec<u8>) { #write }
         fn read_field(&mut self, key: wire::Key, input: &mut wire::Input<'_>)
             -> ::core::result::Result<(), wire::DecodeError> { #read }
-        fn describe(types: &mut schema::Types) -> schema::Type { #describe }
+        fn describe(types: &mut schema::Types) -> schema::Type {
+            types.note_version::<Self>();
+            #describe
+        }
     }
 }
 
@@ -180,8 +187,11 @@ fn variants(input: &DeriveInput, data: &DataEnum) -> syn::Result<Vec<Member>> {
 }
 
 fn oneof(input: &DeriveInput, options: &Options, data: &DataEnum, variants: &[Member]) -> syn::Result<TokenStream> {
-    let body = |syn::Variant { ident, fields, .. }: &syn::Variant| Body::of(quote!(Self::#ident), fields);
-    let bodies = data.variants.iter().map(body).collect::<syn::Result<Vec<_>>>()?;
+    let name = |variant: &Member| format!("{}{}", options.name, variant.name);
+    let body = |(syn::Variant { ident, fields, .. }, variant): (&syn::Variant, &Member)| {
+        Body::of(quote!(Self::#ident), &name(variant), fields)
+    };
+    let bodies = data.variants.iter().zip(variants).map(body).collect::<syn::Result<Vec<_>>>()?;
     let each = |code: fn(u32, &Body) -> TokenStream| -> TokenStream {
         variants.iter().zip(&bodies).map(|(variant, body)| code(variant.number, body)).collect()
     };
@@ -198,8 +208,7 @@ fn oneof(input: &DeriveInput, options: &Options, data: &DataEnum, variants: &[Me
         })
     });
     let described = variants.iter().zip(&bodies).map(|(variant, body)| {
-        let name = format!("{}{}", options.name, variant.name);
-        describe(variant, variant.number, define(&name, &variant.doc, quote!(Struct), &body.describe))
+        describe(variant, variant.number, define(&name(variant), &variant.doc, quote!(Struct), &body.describe))
     });
     Ok(methods(
         [&quote!(true #fixed_size), &quote!(false #lossy)],

@@ -135,6 +135,10 @@ impl App {
         Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events }
     }
 
+    pub(crate) fn is_hashed(&self, type_name: &str) -> bool {
+        !self.unhashed.contains(&code_of(type_name))
+    }
+
     /// Covers all that replicas must agree on and that can be seen without running the rules. It ignores comments and
     /// colours. Stored worlds contain it, so its definition cannot change.
     fn content_hash(&self, ground_hash: u64, map_entities: &[MapEntity]) -> u64 {
@@ -147,6 +151,7 @@ impl App {
             .chain(
                 self.components
                     .values()
+                    .filter(|component| self.is_hashed(component.ty.name))
                     .map(|component| component.seen_by as u64 | u64::from(component.on_ghosts) << 8),
             )
             .chain(self.tables.iter().map(|(_, hash)| *hash))
@@ -157,6 +162,7 @@ impl App {
             .chain(self.services_hash())
             .chain(self.creation.iter().map(|creation| of(&creation.options)))
             .chain(self.templates.hash());
-        parts.fold(mix(ground_hash, json(serde_json::to_vec(&self.stored))), mix)
+        let stored: Vec<_> = self.stored.iter().filter(|ty| self.is_hashed(&ty.name)).collect();
+        parts.fold(mix(ground_hash, json(serde_json::to_vec(&stored))), mix)
     }
 }

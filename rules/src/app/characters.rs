@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::{App, SetupError, TypeInfo};
 use crate::data::Stored;
-use crate::schema::Types;
+use crate::schema::{Origin, Types};
 use crate::service::{encode, to_json};
 use crate::wire::{self, Source};
 use crate::{Component, Ctx, Entity, Error, Item, Message, Result, Rules, Table};
@@ -54,13 +54,13 @@ impl SavedCharacter<'_> {
     }
 }
 
-fn parse<O: Message + Default>(options: &str) -> Result<O> {
+fn parse<O: Message + Default>(options: &str, origin: Origin) -> Result<O> {
     if matches!(options, "" | "{}") {
         return Ok(O::default());
     }
     let invalid = |error: &dyn ToString| Error::Refused(format!("invalid options: {}", error.to_string()).into());
     let json = serde_json::from_str(options).map_err(|error| invalid(&error))?;
-    let bytes = Types::of::<O>().encode_json(O::NAME, &json).map_err(|error| invalid(&error))?;
+    let bytes = Types::of::<O>().encode_json_from(origin, O::NAME, &json).map_err(|error| invalid(&error))?;
     wire::decode(&bytes, Source::Client).map_err(|error| invalid(&error))
 }
 
@@ -78,9 +78,12 @@ impl App {
         let second = self.plugins.current();
         let creation = Creation {
             options: TypeInfo::of::<O>(),
-            check: Box::new(move |name, options| check(name, &parse(options)?)),
+            check: Box::new(move |name, options| check(name, &parse(options, Origin::Caller)?)),
             // The type may have changed since the character was created.
-            apply: Box::new(move |ctx, who, options| apply(ctx, who, parse(options).unwrap_or_default())),
+            apply: Box::new(move |ctx, who, options| {
+                let options = parse(options, ctx.stored_json()).unwrap_or_default();
+                apply(ctx, who, options)
+            }),
             plugin: second,
         };
         if let Some(Creation { plugin: first, .. }) = self.creation.replace(creation) {

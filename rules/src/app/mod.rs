@@ -9,7 +9,7 @@ mod routes;
 mod services;
 
 use std::any::{Any, TypeId, type_name};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -51,6 +51,10 @@ pub struct App {
     pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
+    /// The codes of the stored types that built-in plugins add in behaviour 2. They are left out of the content hash,
+    /// which must stay the same for an unchanged game.
+    pub(crate) unhashed: BTreeSet<u32>,
+    pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
     pub(crate) retired: Vec<&'static str>,
     /// Each is a `Table` of its type, with its hash.
     pub(crate) tables: Vec<(Box<dyn Any + Send + Sync>, u64)>,
@@ -262,6 +266,9 @@ impl App {
 
     /// Allows an upgrade although the component, resource or message of this name no longer exists. Stored components
     /// and resources are kept, unread. Pending timers and messages are dropped.
+    ///
+    /// It also allows the removal or change of an event, a command or character options whose values may be waiting.
+    /// The refusal of the upgrade gives the name to pass.
     pub fn retire(&mut self, name: &'static str) -> &mut Self {
         self.retired.push(name);
         self

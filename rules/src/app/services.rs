@@ -119,6 +119,7 @@ impl App {
         self.check_outside_name(name);
         self.services().store::<R>(Role::Message);
         let run = Box::new(move |ctx: &Ctx<'_>, who| query(ctx, who).map(|result| encode(&result)));
+        self.query_results.insert(name, TypeInfo::of::<R>());
         self.services.queries.insert(name, CharacterQuery { run, to_json: to_json::<R> });
         self
     }
@@ -170,6 +171,8 @@ impl App {
         let handlers = catalogue.handlers.iter().filter(|(_, handler)| handler.plugin.is_some());
         // Regions never send this message, so adding its handlers needs no upgrade.
         let handlers = handlers.filter(|(it, _)| it.message != CharacterChanged::CODE);
+        let handlers =
+            handlers.filter(|(it, _)| !self.unhashed.contains(&it.message) && !self.unhashed.contains(&it.service));
         let handlers = handlers.map(|(it, _)| mix(mix(it.service.into(), it.message.into()), it.is_returned.into()));
         let names = catalogue.endpoints.keys().chain(catalogue.queries.keys()).map(|name| hash(0, name.as_bytes()));
         (catalogue.groups > 0).then(|| handlers.chain(names).fold(catalogue.groups.into(), mix))

@@ -8,6 +8,7 @@ pub(crate) mod mailbox;
 pub(crate) mod replicate;
 pub(crate) mod services;
 mod space;
+mod stub;
 pub(crate) mod timers;
 mod transaction;
 

@@ -12,6 +12,7 @@ use super::Rules;
 use crate::app::{Call, Command, Route};
 use crate::data::Stored;
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::schema::Origin;
 use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// How often one call may move its character. A second move helps when the other entity crossed at the same time. A
@@ -115,7 +116,7 @@ impl Rules {
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
         };
-        let request = encode_arguments(command, &order.arguments)?;
+        let request = encode_arguments(command, &order.arguments, Origin::Caller)?;
         let who = match (command.for_character, order.character) {
             (true, Some(character)) => Some(find_character(ctx, &character)?),
             (false, None) => None,
@@ -142,7 +143,7 @@ impl Rules {
         let Some((name, command)) = self.app.commands.get_key_value(name).filter(|(_, it)| it.for_character) else {
             return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
         };
-        let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default())?;
+        let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default(), ctx.stored_json())?;
         let reply = ctx.attempt_guarded(who, |ctx| checked_reply((command.handler)(ctx, who, &request)?));
         reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())).map_err(crate::service::run::refusal)
     }
@@ -156,8 +157,8 @@ impl Rules {
     }
 }
 
-fn encode_arguments(command: &Command, arguments: &Json) -> Result<Vec<u8>, Refusal> {
-    let request = command.request.types().encode_json(command.request.name, arguments);
+fn encode_arguments(command: &Command, arguments: &Json, origin: Origin) -> Result<Vec<u8>, Refusal> {
+    let request = command.request.types().encode_json_from(origin, command.request.name, arguments);
     request.map_err(|error| refusal(Code::Malformed, format!("invalid arguments: {error}")))
 }
 

@@ -8,7 +8,8 @@ use marchland_region_core::{
 };
 
 use super::calls::Moves;
-use super::life_cycle::{Record, run_hooks, run_systems};
+use super::life_cycle::{run_hooks, run_systems};
+use super::record::Record;
 use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
 use crate::ctx::mail::Held;
 use crate::ctx::mailbox::{Departures, Mailbox};
@@ -136,6 +137,11 @@ impl Game for Rules {
     fn accepts(&self, state: StoredState<'_>) -> Result<(), String> {
         self.wrapped().map_or(Ok(()), |game| game.accepts(state))?;
         self.check_stored(state)
+    }
+
+    fn resumes(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.wrapped().map_or(Ok(()), |game| game.resumes(state))?;
+        self.check_resumed(state)
     }
 
     fn upgraded(&self, raw: &mut Context<'_, Self>, from: RulesId) {

@@ -1,36 +1,12 @@
 //! What the framework does when a world is created, upgraded or redrawn, and when a character enters.
 
-use std::collections::BTreeSet;
-
 use glam::Vec2;
-use marchland_region_core::{Entrance, Ground, StoredState};
+use marchland_region_core::{Entrance, Ground};
 
 use super::Rules;
+use super::record::record;
 use crate::app::{EntityHook, System};
-use crate::data::Stored;
-use crate::schema::{StoredType, check_upgrade};
-use crate::{Ctx, Entity, Message, Result};
-
-/// What a region remembers about the rules that it has had.
-#[derive(Message, Default)]
-#[message(name = "MarchlandRecord")]
-pub(super) struct Record {
-    /// The JSON of every [`StoredType`], including retired ones.
-    schema: String,
-    /// The map objects of the whole world that have been spawned. Regions record the same ones, so that an object is
-    /// not spawned again when its place passes to another region.
-    map_objects: BTreeSet<u64>,
-}
-
-impl Record {
-    fn types(&self) -> serde_json::Result<Vec<StoredType>> {
-        if self.schema.is_empty() { Ok(Vec::new()) } else { serde_json::from_str(&self.schema) }
-    }
-}
-
-fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
-    &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
-}
+use crate::{Ctx, Entity};
 
 pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
     for system in systems {
@@ -52,25 +28,6 @@ fn owns(ctx: &Ctx<'_>, position: Vec2) -> bool {
 }
 
 impl Rules {
-    pub(super) fn check_stored(&self, state: StoredState<'_>) -> Result<(), String> {
-        let Some(Stored(record)) = state.resource::<Stored<Record>>() else { return Ok(()) };
-        let recorded = record.types().map_err(|error| format!("a newer Marchland recorded the schema: {error}"))?;
-        let refused = check_upgrade(&recorded, &self.app.stored, &self.app.retired);
-        if refused.is_empty() {
-            Ok(())
-        } else {
-            Err(refused.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
-        }
-    }
-
-    pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
-        let record = record(ctx);
-        let mut types = record.types().expect("it was checked before the upgrade");
-        types.retain(|old| !self.app.stored.iter().any(|new| new.is(old)));
-        types.extend(self.app.stored.iter().cloned());
-        record.schema = serde_json::to_string(&types).expect("a schema is plain data");
-    }
-
     /// Records all map objects, and returns those that are new.
     fn record_map_objects(&self, ctx: &mut Ctx<'_>) -> Vec<&super::MapEntity> {
         let known = &mut record(ctx).map_objects;

@@ -4,6 +4,7 @@ mod calls;
 mod game;
 mod life_cycle;
 mod log;
+mod record;
 mod wrapped;
 
 use std::any::{Any, type_name};

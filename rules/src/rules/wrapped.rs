@@ -119,6 +119,7 @@ forward! {
         fn guide() -> Option<Guide>;
         fn describe(action: Action<'_>) -> Option<String>;
         fn describe_answer(action: u32, code: Code, body: &[u8]) -> Option<String>;
+        fn resumes(state: StoredState<'_>) -> Result<(), String>;
         fn accepts(state: StoredState<'_>) -> Result<(), String>;
         fn may_cross(world: &World, who: Entity) -> bool;
         fn attached(world: &World, who: Entity) -> Vec<Entity>;

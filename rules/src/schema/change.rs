@@ -7,7 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Field, Scalar, Type, Types};
+use super::{Field, Notes, Queue, Scalar, Type, Types};
 use crate::Message;
 
 /// One version of a stored type.
@@ -29,8 +29,13 @@ impl Shape {
 
     /// Checks that every value of this shape reads as the same value of `new`.
     pub fn check_change(&self, new: &Self) -> Result<(), Incompatible> {
+        // A shape that was read from JSON has no notes.
+        self.check_for(Reader::Rules, (!self.types.owners.is_empty()).then_some(&self.types.notes), new)
+    }
+
+    pub(super) fn check_for(&self, reader: Reader, notes: Option<&Notes>, new: &Self) -> Result<(), Incompatible> {
         let (old_root, new_root) = (Type::Named(self.root.clone()), Type::Named(new.root.clone()));
-        Change { old: &self.types, new: &new.types }.check(&old_root, &new_root, "")
+        Change { old: &self.types, new: &new.types, notes, reader }.check(&old_root, &new_root, "")
     }
 }
 
@@ -50,7 +55,21 @@ pub enum Incompatible {
     Kind,
 }
 
+/// How old values are read, which decides the changes that matter.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Reader {
+    /// From protobuf into the new Rust type.
+    Rules,
+    /// From JSON into the new Rust type, so field numbers do not matter.
+    Json,
+    /// From protobuf by the new schema, in which a set is a list.
+    Client,
+}
+
 struct Change<'a> {
+    reader: Reader,
+    /// Those of `old`. A record of behaviour 1 has none.
+    notes: Option<&'a Notes>,
     old: &'a Types,
     new: &'a Types,
 }
@@ -67,9 +86,10 @@ impl Change<'_> {
                 self.check(old_key, new_key, path).and_then(|()| self.check(old, new, path))
             }
             (Type::Named(old_name), Type::Named(new_name)) => {
+                self.version(old_name, new_name, path)?;
                 let (old, new) = (&self.old.definitions[old_name], &self.new.definitions[new_name]);
                 match (old.kind == new.kind, path) {
-                    (true, _) => old.fields.iter().try_for_each(|field| self.field(field, &new.fields, path)),
+                    (true, _) => old.fields.iter().try_for_each(|field| self.field(field, old_name, new_name, path)),
                     (false, "") => Err(Incompatible::Kind),
                     (false, _) => {
                         retyped(format!("{old_name} ({:?})", old.kind), format!("{new_name} ({:?})", new.kind))
@@ -80,15 +100,66 @@ impl Change<'_> {
         }
     }
 
-    fn field(&self, old: &Field, fields: &[Field], path: &str) -> Result<(), Incompatible> {
+    /// Only the outermost type of a stored value carries a version, so no other `from` ever runs.
+    fn version(&self, old: &str, new: &str, path: &str) -> Result<(), Incompatible> {
+        let version = |notes: &Notes, name| notes.versions.get(name).map_or(1, |version| usize::from(*version));
+        let to = version(&self.new.notes, new);
+        let from = match self.notes {
+            Some(notes) => version(notes, old),
+            None if path.is_empty() => to,
+            None => self.guess_version(old, new).unwrap_or(to),
+        };
+        if from == to {
+            return Ok(());
+        }
+        Err(Incompatible::Retyped {
+            field: if path.is_empty() { new } else { path }.to_owned(),
+            from: format!("version {from}"),
+            to: format!("version {to} of {new}, but `from` migrates only the outermost type of a stored value"),
+        })
+    }
+
+    /// The earlier version of `new` that `old` resembles more than the current one: by its fields, then by its name.
+    fn guess_version(&self, old: &str, new: &str) -> Option<usize> {
+        let earlier = self.new.earlier.get(new)?.0();
+        let fields = |types: &Types, name: &str| layout(types, &Type::Named(name.to_owned()));
+        let likeness =
+            |types: &Types, name: &str| (fields(types, name) == fields(self.old, old)).then_some(name == old);
+        earlier.iter().rposition(|it| likeness(&it.types, &it.root) > likeness(self.new, new)).map(|at| at + 1)
+    }
+
+    fn field(&self, old: &Field, old_type: &str, new_type: &str, path: &str) -> Result<(), Incompatible> {
         let field = if path.is_empty() { old.name.clone() } else { format!("{path}.{}", old.name) };
-        match fields.iter().find(|new| new.name == old.name) {
+        let is_set = |notes: &Notes, ty: &str| notes.sets.contains(&(ty.to_owned(), old.name.clone()));
+        let was_list = matches!(old.ty, Type::List(_)) && self.notes.is_some_and(|notes| !is_set(notes, old_type));
+        let is_json = self.reader == Reader::Json;
+        match self.new.definitions[new_type].fields.iter().find(|new| new.name == old.name) {
             None => Err(Incompatible::Removed { field }),
-            Some(new) if new.number != old.number => {
+            Some(new) if new.number != old.number && !is_json => {
                 Err(Incompatible::Moved { field, from: old.number, to: new.number })
             }
-            Some(new) if new.default != old.default => Err(Incompatible::Default { field }),
+            Some(new) if new.default != old.default && (old.default || !is_json) => {
+                Err(Incompatible::Default { field })
+            }
+            Some(_) if was_list && is_set(&self.new.notes, new_type) && self.reader != Reader::Client => {
+                let to = "a set, which would lose its order and duplicates".into();
+                Err(Incompatible::Retyped { field, from: "a list".into(), to })
+            }
             Some(new) => self.check(&old.ty, &new.ty, &field),
+        }
+    }
+}
+
+/// Describes a type with all of its parts, but without the names of types.
+fn layout(types: &Types, ty: &Type) -> String {
+    match ty {
+        Type::Scalar(_) => ty.to_string(),
+        Type::Optional(ty) => format!("optional {}", layout(types, ty)),
+        Type::List(ty) => format!("list {}", layout(types, ty)),
+        Type::Map(key, ty) => format!("map {key} {}", layout(types, ty)),
+        Type::Named(name) => {
+            let field = |field: &Field| format!("({} {} {})", field.number, field.name, layout(types, &field.ty));
+            types.definitions[name].fields.iter().map(field).collect()
         }
     }
 }
@@ -127,6 +198,20 @@ impl StoredType {
     pub(crate) fn is(&self, other: &Self) -> bool {
         (self.role, &self.name) == (other.role, &other.name)
     }
+
+    /// Why rules with the types `new` cannot take over this recorded one. `notes` has one entry per version, or none.
+    pub(crate) fn check(&self, notes: &[Notes], new: &[Self], is_retired: impl Fn(&str) -> bool) -> Option<Refused> {
+        let (role, name) = (self.role, self.name.clone());
+        let Some(new) = new.iter().find(|new| new.is(self)) else {
+            return (!is_retired(&name)).then_some(Refused::Missing { role, name });
+        };
+        if new.versions.len() < self.versions.len() {
+            return Some(Refused::Older { role, name, stored: self.versions.len(), known: new.versions.len() });
+        }
+        let mut versions = self.versions.iter().zip(&new.versions).enumerate();
+        let change = versions.find_map(|(at, (old, new))| old.check_for(Reader::Rules, notes.get(at), new).err())?;
+        Some(Refused::Changed { role, name, change })
+    }
 }
 
 /// Why the new rules cannot take over one recorded type.
@@ -139,25 +224,19 @@ pub(crate) enum Refused {
     Missing { role: Role, name: String },
     #[error(
         "{role} {name}: {change}. Undo the change, or keep the old definition under another name and migrate with \
-         #[{role}(from = Old)]"
+         #[{role}(from = Old)] on {name}"
     )]
     Changed { role: Role, name: String, change: Incompatible },
     #[error("{role} {name} is stored in version {stored}, but the new rules have only {known}; a `from` is missing")]
     Older { role: Role, name: String, stored: usize, known: usize },
-}
-
-/// Everything that prevents an upgrade from `recorded` to `new`.
-pub(crate) fn check_upgrade(recorded: &[StoredType], new: &[StoredType], retired: &[&str]) -> Vec<Refused> {
-    let check = |old: &StoredType| {
-        let (role, name) = (old.role, old.name.clone());
-        let Some(new) = new.iter().find(|new| new.is(old)) else {
-            return (!retired.contains(&name.as_str())).then_some(Refused::Missing { role, name });
-        };
-        if new.versions.len() < old.versions.len() {
-            return Some(Refused::Older { role, name, stored: old.versions.len(), known: new.versions.len() });
-        }
-        let change = old.versions.iter().zip(&new.versions).find_map(|(old, new)| old.check_change(new).err())?;
-        Some(Refused::Changed { role, name, change })
-    };
-    recorded.iter().filter_map(check).collect()
+    #[error(
+        "{queue} {name} may be waiting in this world, but the new rules lack it. To abandon the waiting values, call \
+         app.retire(\"{name}\")"
+    )]
+    QueuedMissing { queue: Queue, name: String },
+    #[error(
+        "{queue} {name}: {change}. Old values may be waiting, and cannot be migrated. Undo the change, or call \
+         app.retire(\"{waiver}\") to accept that they may be misread or refused"
+    )]
+    QueuedChanged { queue: Queue, name: String, change: Incompatible, waiver: String },
 }

@@ -5,18 +5,20 @@
 
 mod change;
 mod json;
+mod queued;
 mod sample;
 
 use std::any::TypeId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::change::{Incompatible, Shape};
-pub(crate) use self::change::{Role, StoredType, check_upgrade};
+pub(crate) use self::change::{Role, StoredType};
 pub use self::json::JsonError;
 pub(crate) use self::json::{Origin, plain_name};
+pub(crate) use self::queued::{Queue, QueuedType};
 use crate::wire::DecodeError;
 use crate::{Pcg, SeenBy};
 
@@ -95,9 +97,48 @@ pub struct Types {
     /// Names that two Rust types have, with the paths of both.
     #[serde(skip)]
     pub(crate) conflicts: BTreeMap<String, [&'static str; 2]>,
+    #[serde(skip)]
+    pub(crate) notes: Notes,
+    #[serde(skip)]
+    earlier: BTreeMap<String, EarlierVersions>,
+}
+
+/// Facts that change the meaning of stored bytes, but are in neither the client schema nor the content hash.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Notes {
+    /// The lists that are sets, by type and field.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    sets: BTreeSet<(String, String)>,
+    /// Of the types that have a `from`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    versions: BTreeMap<String, u8>,
+}
+
+/// A function, because an earlier version may contain the current one.
+#[derive(Clone, Debug)]
+struct EarlierVersions(fn() -> Vec<Shape>);
+
+impl PartialEq for EarlierVersions {
+    /// They follow from the Rust type, which [`Types`] compares.
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl Types {
+    #[doc(hidden)]
+    pub fn note_field(&mut self, type_name: &str, field: &str, is_set: bool) {
+        self.notes.sets.extend(is_set.then(|| (type_name.to_owned(), field.to_owned())));
+    }
+
+    #[doc(hidden)]
+    pub fn note_version<M: crate::Message>(&mut self) {
+        if M::VERSION > 1 {
+            self.notes.versions.insert(M::NAME.to_owned(), M::VERSION);
+            self.earlier.insert(M::NAME.to_owned(), EarlierVersions(M::earlier_versions));
+        }
+    }
+
     #[doc(hidden)]
     pub fn define<T: 'static>(
         &mut self,

@@ -71,9 +71,10 @@ impl<T: Value> Field for Option<T> {
 }
 
 macro_rules! list {
-    ($list:ident<T $(: $bound:ident)?>, $add:ident) => {
+    ($list:ident<T $(: $bound:ident)?>, $add:ident, is_set: $is_set:literal) => {
         #[diagnostic::do_not_recommend]
         impl<T: Value $(+ $bound)?> Field for $list<T> {
+            const SET: bool = $is_set;
             const FIXED_SIZE: bool = false;
             const LOSSY: bool = <T as Value>::LOSSY;
 
@@ -116,8 +117,8 @@ macro_rules! list {
     };
 }
 
-list!(Vec<T>, push);
-list!(BTreeSet<T: Ord>, insert);
+list!(Vec<T>, push, is_set: false);
+list!(BTreeSet<T: Ord>, insert, is_set: true);
 
 /// The types that protobuf allows as the keys of a map.
 pub trait MapKey: Value + Ord {}

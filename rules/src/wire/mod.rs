@@ -47,6 +47,8 @@ pub trait Field: Sized + Send + Sync + 'static {
     const LOSSY: bool;
     /// Whether it is a value rather than a container.
     const SINGLE: bool = false;
+    /// Whether reading sorts the values and drops duplicates.
+    const SET: bool = false;
     /// The value of a field that is absent.
     fn zero() -> Self;
     /// Like `clone`, so that games need not derive `Clone`.

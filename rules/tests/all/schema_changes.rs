@@ -1,8 +1,10 @@
 //! Every incompatible change of a stored type is refused by name, and every compatible one keeps the data.
 
-use marchland::Pcg;
+use marchland::engine::testing::Country;
+use marchland::engine::{Game, StoredState};
 use marchland::prelude::*;
 use marchland::schema::{Definition, Field, Kind, Scalar, Shape, Type, Types};
+use marchland::{Pcg, json};
 use proptest::prelude::*;
 use serde_json::Value as Json;
 
@@ -31,6 +33,31 @@ purses! {
     renamed { #[component(name = "Wallet")] pub struct Purse { pub gold: u16, pub gems: u32 } }
     second { #[component(from = super::first::Purse, seen_by = everyone)] pub struct Purse { pub worth: u64 } }
     third { #[component(from = super::second::Purse, seen_by = owner)] pub struct Purse { pub text: String } }
+    listed { pub enum Purse { #[default] Empty, Full { coins: Vec<u8> } } }
+    sorted { pub enum Purse { #[default] Empty, Full { coins: BTreeSet<u8> } } }
+    in_metres { pub struct Purse { pub ropes: Vec<super::Metres> } }
+    in_cm { pub struct Purse { pub ropes: Vec<super::Cm> } }
+    converted { #[component(from = super::in_metres::Purse)] pub struct Purse { pub ropes: Vec<super::Cm> } }
+}
+
+#[derive(Message, Debug, PartialEq)]
+#[message(name = "Length")]
+pub struct Metres(u16);
+
+#[derive(Message, Debug, PartialEq)]
+#[message(name = "Length", from = Metres)]
+pub struct Cm(u32);
+
+impl From<Metres> for Cm {
+    fn from(old: Metres) -> Self {
+        Self(100 * u32::from(old.0))
+    }
+}
+
+impl From<in_metres::Purse> for converted::Purse {
+    fn from(old: in_metres::Purse) -> Self {
+        Self { ropes: old.ropes.into_iter().map(Cm::from).collect() }
+    }
 }
 
 impl From<first::Purse> for second::Purse {
@@ -131,6 +158,128 @@ fn resources_and_the_messages_of_timers_are_checked_and_migrated_too() {
     world.upgrade(game).unwrap();
     world.advance(5 * SECOND);
     assert_eq!(world.get::<second::Purse>(ada).worth, 101);
+}
+
+#[test]
+fn a_nested_type_is_migrated_only_through_the_stored_type() {
+    let mut world = TestWorld::new(in_metres::game);
+    let ada = world.join("Ada");
+    world.insert(ada, in_metres::Purse { ropes: vec![Metres(3)] });
+    world.leave(ada);
+    assert_contains(world.upgrade(in_cm::game).unwrap_err(), "`ropes` changed from version 1 to version 2 of Length");
+    world.upgrade(converted::game).unwrap();
+    world.upgrade(|app: &mut App| _ = app.plugin(converted::game).version(2)).unwrap();
+    world.join("Ada");
+    assert_eq!(world.get::<converted::Purse>(ada).ropes, [Cm(300)]);
+}
+
+#[test]
+fn a_set_may_become_a_list_but_not_the_reverse() {
+    let mut world = TestWorld::new(sorted::game);
+    world.upgrade(|app: &mut App| _ = app.plugin(sorted::game).version(2)).unwrap();
+    world.upgrade(listed::game).unwrap();
+    assert_contains(world.upgrade(sorted::game).unwrap_err(), "`Full.coins` changed from a list to a set");
+}
+
+#[test]
+fn a_change_that_the_content_hash_misses_stops_the_start() {
+    let rules = |game: fn(&mut App)| App::new("game").plugin(game).build().unwrap();
+    assert_eq!(rules(listed::game).content_hash(), rules(sorted::game).content_hash());
+    let state = Country::new(rules(listed::game), &[], 1, 1, 200.0).region(1).view().encode();
+    rules(listed::game).resumes(StoredState::new(&state)).unwrap();
+    assert_contains(rules(sorted::game).resumes(StoredState::new(&state)).unwrap_err(), "from a list to a set");
+}
+
+#[test]
+fn a_record_without_detail_accepts_unchanged_types_and_finds_a_nested_migration() {
+    fn is_accepted<Old: Message, New: Message>() -> bool {
+        let recorded: Shape = serde_json::from_value(json!(Shape::versions_of::<Old>()[0])).unwrap();
+        recorded.check_change(&Shape::versions_of::<New>()[0]).is_ok()
+    }
+    assert!(is_accepted::<sorted::Purse, sorted::Purse>());
+    assert!(is_accepted::<in_cm::Purse, in_cm::Purse>());
+    assert!(!is_accepted::<in_metres::Purse, in_cm::Purse>());
+}
+
+/// Each way in which an `M` can wait without a version, with its name in a refusal.
+fn queues<M: Message + Default>() -> [(Setup, &'static str); 5] {
+    [
+        (|app| _ = app.event::<M>(), "event Purse"),
+        (|app| _ = app.character_command("give", |_, _, _: M| Ok(())), "character command give"),
+        (|app| _ = app.character_options(|_, _: &M| Ok(()), |_, _, _| Ok(())), "character_options"),
+        (|app| _ = app.character_command("count", |_, _, ()| Ok(M::default())), "the reply of count"),
+        (|app| _ = app.service_command("audit", audit::<M>), "the reply of audit"),
+    ]
+}
+
+type Setup = fn(&mut App);
+
+fn audit<M: Default>(_: &mut ServiceCtx<'_>, _: &mut crate::Gold, (): ()) -> Result<M> {
+    Ok(M::default())
+}
+
+fn with_services(setup: Setup, version: u64, retired: &'static str) -> impl Plugin {
+    move |app: &mut App| setup(app.services().version(version).retire(retired))
+}
+
+/// The argument of `app.retire` that a refusal suggests.
+fn suggestion(refusal: impl ToString) -> &'static str {
+    refusal.to_string().leak().split('"').nth(1).unwrap()
+}
+
+#[test]
+fn a_change_to_waiting_data_needs_a_waiver_that_covers_one_definition() {
+    for (at, (old, name)) in queues::<first::Purse>().into_iter().enumerate() {
+        let (new, later) = (queues::<removed::Purse>()[at].0, queues::<retyped::Purse>()[at].0);
+        let mut world = TestWorld::new(with_services(old, 1, ""));
+        let migrated = with_services(queues::<second::Purse>()[at].0, 2, "");
+        assert_contains(world.upgrade(migrated).unwrap_err(), "cannot be migrated");
+        let refusal = world.upgrade(with_services(new, 2, "")).unwrap_err();
+        assert_contains(&refusal, &format!("{name}: `gems` was removed"));
+        world.upgrade(with_services(new, 2, suggestion(&refusal))).unwrap();
+        assert_contains(world.upgrade(with_services(later, 3, suggestion(&refusal))).unwrap_err(), "`gold` changed");
+    }
+}
+
+#[test]
+fn waiting_data_is_abandoned_only_by_retiring_it() {
+    for (old, name) in &queues::<first::Purse>()[..3] {
+        let mut world = TestWorld::new(with_services(*old, 1, ""));
+        let refusal = world.upgrade(with_services(|_| {}, 2, "")).unwrap_err();
+        assert_contains(&refusal, &format!("{name} may be waiting"));
+        world.upgrade(with_services(|_| {}, 2, suggestion(refusal))).unwrap();
+    }
+    // Without services, an event cannot wait for a character.
+    TestWorld::new(queues::<first::Purse>()[0].0).upgrade(|_: &mut App| {}).unwrap();
+}
+
+#[test]
+fn a_waiting_command_is_read_by_field_name_and_gets_defaults_for_added_fields() {
+    fn game<C: Component>(app: &mut App) {
+        app.services().character_command("give", |_, _, purse: C| Ok(purse));
+    }
+    let mut world = TestWorld::new(game::<first::Purse>);
+    let ada = world.join("Ada");
+    world.leave(ada);
+    let give = |world: &mut TestWorld, key| world.website_command("give", "Ada", json!({ "gold": 4, "gems": 1 }), key);
+    assert_eq!(give(&mut world, "old").unwrap(), None);
+    let refusal = world.upgrade(game::<reordered::Purse>).unwrap_err().to_string();
+    assert!(refusal.starts_with("the reply of give") && !refusal.contains("character command"), "{refusal}");
+    world.upgrade(game::<extended::Purse>).unwrap();
+    world.join("Ada");
+    world.advance(SECOND);
+    assert_eq!(give(&mut world, "old").unwrap(), Some(json!({ "gold": 4, "gems": 1, "debt": 0, "slots": 8 })));
+    assert_contains(give(&mut world, "new").unwrap_err().0, "`debt`: missing");
+}
+
+#[test]
+fn the_result_of_a_query_can_migrate_but_not_become_an_unrelated_type() {
+    fn game<M: Message + Default>(app: &mut App) {
+        app.retire("Purse").character_query("wealth", |_, _| Ok(M::default()));
+    }
+    let mut world = TestWorld::new(game::<first::Purse>);
+    assert_contains(world.upgrade(game::<crate::Gold>).unwrap_err(), "the result of wealth: `gems` was removed");
+    world.upgrade(game::<second::Purse>).unwrap();
 }
 
 const SCALARS: [Scalar; 18] = {

@@ -1,0 +1,124 @@
+//! A region's record of the types that its world has stored, against which a new build is checked.
+//!
+//! The record is part of the state hash, so the bytes that each behaviour version writes cannot change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use marchland_region_core::StoredState;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::Rules;
+use crate::app::TypeInfo;
+use crate::data::Stored;
+use crate::schema::{Notes, Origin, Queue, QueuedType, StoredType};
+use crate::{Ctx, Message};
+
+/// What a region remembers about the rules that it has had.
+#[derive(Message, Default)]
+#[message(name = "MarchlandRecord")]
+pub(super) struct Record {
+    /// The JSON of every [`StoredType`], including retired ones.
+    schema: String,
+    /// The map objects of the whole world that have been spawned. Regions record the same ones, so that an object is
+    /// not spawned again when its place passes to another region.
+    pub(super) map_objects: BTreeSet<u64>,
+    /// The JSON of [`Detail`]. In behaviour 1 it is empty, and therefore not encoded.
+    detail: String,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Detail {
+    /// For each version of a stored type, by [`key`]. A type that was retired in behaviour 1 has none.
+    notes: BTreeMap<String, Vec<Notes>>,
+    /// Including retired ones.
+    queued: Vec<QueuedType>,
+}
+
+fn key(ty: &StoredType) -> String {
+    format!("{} {}", ty.role, ty.name)
+}
+
+impl Record {
+    fn parse(&self) -> serde_json::Result<(Vec<StoredType>, Detail)> {
+        fn parse<T: Default + DeserializeOwned>(json: &str) -> serde_json::Result<T> {
+            if json.is_empty() { Ok(T::default()) } else { serde_json::from_str(json) }
+        }
+        Ok((parse(&self.schema)?, parse(&self.detail)?))
+    }
+}
+
+pub(super) fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
+    &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
+}
+
+impl Ctx<'_> {
+    /// How to read JSON that may have been stored before an upgrade.
+    pub(crate) fn stored_json(&self) -> Origin {
+        if self.behaviour() >= 2 { Origin::Stored } else { Origin::Caller }
+    }
+}
+
+impl Rules {
+    pub(super) fn check_stored(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.check_record(state, |name| self.app.retired.contains(&name))
+    }
+
+    /// With an unchanged content hash, a missing type was retired earlier. A waiver does not count here, because only
+    /// an upgrade records the new definition.
+    pub(super) fn check_resumed(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.check_record(state, |name| !name.contains(QueuedType::WAIVER_MARK))
+            .map_err(|refused| format!("{refused}. To keep the change, also raise app.version and upgrade"))
+    }
+
+    fn check_record(&self, state: StoredState<'_>, is_retired: impl Fn(&str) -> bool) -> Result<(), String> {
+        let Some(Stored(record)) = state.resource::<Stored<Record>>() else { return Ok(()) };
+        let (types, detail) =
+            record.parse().map_err(|error| format!("a newer Marchland recorded the schema: {error}"))?;
+        let notes = |old| detail.notes.get(&key(old)).map_or(&[][..], Vec::as_slice);
+        let stored = types.iter().filter_map(|old| old.check(notes(old), &self.app.stored, &is_retired));
+        let new = self.queued_types();
+        let queued = detail.queued.iter().filter_map(|old| old.check(&new, &is_retired));
+        let refused: Vec<_> = stored.chain(queued).map(|refused| refused.to_string()).collect();
+        if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
+    }
+
+    pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
+        let has_detail = ctx.behaviour() >= 2;
+        let record = record(ctx);
+        let (mut types, mut detail) = record.parse().expect("it was checked before the upgrade");
+        let stored = || self.app.stored.iter().filter(|ty| has_detail || self.app.is_hashed(&ty.name));
+        types.retain(|old| !stored().any(|new| new.is(old)));
+        types.extend(stored().cloned());
+        record.schema = serde_json::to_string(&types).expect("a schema is plain data");
+        if has_detail {
+            let notes = |ty: &StoredType| ty.versions.iter().map(|shape| shape.types.notes.clone()).collect();
+            detail.notes.extend(stored().map(|ty| (key(ty), notes(ty))));
+            let queued = self.queued_types();
+            detail.queued.retain(|old| !queued.iter().any(|new| new.is(old)));
+            detail.queued.extend(queued);
+            record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
+        }
+    }
+
+    fn queued_types(&self) -> Vec<QueuedType> {
+        let (app, mut all) = (&self.app, Vec::new());
+        let mut add = |queue, name: &str, ty: &TypeInfo| all.push(QueuedType::new(queue, name, ty.name, ty.types()));
+        app.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
+        if app.services.groups > 0 {
+            app.events.values().for_each(|event| add(Queue::Event, event.name, event));
+            app.query_results.iter().for_each(|(name, result)| add(Queue::Query, name, result));
+            for (name, command) in app.commands.iter().filter(|(_, command)| command.for_character) {
+                add(Queue::Command, name, &command.request);
+                add(Queue::Reply, name, &command.reply);
+            }
+            for (name, endpoint) in &app.services.endpoints {
+                // A release must be able to extend a built-in reply without changing the state hash.
+                if app.services.handlers.get(&endpoint.to).is_some_and(|handler| handler.plugin.is_some()) {
+                    add(Queue::Reply, name, &endpoint.reply);
+                }
+            }
+        }
+        all
+    }
+}
