@@ -4,6 +4,7 @@ mod calls;
 mod game;
 mod life_cycle;
 mod log;
+mod record;
 mod wrapped;
 
 use std::any::{Any, type_name};
@@ -89,6 +90,13 @@ impl Rules {
     #[must_use]
     pub fn map_report(&self) -> Option<&marchland_maps::Report> {
         self.land.map.as_ref().map(|map| &map.report)
+    }
+
+    /// Logs the [warnings](Table::warnings) of all tables. [`App::build`] runs before the server has a log.
+    pub fn log_table_warnings(&self) {
+        for warning in &self.app.table_warnings {
+            tracing::warn!(target: "marchland_tables", "table {warning}");
+        }
     }
 
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
