@@ -3,9 +3,10 @@
 use marchland_region_core::{self as engine, CodecError, Reader, Writer};
 use serde::{Deserialize, Serialize};
 
+use crate::delivery::target::{Encoded, Terms};
 use crate::schema::{Shape, Type, Types};
 use crate::wire::{self, DecodeError, Input, Key, Source};
-use crate::{App, Ctx, Entity, Result};
+use crate::{App, Ctx, Entity, Outgoing, Result};
 
 /// Data with a protobuf encoding: a request, a reply, an event, a message to an entity, a row of a table, or a part of
 /// another message. Derive it for a struct or an enum.
@@ -44,6 +45,18 @@ pub trait Message: Sized + Send + Sync + 'static {
     /// Decodes protobuf, and skips unknown fields.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         wire::decode(bytes, Source::Other)
+    }
+
+    /// Attaches a refund: `ctx.send(to, gift.or_undo(Refund { gold }))`. If the message cannot be handled, the sending
+    /// entity gets `refund` in its [`on`](App::on) handler, or the sending key in its [`serve`](App::serve) handler.
+    /// A refund that is refused waits, and is tried again.
+    fn or_undo(self, refund: impl Message) -> Outgoing<Self> {
+        Outgoing { message: self, terms: Terms { refunds: vec![Encoded::of(&refund)], may_drop: false } }
+    }
+
+    /// Marks a message that carries nothing of value, such as a hit. If it cannot be handled, it is not kept.
+    fn or_drop(self) -> Outgoing<Self> {
+        Outgoing { message: self, terms: Terms { refunds: Vec::new(), may_drop: true } }
     }
 
     #[doc(hidden)]

@@ -52,9 +52,27 @@ pub enum Error {
     Unreadable { name: &'static str, error: DecodeError },
     #[error("the handler runs again once the data is loaded")]
     NotLoaded,
+    #[error("{0}")]
+    Undeliverable(&'static str),
+    #[error("the character has too many unread messages")]
+    MailboxFull,
+    #[error("{0}")]
+    Misused(&'static str),
+    #[error("{registered} handles this state and message, not {wanted}; give each its own type of message")]
+    OtherHandler { wanted: &'static str, registered: &'static str },
 }
 
 impl Error {
+    /// Whether it is a normal outcome rather than a fault.
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::Undeliverable(_) | Self::MailboxFull)
+    }
+
+    /// Whether it ends when a queue drains or an upgrade finishes.
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(self, Self::Congested | Self::NoHandler)
+    }
+
     pub(crate) fn check_limit(found: usize, limit: usize, what: impl FnOnce() -> String) -> Result {
         if found <= limit { Ok(()) } else { Err(Self::Limit { what: what().into(), found, limit }) }
     }

@@ -8,6 +8,7 @@
 //! | `app` | registration, and the checks at startup |
 //! | `ctx` | what a handler can do, and the transaction around it |
 //! | `rules` | dispatches the engine's calls to handlers |
+//! | `delivery` | the fate of a message that fails |
 //! | `service` | world-wide services, and what their handlers can do |
 //! | [`instances`] | dungeons, rooms and matches |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
@@ -21,6 +22,7 @@ mod app;
 mod content;
 mod ctx;
 mod data;
+mod delivery;
 pub mod drill;
 mod error;
 pub mod filters;
@@ -28,8 +30,10 @@ pub mod instances;
 pub mod limits;
 mod map;
 mod rules;
+mod schedule;
 pub mod schema;
 mod service;
+mod shorthands;
 mod table;
 pub mod testing;
 mod time;
@@ -52,9 +56,12 @@ pub use crate::app::{App, Call, Plugin, SavedCharacter, SetupError, SetupErrors}
 pub use crate::content::Content;
 pub use crate::ctx::{Ctx, Walk};
 pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
+pub use crate::delivery::kept::{KeptMessage, KeptState};
+pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
 pub use crate::map::MapObject;
 pub use crate::rules::{AnyGround, Rules};
+pub use crate::schedule::Schedule;
 pub use crate::service::{
     Answer, Character, CharacterChanged, Forward, Handler, LoggedEvent, Presence, RowKey, ServiceCtx, Task, TaskError,
     To, forward, forward_event,
@@ -78,7 +85,7 @@ pub mod prelude {
     pub use crate::testing::TestWorld;
     pub use crate::{
         App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,
-        OrRefuse, Plugin, Resource, Result, SavedCharacter, ServiceCtx, Time, To, Vec2, Walk, content, forward,
-        forward_event, refuse,
+        OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, content,
+        forward, forward_event, refuse,
     };
 }

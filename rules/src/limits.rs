@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use marchland_region_core::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES};
-use marchland_types::limits::CARRIED_MAX_BYTES;
+use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGE_MAX_BYTES, KEPT_REPLIES_MAX_BYTES};
 
 /// A route's request.
 pub const REQUEST_MAX_BYTES: usize = marchland_types::limits::ACTION_MAX_BYTES;
@@ -24,6 +24,20 @@ pub const ENTITY_TIMERS_MAX: usize = 256;
 pub const RESOURCE_MAX_BYTES: usize = 1024 * 1024;
 /// Messages to entities that one route, timer or tick may cause. It ends handlers that answer each other forever.
 pub const MESSAGES_MAX: usize = 65_536;
+/// All refunds of one message, over all its hops.
+pub const REFUNDS_MAX_BYTES: usize = 16 * 1024;
+/// The pause between two attempts to deliver a message doubles from one second up to this.
+pub const RETRY_EVERY_MAX: Duration = Duration::from_secs(30);
+/// The attempts of a refund or an order that waits for room: about a day. It then waits for an operator.
+pub const REFUND_ATTEMPTS_MAX: u32 = 2880;
+/// The [refused](crate::KeptState::Refused) messages that a world with services keeps.
+pub const KEPT_REFUSED_MAX: u64 = 100_000;
+/// Their size.
+pub const KEPT_REFUSED_MAX_BYTES: u64 = 256 * 1024 * 1024;
+/// The refused messages that a region keeps itself, and also its other kept messages of one type.
+pub const REGION_KEPT_MAX: u64 = 4096;
+/// The events that wait for a slow client, with 12 bytes added for each. Later ones are dropped, and it gets `resync`.
+pub const BACKLOG_MAX_BYTES: usize = 64 * 1024;
 /// A table's file.
 pub const TABLE_MAX_BYTES: usize = 16 * 1024 * 1024;
 
@@ -49,7 +63,7 @@ pub const SERVICE_TIMER_MIN: Duration = Duration::from_millis(50);
 pub const HOPS_MAX: usize = 8;
 /// The calls of one character that services have not answered yet.
 pub const OPEN_CALLS_MAX: usize = 64;
-/// The messages that wait for one character.
+/// The messages of one type that wait for one character, from other players together or from any one service.
 pub const LETTERS_MAX: u64 = 1024;
 /// An event that is pushed.
 pub const PUSH_MAX_BYTES: usize = marchland_types::limits::PUSH_MAX_BYTES;
@@ -94,3 +108,6 @@ const _: () = assert!(
     ENTITY_MAX_BYTES + PUBLIC_MAX_BYTES + ENTITY_TIMERS_MAX * 32 + INVENTORY_MAX_ITEMS * (ITEM_DATA_MAX_BYTES + 16)
         < CARRIED_MAX_BYTES
 );
+const _: () = assert!(CARRIED_MAX_BYTES + KEPT_REPLIES_MAX_BYTES + BACKLOG_MAX_BYTES < CHANNEL_MESSAGE_MAX_BYTES);
+// A letter and a kept message are rows.
+const _: () = assert!(MESSAGE_MAX_BYTES + REFUNDS_MAX_BYTES + 4096 < STATE_MAX_BYTES);

@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use glam::Vec2;
 use marchland_maps::{Loaded, MapError, Places, Reader, Report, TiledMap};
-use marchland_region_core::{OpenGround, hash, mix};
+use marchland_region_core::{Ground, OpenGround, hash, mix};
 
 use crate::{AnyGround, Content, Result, refuse};
 
@@ -55,6 +55,11 @@ impl MapObject {
     }
 }
 
+pub(crate) fn is_free(ground: &dyn Ground, at: Vec2) -> bool {
+    let [low, high] = ground.bounds().map(Vec2::from);
+    at.cmpge(low).all() && at.cmple(high).all() && ground.is_free(at.into())
+}
+
 /// The ground of the world or of a template: a map, or else an open square.
 pub(crate) struct Land {
     pub(crate) map: Option<Map>,
@@ -70,6 +75,13 @@ impl Land {
 
     pub(crate) fn drawn(map: Map) -> Self {
         Self { spawn_points: map.drawn.places(SPAWN_LAYER).map(Vec2::from).collect(), map: Some(map), open_side_m: 0.0 }
+    }
+
+    pub(crate) fn is_free(&self, at: Vec2) -> bool {
+        match &self.map {
+            Some(map) => is_free(&map.drawn.ground, at),
+            None => is_free(&OpenGround::new(self.open_side_m), at),
+        }
     }
 
     pub(crate) fn ground(&self) -> AnyGround {

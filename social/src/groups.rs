@@ -8,10 +8,12 @@ use marchland::prelude::*;
 
 use crate::contacts::friends;
 use crate::rosters::{self, Act, Action, Join, Seated};
-use crate::{ByName, chat, check_text, key_of_name};
+use crate::{ByName, absence, chat, check_text, key_of_name};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
+/// How long a party keeps a member that has left the world.
+pub const PARTY_WAITS: Duration = Duration::from_secs(60);
 /// The members of a guild.
 pub const GUILD_MAX: usize = 100;
 /// A guild's message of the day.
@@ -20,7 +22,7 @@ pub const MOTD_MAX_BYTES: usize = 512;
 /// A character is in at most one group of each kind.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupKind {
-    /// Its members stay visible to each other, and leave it when they sign out.
+    /// Its members stay visible to each other, and leave it [a minute](PARTY_WAITS) after they sign out.
     Party,
     /// It has a name and a message of the day, and lasts until its last member leaves.
     Guild,
@@ -149,11 +151,15 @@ impl Memberships {
         seat.cloned().or_refuse(format!("you are not in a {}", kind.word()))
     }
 
+    pub(crate) fn next_ticket(&mut self) -> u64 {
+        self.tickets += 1;
+        self.tickets
+    }
+
     fn take(ctx: &mut Ctx<'_>, who: Entity, kind: GroupKind, key: String) -> Result<Seat> {
         let all = ctx.get_mut::<Self>(who)?;
         all.key(kind).is_none().or_refuse(format!("you are already in a {}", kind.word()))?;
-        all.tickets += 1;
-        let seat = Seat { kind, key, ticket: all.tickets };
+        let seat = Seat { kind, key, ticket: all.next_ticket() };
         all.seats.push(seat.clone());
         Ok(seat)
     }
@@ -193,8 +199,9 @@ pub fn parties(app: &mut App) {
         }
         _ => Ok(()),
     });
-    app.on_left(|ctx, who| {
-        let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
+    app.plugin(absence::register).on_left(|ctx, who| {
+        // Behaviour 1 does not wait for absent members.
+        let (1, Ok(seat)) = (ctx.behaviour(), Memberships::need(ctx, who, GroupKind::Party)) else { return Ok(()) };
         Memberships::give_up(ctx, who, &seat)?;
         ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave })
     });
@@ -226,13 +233,30 @@ pub fn guilds(app: &mut App) {
     );
 }
 
-/// Lets parties enter the template whose parameters are `P`. See [`lead_party`].
+/// Lets parties enter the template whose parameters are `P`. See [`lead_party`]. A character that leaves the party
+/// or is kicked also leaves the party's instance.
 pub fn party_instances<P: Message>(app: &mut App) {
-    app.serve(rosters::lead::<P>).requires(parties);
+    app.serve(rosters::lead::<P>).requires(parties).every(Duration::from_millis(250), |ctx| {
+        let Some(party) = ctx.instance().map(|instance| instance.id.clone()).filter(|id| is_party_key(id)) else {
+            return Ok(());
+        };
+        if ctx.behaviour() < 2 || ctx.parameters::<P>().is_err() {
+            return Ok(());
+        }
+        // Looking again and again also covers a member that was kicked on its way in.
+        let mut former = ctx.visitors();
+        former.retain(|who| !Memberships::need(ctx, *who, GroupKind::Party).is_ok_and(|seat| seat.key == party));
+        former.into_iter().try_for_each(|who| ctx.lead_out(who))
+    });
+}
+
+fn is_party_key(id: &str) -> bool {
+    let numbers = id.strip_prefix("party ").and_then(|rest| rest.split_once(' '));
+    numbers.is_some_and(|(founder, ticket)| founder.parse::<u64>().is_ok() && ticket.parse::<u64>().is_ok())
 }
 
 /// Leads a character into its party's instance, or into one of its own if it has no party. The leader brings all
-/// members along, and any other member enters alone. It needs the plugin [`party_instances`].
+/// members along that are not in a match, and any other member enters alone. It needs the plugin [`party_instances`].
 pub fn lead_party<P: Message>(ctx: &Ctx<'_>, who: Entity, parameters: P) -> Result<Forward<()>> {
     let id = ctx.character(who)?.id;
     Ok(match Memberships::need(ctx, who, GroupKind::Party) {

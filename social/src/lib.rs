@@ -15,6 +15,7 @@
 // The derives refer to `::marchland`.
 extern crate marchland_rules as marchland;
 
+mod absence;
 pub mod chat;
 pub mod contacts;
 pub mod groups;

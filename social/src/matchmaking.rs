@@ -5,6 +5,7 @@
 
 use marchland::prelude::*;
 
+use crate::absence;
 use crate::groups::{GroupKind, Memberships};
 use crate::rosters::Roster;
 
@@ -20,7 +21,7 @@ const MATCHED_AT_ONCE: usize = 64;
 /// A player, or a party that stays together.
 #[derive(Message, Clone, Debug, PartialEq, Eq)]
 pub struct Ticket {
-    /// Its characters.
+    /// Its characters. The first one joined the queue.
     pub members: Vec<CharacterId>,
     /// The rating of the character who joined the queue.
     pub rating: i32,
@@ -42,7 +43,7 @@ pub struct MatchJoin {
 pub enum MatchState {
     /// It waits.
     Queued,
-    /// A member has cancelled it or signed out.
+    /// A member has cancelled it, signed out or left the party.
     Cancelled,
     /// Its players are being led into their instance.
     Found,
@@ -84,7 +85,9 @@ impl Queue {
     ) -> Self {
         assert!((1..=MATCH_MAX).contains(&size), "the queue {name} must match between 1 and {MATCH_MAX} players");
         let start = move |tickets: &[Ticket]| {
-            instances::lead(tickets.iter().flat_map(|ticket| &ticket.members).copied(), "", parameters(tickets))
+            let leaders = tickets.iter().filter_map(|ticket| ticket.members.first()).copied();
+            let all = tickets.iter().flat_map(|ticket| &ticket.members).copied();
+            instances::lead_with(leaders, all, "", parameters(tickets))
         };
         Self { name, size, range: u32::MAX, widens_per_s: 0, rate: Box::new(|_, _| Ok(0)), start: Box::new(start) }
     }
@@ -168,9 +171,16 @@ struct Cancel {
 #[message(name = "SocialRetry")]
 struct Retry;
 
+#[derive(Message)]
+#[message(name = "SocialWithdraw")]
+struct Withdraw {
+    member: CharacterId,
+}
+
 impl Plugin for Matchmaking {
     fn build(self, app: &mut App) {
         app.setting(self).event::<MatchChanged>().serve(add_party).serve(enqueue).serve(cancel).serve(retry);
+        app.serve(withdraw).since_behaviour_2::<Withdraw>();
         app.route("match.join", |ctx, who, MatchJoin { queue }| {
             let queue = marchland::code_of(&queue);
             let rating = (ctx.setting::<Self>()?.find(queue)?.rate)(ctx, who)?;
@@ -186,8 +196,23 @@ impl Plugin for Matchmaking {
 }
 
 fn add_party(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ticket: Ticket) -> Result<Forward<()>> {
-    let members = roster.led_by(cx.caller()?.id).or_refuse("only the leader of the party can join a queue")?;
+    let leader = cx.caller()?.id;
+    let mut members = roster.led_by(leader).or_refuse("only the leader of the party can join a queue")?;
+    if cx.behaviour() >= 2 {
+        members.retain(|member| *member != leader);
+        members = [vec![leader], absence::present(cx, members)?].concat();
+    }
     Ok(forward(enqueue, "", Ticket { members, ..ticket }))
+}
+
+/// Cancels the ticket of a party that has lost a member. The party's key sends both, so this cannot overtake it.
+pub(crate) fn withdraw_party_of(cx: &mut ServiceCtx<'_>, member: CharacterId) -> Result {
+    if cx.setting::<Matchmaking>().is_ok() { cx.send(To::key(withdraw, ""), Withdraw { member }) } else { Ok(()) }
+}
+
+fn withdraw(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Withdraw { member }: Withdraw) -> Result {
+    let shared = queues.tickets.iter().position(|ticket| ticket.members.len() > 1 && ticket.members.contains(&member));
+    shared.map_or(Ok(()), |at| tell(cx, &queues.tickets.remove(at), MatchState::Cancelled))
 }
 
 fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {

@@ -8,7 +8,7 @@ use crate::groups::{
     GUILD_MAX, GroupChange, GroupChanged, GroupInfo, GroupInvitation, GroupKind, GroupMember, GroupRank, PARTY_MAX,
     Seat,
 };
-use crate::{ByName, chat, find};
+use crate::{ByName, absence, chat, find, matchmaking};
 
 /// The open invitations of one group. A further one replaces the oldest.
 const INVITATIONS_MAX: usize = 50;
@@ -90,7 +90,7 @@ impl Roster {
         if self.is_guild { GroupKind::Guild } else { GroupKind::Party }
     }
 
-    fn position(&self, id: CharacterId) -> Option<usize> {
+    pub(crate) fn position(&self, id: CharacterId) -> Option<usize> {
         self.members.iter().position(|member| member.character.id == id)
     }
 
@@ -124,10 +124,20 @@ impl Roster {
         self.members.iter().filter(|_| !self.is_guild).try_for_each(|member| self.seat(cx, member, true))
     }
 
+    /// Removes a member that has neither asked for it nor been kicked.
+    pub(crate) fn dismiss(&mut self, cx: &mut ServiceCtx<'_>, at: usize) -> Result {
+        self.seat(cx, &self.members[at], false)?;
+        self.remove(cx, at, GroupChange::Left)
+    }
+
     fn remove(&mut self, cx: &mut ServiceCtx<'_>, at: usize, change: GroupChange) -> Result {
         let member = self.members.remove(at);
         self.announce(cx, change, &member)?;
         cx.unsubscribe(member.character.id)?;
+        if !self.is_guild && cx.behaviour() >= 2 {
+            absence::forget(cx, member.character.id)?;
+            matchmaking::withdraw_party_of(cx, member.character.id)?;
+        }
         if change == GroupChange::Kicked {
             self.seat(cx, &member, false)?;
         }
@@ -174,10 +184,7 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
     let need = |rank| (actor.rank >= rank).or_refuse("your rank does not allow this");
     match action {
         Action::Leave => roster.remove(cx, me, GroupChange::Left)?,
-        Action::LeaveIfUnused if roster.members.len() == 1 && roster.invited.is_empty() => {
-            roster.seat(cx, &actor, false)?;
-            roster.remove(cx, me, GroupChange::Left)?;
-        }
+        Action::LeaveIfUnused if roster.members.len() == 1 && roster.invited.is_empty() => roster.dismiss(cx, me)?,
         Action::LeaveIfUnused => {}
         Action::Invite { name } => {
             need(GroupRank::Officer).and_then(|()| roster.check_room())?;
@@ -216,7 +223,8 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
 pub(crate) fn lead<P: Message>(cx: &mut ServiceCtx<'_>, roster: &mut Roster, parameters: P) -> Result<Forward<()>> {
     let caller = cx.caller()?.id;
     roster.position(caller).or_refuse("you are not in the party")?;
-    Ok(instances::lead(roster.led_by(caller).unwrap_or_else(|| vec![caller]), cx.key(), parameters))
+    let followers = absence::present(cx, roster.led_by(caller).unwrap_or_default())?;
+    Ok(instances::lead_with([caller], followers, cx.key(), parameters))
 }
 
 /// An operator has no caller, and sees any group.

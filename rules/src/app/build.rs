@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use marchland_region_core::{hash, mix};
 
-use super::{App, SetupError, SetupErrors, TypeInfo};
+use super::{App, SetupError, SetupErrors, Spawner, TypeInfo};
 use crate::SeenBy;
 use crate::data::code_of;
 use crate::map::{Land, Map, MapObject};
@@ -12,6 +12,43 @@ use crate::rules::{MapEntity, Rules};
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
 
 const OPEN_SIDE_M: f32 = 200.0;
+
+fn map_entities(
+    spawners: &[(&'static str, Spawner)],
+    map: Option<&Map>,
+    errors: &mut Vec<SetupError>,
+) -> Vec<MapEntity> {
+    let (mut entities, mut selectors) = (Vec::new(), BTreeSet::new());
+    for &(selector, ref spawner) in spawners {
+        if !selectors.insert(selector) {
+            let (first, second) = ("one `map_object` call", "another");
+            errors.push(SetupError::Duplicate { what: "selector", name: selector, first, second });
+        }
+        let Some(Map { path: file, objects, .. }) = map else {
+            let is_unreadable = errors.iter().any(|error| matches!(error, SetupError::Map(_)));
+            errors.extend((!is_unreadable).then_some(SetupError::NoMap(selector)));
+            continue;
+        };
+        let mut ids = BTreeSet::new();
+        for object in objects.iter().filter(|object| object.is(selector)) {
+            let id = object.id;
+            match spawner(object) {
+                _ if !ids.insert(id) => errors.push(SetupError::ObjectId { file, id, selector }),
+                Ok(spawn) => {
+                    let key = u64::from(code_of(selector)) << 32 | u64::from(id);
+                    entities.push(MapEntity { key, position: object.position, spawn });
+                }
+                Err(error) => errors.push(SetupError::MapObject { file, id, selector, error }),
+            }
+        }
+        if ids.is_empty() {
+            let names = objects.iter().flat_map(MapObject::selectors).filter(|name| !name.is_empty());
+            let known = Vec::from_iter(names.collect::<BTreeSet<_>>()).join(", ");
+            errors.push(SetupError::UnusedSelector { file, selector, known });
+        }
+    }
+    entities
+}
 
 impl App {
     /// Checks the game, loads its map, and returns its rules. The app is empty afterwards.
@@ -24,7 +61,10 @@ impl App {
         let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
         let map = app.map.and_then(|map| load(map).map_err(|error| app.errors.push(error)).ok());
         app.errors.extend(app.templates.load_maps(load));
-        let map_entities = app.map_entities(map.as_ref());
+        for plan in app.templates.plans.values_mut() {
+            plan.map_entities = map_entities(&plan.spawners, plan.land.map.as_ref(), &mut app.errors);
+        }
+        let map_entities = map_entities(&app.spawners, map.as_ref(), &mut app.errors);
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
         app.check_routes();
         let schema = app.schema();
@@ -35,38 +75,6 @@ impl App {
         let land = map.map_or_else(|| Land::open(app.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
         let content_hash = app.content_hash(land.hash(), &map_entities);
         Ok(Rules::new(app, land, map_entities, schema, content_hash))
-    }
-
-    fn map_entities(&mut self, map: Option<&Map>) -> Vec<MapEntity> {
-        let (mut entities, mut selectors) = (Vec::new(), BTreeSet::new());
-        for &(selector, ref spawner) in &self.spawners {
-            if !selectors.insert(selector) {
-                let (first, second) = ("one `map_object` call", "another");
-                self.errors.push(SetupError::Duplicate { what: "selector", name: selector, first, second });
-            }
-            let Some(Map { path: file, objects, .. }) = map else {
-                self.errors.extend(self.map.is_none().then_some(SetupError::NoMap(selector)));
-                continue;
-            };
-            let mut ids = BTreeSet::new();
-            for object in objects.iter().filter(|object| object.is(selector)) {
-                let id = object.id;
-                match spawner(object) {
-                    _ if !ids.insert(id) => self.errors.push(SetupError::ObjectId { file, id, selector }),
-                    Ok(spawn) => {
-                        let key = u64::from(code_of(selector)) << 32 | u64::from(id);
-                        entities.push(MapEntity { key, position: object.position, spawn });
-                    }
-                    Err(error) => self.errors.push(SetupError::MapObject { file, id, selector, error }),
-                }
-            }
-            if ids.is_empty() {
-                let names = objects.iter().flat_map(MapObject::selectors).filter(|name| !name.is_empty());
-                let known = Vec::from_iter(names.collect::<BTreeSet<_>>()).join(", ");
-                self.errors.push(SetupError::UnusedSelector { file, selector, known });
-            }
-        }
-        entities
     }
 
     fn check_routes(&mut self) {
@@ -81,7 +89,10 @@ impl App {
             let prefixes = name.match_indices('.').map(|(end, _)| &name[..end]);
             self.errors.extend(prefixes.filter(|prefix| names.contains(prefix)).map(|it| SetupError::Prefix(it, name)));
         }
-        let is_served = |code: u32| self.services.handlers.keys().any(|handler| handler.message == code);
+        let is_served = |code: u32| {
+            self.services.handlers.keys().any(|handler| handler.message == code)
+                || self.templates.plans.iter().any(|(own, plan)| *own == code || plan.messages.contains_key(&code))
+        };
         let unhandled = self.messages.iter().filter(|(code, message)| message.received.is_none() && !is_served(**code));
         self.errors.extend(unhandled.map(|(_, message)| SetupError::NoHandler(message.name)));
         self.errors.extend(self.plugins.missing());

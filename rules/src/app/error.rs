@@ -37,7 +37,7 @@ pub enum SetupError {
     Table(TableError),
     #[error(transparent)]
     Map(MapError),
-    #[error("`map_object(\"{0}\")` needs a map; call `app.map`")]
+    #[error("`map_object(\"{0}\")` needs a map; call `map` on the same app or template")]
     NoMap(&'static str),
     #[error("{file}: no object has the class or layer `{selector}`; the map has {known}")]
     UnusedSelector { file: &'static str, selector: &'static str, known: String },

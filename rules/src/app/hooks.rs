@@ -16,7 +16,7 @@ pub(crate) struct Named<F: ?Sized> {
 
 pub(crate) type System = Named<dyn Fn(&mut Ctx<'_>) -> Result + Send + Sync>;
 pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync>;
-type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
+pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
 
 impl System {
     pub(crate) fn new<F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static>(run: F) -> Self {
@@ -67,13 +67,18 @@ impl App {
         self.add_receiver::<M>("the handler of", |message| &mut message.received, Receiver::new(handler))
     }
 
-    /// Handles a message that [`Ctx::send`] could not deliver, because its handler failed or its receiver no longer
-    /// exists. This handler runs on the sender, for example to refund it.
+    /// Gives an entity back any message of this type that it sent without a refund, and that could not be handled.
+    /// Prefer [`Message::or_undo`], because this also runs for messages of the type that were free.
     pub fn on_returned<M: Message>(
         &mut self,
         handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
         self.add_receiver::<M>("the `on_returned` handler of", |message| &mut message.returned, Receiver::new(handler))
+    }
+
+    pub(crate) fn receiver(&self, code: u32, is_returned: bool) -> Option<&Receiver> {
+        let handler = self.messages.get(&code)?;
+        if is_returned { &handler.returned } else { &handler.received }.as_ref().map(|(receiver, _)| receiver)
     }
 
     fn add_receiver<M: Message>(

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{Game, OnGhosts, Registry, mix};
+use marchland_region_core::{Game, OnGhosts, Registry, World, mix};
 
 pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
@@ -68,25 +68,36 @@ pub struct App {
     spawners: Vec<(&'static str, Spawner)>,
     plugins: plugin::Plugins,
     /// The Rust type behind each code.
-    codes: BTreeMap<u32, TypeInfo>,
+    pub(crate) codes: BTreeMap<u32, TypeInfo>,
     pub(crate) errors: Vec<SetupError>,
 }
 
 /// Spawns the entity of one map object.
 pub(crate) type Spawn = Box<dyn Fn(&mut Ctx<'_>) -> Result<Entity> + Send + Sync>;
-type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>;
+pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>;
+
+pub(crate) fn spawner<B: Bundle>(components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static) -> Spawner {
+    Box::new(move |object| {
+        let (bundle, position) = (components(object)?, object.position);
+        Ok(Box::new(move |ctx| ctx.spawn(position, bundle.copy())))
+    })
+}
 
 #[derive(Clone, Copy)]
 pub(crate) struct TypeInfo {
     pub(crate) name: &'static str,
     pub(crate) describe: fn(&mut Types) -> Type,
+    pub(crate) to_json: crate::service::ToJson,
+    /// See [`Message::VERSION`].
+    pub(crate) version: u8,
     id: TypeId,
     path: &'static str,
 }
 
 impl TypeInfo {
     pub(crate) fn of<M: Message>() -> Self {
-        Self { name: M::NAME, describe: M::describe, id: TypeId::of::<M>(), path: type_name::<M>() }
+        let (id, path, to_json) = (TypeId::of::<M>(), type_name::<M>(), crate::service::to_json::<M>);
+        Self { name: M::NAME, describe: M::describe, to_json, version: M::VERSION, id, path }
     }
 
     pub(crate) fn is<M: Message>(&self) -> bool {
@@ -116,12 +127,16 @@ pub(crate) struct ComponentInfo {
     pub(crate) seen_by: SeenBy,
     pub(crate) on_ghosts: bool,
     pub(crate) colour: Option<&'static str>,
-    pub(crate) to_json: crate::service::ToJson,
     pub(crate) register: fn(&mut Registry),
 }
 
+type AnyValue = Box<dyn Any + Send + Sync>;
+
 pub(crate) struct ResourceInfo {
-    pub(crate) default: Box<dyn Any + Send + Sync>,
+    pub(crate) default: AnyValue,
+    /// Its stored form, if the region has changed it.
+    pub(crate) encode: fn(&World) -> Option<Vec<u8>>,
+    pub(crate) decode: fn(&[u8]) -> Option<AnyValue>,
     pub(crate) register: fn(&mut Registry),
 }
 
@@ -184,11 +199,7 @@ impl App {
         components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static,
     ) -> &mut Self {
         B::register(self);
-        let spawner = move |object: &MapObject| -> Result<Spawn> {
-            let (bundle, position) = (components(object)?, object.position);
-            Ok(Box::new(move |ctx| ctx.spawn(position, bundle.copy())))
-        };
-        self.spawners.push((selector, Box::new(spawner)));
+        self.spawners.push((selector, spawner(components)));
         self
     }
 
@@ -232,7 +243,6 @@ impl App {
                 seen_by: C::SEEN_BY,
                 on_ghosts: C::ON_GHOSTS,
                 colour: C::COLOUR,
-                to_json: crate::service::to_json::<C>,
                 register,
             };
             self.components.insert(C::CODE, info);
@@ -250,13 +260,18 @@ impl App {
     /// Registers a resource.
     pub fn resource<R: Resource>(&mut self) -> &mut Self {
         if self.store::<R>(Role::Resource) {
-            let info = ResourceInfo { default: Box::new(R::default()), register: Registry::add_resource::<Stored<R>> };
+            let info = ResourceInfo {
+                default: Box::new(R::default()),
+                encode: |world| world.resource::<Stored<R>>().map(|stored| crate::service::encode(&stored.0)),
+                decode: |bytes| Some(Box::new(crate::service::decode::<R>(bytes).ok()?)),
+                register: Registry::add_resource::<Stored<R>>,
+            };
             self.resources.insert(R::CODE, info);
         }
         self
     }
 
-    /// Registers an event, which rules send to clients with [`Ctx::tell`] or [`Ctx::announce`].
+    /// Registers an event, which rules send to clients with [`Ctx::tell`].
     pub fn event<E: Message>(&mut self) -> &mut Self {
         if self.claim::<E>() {
             self.events.insert(E::CODE, TypeInfo::of::<E>());
@@ -279,6 +294,13 @@ impl App {
     pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
         self.wrapped = Some(Box::new(Wrapper(game)));
         self.parameters = parameters.into();
+        self
+    }
+
+    /// For Marchland's own plugins: `M` is only used from behaviour 2 on, so it must not change the content hash.
+    #[doc(hidden)]
+    pub fn since_behaviour_2<M: Message>(&mut self) -> &mut Self {
+        self.unhashed.insert(M::CODE);
         self
     }
 

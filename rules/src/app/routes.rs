@@ -77,7 +77,7 @@ fn typed<Request: Message, Reply: Answer>(
         let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
         match handler(ctx, who, request)?.into_forward().outcome {
             Outcome::Reply(reply) => Ok(reply),
-            Outcome::Forward(draft) => ctx.forward(who, *draft).map(|()| Vec::new()),
+            Outcome::Forward(draft, terms) => ctx.forward(who, *draft, terms).map(|()| Vec::new()),
         }
     })
 }

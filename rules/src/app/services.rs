@@ -9,7 +9,7 @@ use marchland_types::limits::SERVICE_GROUPS_MAX;
 
 use super::{App, SetupError, TypeInfo};
 use crate::schema::Role;
-use crate::service::{CharacterQuery, Endpoint, Registered, Selector, encode, to_json};
+use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector, encode, to_json};
 use crate::wire::{self, Source};
 use crate::{Answer, CharacterChanged, Ctx, Entity, Error, Handler, Message, Presence, Result, Task};
 
@@ -34,7 +34,7 @@ impl App {
         self.add_handler(Selector::of::<S, M>(), handler)
     }
 
-    /// Adds a handler that gets a message back which a key of this service has sent, if the receiver has refused it.
+    /// Like [`App::on_returned`], for the messages that this service's keys send. Prefer [`Message::or_undo`].
     pub fn serve_returned<S: Message + Default, M: Message>(&mut self, handler: impl Handler<S, M, ()>) -> &mut Self {
         self.add_handler(Selector { is_returned: true, ..Selector::of::<S, M>() }, handler)
     }
@@ -86,7 +86,7 @@ impl App {
         name: &'static str,
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
-        self.add_endpoint::<S, M, A>(name, false).serve(handler)
+        self.add_endpoint::<S, M, A>(name, false, HandlerId::of(&handler)).serve(handler)
     }
 
     pub(crate) fn built_in_command<S: Message + Default, M: Message, A: Answer>(
@@ -95,17 +95,23 @@ impl App {
         is_read: bool,
         handler: impl Handler<S, M, A>,
     ) {
-        self.add_endpoint::<S, M, A>(name, is_read).services.built_in(handler);
+        self.add_endpoint::<S, M, A>(name, is_read, HandlerId::of(&handler)).services.built_in(handler);
     }
 
-    fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, is_read: bool) -> &mut Self {
+    fn add_endpoint<S: Message, M: Message, A: Answer>(
+        &mut self,
+        name: &'static str,
+        is_read: bool,
+        handler: HandlerId,
+    ) -> &mut Self {
         self.check_outside_name(name);
         let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
             Ok(request) => Ok(encode(&request)),
             Err(error) => Err(Error::Malformed(error.to_string())),
         };
         let (request, reply) = (TypeInfo::of::<M>(), TypeInfo::of::<A::Reply>());
-        self.services.endpoints.insert(name, Endpoint { to: Selector::of::<S, M>(), request, reply, store, is_read });
+        let to = Selector::of::<S, M>();
+        self.services.endpoints.insert(name, Endpoint { to, handler, request, reply, store, is_read });
         self
     }
 

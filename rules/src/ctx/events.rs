@@ -4,16 +4,39 @@ use marchland_region_core::{AREA_EVENTS_MAX, TellError};
 
 use super::Ctx;
 use super::mail::Kind;
+use crate::delivery::Carrier;
+use crate::delivery::target::{Players, Terms};
 use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
-use crate::{Audience, Entity, Error, Message, Result, Rules};
+use crate::service::mail::Draft;
+use crate::service::topics::Listeners;
+use crate::{Audience, Entity, Error, Message, Recipients, Result, Rules};
 
 impl Ctx<'_> {
-    /// Sends an event to one character's player, also across a border. It survives reconnects. It fails with
-    /// [`Error::Congested`] if the client is far behind; across a border the event is dropped in that case.
-    pub fn tell<E: Message>(&mut self, character: Entity, event: E) -> Result {
+    /// Sends an event to players, if the current handler succeeds. A slow client never makes it fail.
+    ///
+    /// | Recipients | The event |
+    /// |---|---|
+    /// | a character's entity, in this region or near it | survives reconnects, and ends with the session |
+    /// | a character's id or name | waits while it is offline, and is repeated until a session acknowledges it |
+    /// | any other [`Recipients`] | reaches those who are connected |
+    pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
+        let draft = match to.into().0 {
+            Players::Session(character) => return self.tell_session(character, event),
+            Players::Near(entity) => return self.tell_near(entity, event),
+            Players::Character(to) => Draft::event(to, &event),
+            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, None),
+            Players::Listeners(Listeners::Subscribers) => {
+                return Err(Error::Misused("only a service's key has subscribers; use `To::topic` in a region"));
+            }
+            Players::Listeners(to) => self.rules.publication(to, &event)?.via(self.raw.region(), None),
+        };
+        self.send_draft(draft, Terms::default())
+    }
+
+    fn tell_session<E: Message>(&mut self, character: Entity, event: E) -> Result {
         let body = self.rules.encode_event(&event, MESSAGE_MAX_BYTES)?;
         if self.is_ghost(character) && self.character_id(character).is_some() {
-            return self.post(character, Kind::Event, E::CODE, body);
+            return self.post(character, Kind::Event, E::CODE, body, Terms::default());
         }
         self.tell_encoded(character, E::CODE, body.into())
     }
@@ -21,14 +44,17 @@ impl Ctx<'_> {
     pub(super) fn tell_encoded(&mut self, entity: Entity, code: u32, body: bytes::Bytes) -> Result {
         self.position(entity)?;
         let character = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;
+        if self.keeps_messages() {
+            self.tell_or_queue(entity, character, code, body);
+            return Ok(());
+        }
         self.raw.tell(character, code, body).map_err(|error| match error {
             TellError::Absent(_) => Error::NoEntity(entity),
             TellError::Full(_) | TellError::TooLarge(_) => Error::Congested,
         })
     }
 
-    /// Sends an event to every player who sees the place of an entity. A player who is reconnecting misses it.
-    pub fn announce<E: Message>(&mut self, near: Entity, event: E) -> Result {
+    fn tell_near<E: Message>(&mut self, near: Entity, event: E) -> Result {
         let body = self.rules.encode_event(&event, ANNOUNCEMENT_MAX_BYTES)?;
         let position = self.raw.position(near).ok_or(Error::NoEntity(near))?;
         let found = AREA_EVENTS_MAX + usize::from(!self.raw.can_announce());

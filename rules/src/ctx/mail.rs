@@ -1,23 +1,28 @@
-//! Messages between entities. Each is handled exactly once, or returned to its sender.
+//! Messages to entities. `delivery/` decides what becomes of one that fails.
 //!
 //! ```text
-//! send ─▶ receiver is here ────▶ its handler ── fails ──▶ returned to the sender, by the same path
-//!      └▶ receiver is a ghost ─▶ its region ── receiver has left ──▶ held here until it is near again, or expires
+//! send ─▶ receiver is here ────▶ its handler
+//!      └▶ receiver is a ghost ─▶ its region ── receiver has left ─┬▶ a character's home, if the game has services
+//!                                                                 └▶ held here until it is near again, or expires
 //! ```
 //!
-//! A character returns to the place where it left the world. That place is near the region that holds its messages, so
-//! they arrive after the next sign-in.
+//! A character returns to the place where it left the world, which is near the region that holds its messages. A refund
+//! or a retry can come much later, so it searches the surrounding regions before it is held.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::GroupId;
+use marchland_types::{RegionId, planted};
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::target::Terms;
+use crate::delivery::{Carrier, Fallback, Sender};
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
-use crate::{Entity, Error, Message, Result, Time, wire};
+use crate::service::mail::{Content, Letter, Mail};
+use crate::{CharacterId, Entity, Error, Message, Outgoing, Result, Sendable, Target, Time, wire};
 
 /// How long a message waits for an offline character.
 const CHARACTER_WAIT: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -26,9 +31,11 @@ const ENTITY_WAIT: Duration = Duration::from_secs(10);
 /// Beyond these, the oldest held message expires early. They keep the resource cheap to copy.
 const HELD_MAX: usize = 1024;
 const HELD_MAX_BYTES: usize = 1024 * 1024;
+/// A search wakes each region that it visits.
+const SEARCHED_MAX: usize = 64;
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Message,
     Returned,
     /// See [`Ctx::tell`].
@@ -36,27 +43,69 @@ pub(super) enum Kind {
 }
 
 #[derive(Message, Clone, Copy)]
-struct Address {
-    entity: Entity,
-    is_character: bool,
+pub(crate) struct Address {
+    pub(crate) entity: Entity,
+    pub(crate) is_character: bool,
+    /// `None` in behaviour 1.
+    pub(crate) character: Option<CharacterId>,
 }
 
-#[derive(Message)]
+#[derive(Message, Clone)]
 pub(crate) struct Envelope {
-    to: Address,
-    from: Option<Address>,
-    kind: Kind,
-    code: u32,
-    body: Bytes,
+    pub(crate) to: Address,
+    /// Where behaviour 1 returns it.
+    pub(crate) from: Option<Address>,
+    pub(crate) kind: Kind,
+    pub(crate) code: u32,
+    pub(crate) body: Bytes,
     /// Set when it is first held.
-    expires: Option<Time>,
+    pub(crate) expires: Option<Time>,
+    pub(crate) fallback: Option<Fallback>,
+    pub(crate) search: Option<Search>,
+}
+
+/// A breadth-first search of regions, from the one in which an entity was last seen.
+#[derive(Message, Clone)]
+pub(crate) struct Search {
+    regions: Vec<u32>,
+    /// How many of them have been visited.
+    visited: u32,
+}
+
+impl From<u32> for Search {
+    fn from(region: u32) -> Self {
+        Self { regions: vec![region], visited: 0 }
+    }
+}
+
+impl Search {
+    pub(crate) fn start(&self) -> u32 {
+        self.regions.first().copied().unwrap_or(1)
+    }
+}
+
+impl Envelope {
+    pub(crate) fn new(to: Address, kind: Kind, code: u32, body: Bytes) -> Self {
+        Self { to, from: None, kind, code, body, expires: None, fallback: None, search: None }
+    }
+
+    /// The same message as a letter, if it is for a character.
+    pub(crate) fn via_home(&self) -> Option<Mail> {
+        let content = match self.kind {
+            Kind::Message => Content::Message,
+            Kind::Returned => Content::Returned,
+            Kind::Event => return None,
+        };
+        let mail = Letter::new(content, self.code, self.body.clone()).mail(self.to.character?.into());
+        Some(Mail { fallback: self.fallback.clone(), ..mail })
+    }
 }
 
 /// Messages whose receivers are neither in this region nor near it, oldest first.
 #[derive(Message, Default)]
 #[message(name = "MarchlandHeldMail")]
 pub(crate) struct Held {
-    envelopes: Vec<Envelope>,
+    pub(crate) envelopes: Vec<Envelope>,
 }
 
 impl Held {
@@ -66,35 +115,64 @@ impl Held {
 }
 
 impl Ctx<'_> {
-    /// Sends a message to an entity or a ghost. The handler that [`App::on`](crate::App::on) registered runs exactly
-    /// once, in a transaction of its own, after the current handler has succeeded. In this region that is within the
-    /// same tick. It fails with [`Error::NoEntity`] if the receiver is offline, or neither in this region nor near it.
+    /// Sends a message to an entity, a character, a service's key or an instance; see [`Target`]. Its handler runs
+    /// exactly once, in a transaction of its own, after the current handler has succeeded. For an entity of this region
+    /// that is within the same tick. A message to a character waits while the character is offline.
     ///
-    /// A character that signs out while the message is on its way gets it when it returns. If the handler fails, or
-    /// the entity is despawned in the meantime, the message goes to
-    /// [`App::on_returned`](crate::App::on_returned).
-    pub fn send<M: Message>(&mut self, to: Entity, message: M) -> Result {
-        let body = self.encode_message(&message)?;
-        self.post(to, Kind::Message, M::CODE, body)
+    /// If the handler fails or the receiver is gone, the sender gets the refund that it attached with
+    /// [`Message::or_undo`]. A message without one is kept for operators.
+    ///
+    /// # Errors
+    /// [`Error::NoEntity`] for an entity that is neither in this region nor near it, and [`Error::Congested`] if the
+    /// receiver's group has not been taking messages for some time. Nothing is sent then.
+    pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
+        let Outgoing { message, terms } = message.into_outgoing();
+        match to.into().draft(&message) {
+            Ok(draft) => self.send_draft(draft, terms),
+            Err(entity) => self.post(entity, Kind::Message, M::CODE, self.encode_message(&message)?, terms),
+        }
     }
 
     pub(super) fn encode_message<M: Message>(&self, message: &M) -> Result<Vec<u8>> {
         if !self.rules.app.messages.contains_key(&M::CODE) {
             return Err(Error::NotRegistered { name: M::NAME, method: "on" });
         }
+        self.check_room_to_keep(M::CODE, M::NAME)?;
         let mut body = Vec::new();
         wire::write_stored(message, &mut body);
         Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {}", M::NAME)).map(|()| body)
     }
 
-    pub(super) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Vec<u8>) -> Result {
+    pub(super) fn address(&self, entity: Entity) -> Option<Address> {
+        let character = self.raw.entity(entity)?.identity.character;
+        let is_character = character.is_some();
+        Some(Address { entity, is_character, character: character.filter(|_| self.keeps_messages()) })
+    }
+
+    /// The fallback of a message from `from`. Behaviour 1 has none.
+    pub(super) fn fallback(
+        &self,
+        from: Option<Entity>,
+        payload: Option<(u32, Bytes)>,
+        terms: Terms,
+    ) -> Result<Option<Fallback>> {
+        if !self.keeps_messages() {
+            let error = Error::Misused("`or_undo` needs behaviour 2: run `admin world upgrade` or `up --upgrade`");
+            return if terms.refunds.is_empty() { Ok(None) } else { Err(error) };
+        }
+        terms.refunds.iter().try_for_each(|refund| self.check_room_to_keep(refund.code, refund.name))?;
+        let address = from.and_then(|entity| self.address(entity));
+        let from = address.map(|address| Sender::Entity { address, region: Some(self.raw.region().0) });
+        self.rules.fallback(from, payload, terms).map(Some)
+    }
+
+    pub(super) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Vec<u8>, terms: Terms) -> Result {
         self.sent += 1;
         Error::check_limit(self.sent, MESSAGES_MAX, || "the messages that one route or tick causes".into())?;
-        let address = |entity: Entity| {
-            self.raw.entity(entity).map(|view| Address { entity, is_character: view.identity.character.is_some() })
-        };
-        let (to, from) = (address(to).ok_or(Error::NoEntity(to))?, self.subject.and_then(address));
-        let envelope = Envelope { to, from, kind, code, body: body.into(), expires: None };
+        let (to, body) = (self.address(to).ok_or(Error::NoEntity(to))?, Bytes::from(body));
+        let fallback = self.fallback(self.subject, (kind == Kind::Message).then(|| (code, body.clone())), terms)?;
+        let (from, fallback) = (self.subject.and_then(|it| self.address(it)), fallback.map(Fallback::for_neighbour));
+        let envelope = Envelope { from, fallback, ..Envelope::new(to, kind, code, body) };
         if self.is_ghost(to.entity) {
             return self.raw.send(to.entity, FRAMEWORK_CODE, envelope.encode()).map_err(|_| Error::Congested);
         }
@@ -106,7 +184,7 @@ impl Ctx<'_> {
     pub(crate) fn receive(&mut self, bytes: &[u8], was_returned: bool) {
         match Envelope::decode(bytes) {
             // The ghost may still be here, but the entity is not behind it.
-            Ok(envelope) if was_returned && self.is_ghost(envelope.to.entity) => self.hold(envelope),
+            Ok(envelope) if was_returned && self.is_ghost(envelope.to.entity) => self.miss(envelope),
             Ok(envelope) => self.outbox.push_back(envelope),
             Err(error) => self.log_failure("a message from another region", &Error::Malformed(error.to_string())),
         }
@@ -116,42 +194,69 @@ impl Ctx<'_> {
         let Envelope { to: Address { entity, .. }, kind, code, ref body, .. } = envelope;
         if self.raw.slot_of(entity).is_none() {
             if self.raw.send(entity, FRAMEWORK_CODE, envelope.encode()).is_err() {
-                self.hold(envelope);
+                self.miss(envelope);
             }
             return;
         }
-        let handler = self.rules.app.messages.get(&code);
-        let receiver = match kind {
-            Kind::Event => return drop(self.tell_encoded(entity, code, body.clone())),
-            Kind::Message => handler.and_then(|handler| handler.received.as_ref()),
-            Kind::Returned => handler.and_then(|handler| handler.returned.as_ref()),
-        };
-        // The message was retired, or the sender's region is already upgraded.
-        let Some((receiver, _)) = receiver else { return self.send_back(envelope) };
-        // Held messages are delivered in a tick, where a panic would halt the region every time.
-        if let Err(error) = self.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body)) {
-            self.log_failure(receiver.name, &error);
-            self.send_back(envelope);
+        if kind == Kind::Event {
+            return drop(self.tell_encoded(entity, code, body.clone()));
+        }
+        // Planted: a message whose handler fails is dropped.
+        if let Err(error) = self.handle(entity, code, body, kind == Kind::Returned)
+            && !planted!("envelope-not-returned")
+        {
+            self.fail(envelope, &error);
         }
     }
 
-    fn send_back(&mut self, envelope: Envelope) {
-        let is_wanted = self.rules.app.messages.get(&envelope.code).is_none_or(|handler| handler.returned.is_some());
-        if let Some(sender) = envelope.from.filter(|_| is_wanted && envelope.kind == Kind::Message) {
-            let (to, from) = (sender, Some(envelope.to));
-            self.outbox.push_back(Envelope { to, from, kind: Kind::Returned, expires: None, ..envelope });
+    /// Runs the handler of a message. This can happen in a tick, where a panic would halt the region every time.
+    pub(super) fn handle(&mut self, entity: Entity, code: u32, body: &[u8], is_returned: bool) -> Result {
+        let receiver = self.rules.app.receiver(code, is_returned).ok_or_else(|| self.rules.unhandled(code))?;
+        let result = self.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body));
+        result.inspect_err(|error| self.log_failure(receiver.name, error))
+    }
+
+    /// Returns whether the channel had room.
+    fn pass_to_region(&mut self, region: u32, envelope: &Envelope) -> bool {
+        let message = GameMessage { code: FRAMEWORK_CODE, body: envelope.encode().into(), ..GameMessage::default() };
+        self.raw.post(GroupId::region(self.raw.world(), RegionId(region)), message).is_ok()
+    }
+
+    /// The receiver is not here, and cannot be reached through a ghost.
+    fn miss(&mut self, mut envelope: Envelope) {
+        if let Some(mail) = envelope.via_home().filter(|_| self.rules.has_services()) {
+            return self.pass(mail);
         }
+        if let Some(mut search) = envelope.search.take() {
+            let here = self.raw.region().0;
+            if search.regions.get(search.visited as usize) == Some(&here) {
+                let near = self.raw.map().1.iter().map(|neighbour| neighbour.region);
+                let new: Vec<_> = near.filter(|region| !search.regions.contains(region)).collect();
+                search.regions.extend(new);
+                search.regions.truncate(SEARCHED_MAX);
+                search.visited += 1;
+            }
+            // A search that finds nothing ends at its start, where the envelope is held.
+            let next = search.regions.get(search.visited as usize).copied();
+            let region = next.unwrap_or(search.start());
+            envelope.search = next.map(|_| search);
+            if region != here && self.pass_to_region(region, &envelope) {
+                return;
+            }
+        }
+        // An instance has no borders from which the entity could return.
+        if self.raw.is_pooled() && self.keeps_messages() { self.expire(envelope) } else { self.hold(envelope) }
     }
 
     fn hold(&mut self, mut envelope: Envelope) {
         // A region that was merged away has no ticks in which to retry.
-        let heir = self.raw.map().1.first().filter(|_| self.raw.is_spare()).map(|heir| GroupId(heir.group));
-        let message = || GameMessage { code: FRAMEWORK_CODE, body: envelope.encode().into(), ..GameMessage::default() };
-        if heir.is_some_and(|heir| self.raw.post(heir, message()).is_ok()) {
+        let heir = self.raw.map().1.first().filter(|_| self.raw.is_spare()).map(|heir| heir.region);
+        if heir.is_some_and(|heir| self.pass_to_region(heir, &envelope)) {
             return;
         }
         let waits_long = envelope.to.is_character && envelope.kind != Kind::Event;
         envelope.expires.get_or_insert(self.now() + if waits_long { CHARACTER_WAIT } else { ENTITY_WAIT });
+        self.set_alarm(envelope.expires);
         let held = self.held_mut();
         held.push(envelope);
         if held.len() > HELD_MAX || held.iter().map(|envelope| envelope.body.len()).sum::<usize>() > HELD_MAX_BYTES {
@@ -166,7 +271,10 @@ impl Ctx<'_> {
             let name = self.rules.app.messages.get(&envelope.code).map_or("a retired message", |handler| handler.name);
             self.log_failure(name, &Error::NoEntity(envelope.to.entity));
         }
-        self.send_back(envelope);
+        // Planted: a message whose receiver is gone is dropped.
+        if !planted!("expiry-not-returned") {
+            self.fail(envelope, &Error::Undeliverable("the receiver is despawned or out of reach"));
+        }
     }
 
     fn held_mut(&mut self) -> &mut Vec<Envelope> {
@@ -178,7 +286,7 @@ impl Ctx<'_> {
         let Some(Stored(held)) = self.raw.resource::<Stored<Held>>() else { return };
         let (now, is_spare) = (Some(self.now()), self.raw.is_spare());
         if !held.envelopes.iter().any(|held| is_spare || self.exists(held.to.entity) || held.expires <= now) {
-            return;
+            return self.set_alarm(held.envelopes.iter().filter_map(|held| held.expires).min());
         }
         let mut waiting = Vec::new();
         for envelope in std::mem::take(self.held_mut()) {
@@ -190,6 +298,7 @@ impl Ctx<'_> {
                 waiting.push(envelope);
             }
         }
+        self.set_alarm(waiting.iter().filter_map(|held| held.expires).min());
         *self.held_mut() = waiting;
     }
 }

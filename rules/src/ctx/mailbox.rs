@@ -1,4 +1,4 @@
-//! A character's end of its connection to services: its calls, and the letters from its home (`service/home.rs`).
+//! A character's end of its connection to services: its calls, and its reports to its home (`service/home.rs`).
 //!
 //! Each region has its own channels, so a call could overtake one that the character made before it crossed a border.
 //! Calls therefore wait in the mailbox until all that were sent from another region are answered.
@@ -6,19 +6,20 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use marchland_region_core::{Code, REPLY_MAX_BYTES, Refusal, Session};
-use marchland_types::{CommandSeq, planted};
+use marchland_region_core::service::MESSAGE_CODE;
+use marchland_region_core::{REPLY_MAX_BYTES, Session};
+use marchland_types::planted;
 
 use super::Ctx;
 use super::services::Room;
 use super::transaction::settle_component;
-use crate::data::{Stored, code_of};
+use crate::data::Stored;
+use crate::delivery::Carrier;
+use crate::delivery::target::Terms;
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
-use crate::service::home::{Home, Numbered, Report, Snapshot};
-use crate::service::mail::{Address, Content, Draft, Letter, Mail, ReplyTo, returned};
-use crate::service::outside::Outside;
-use crate::service::run::refusal;
-use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result};
+use crate::service::home::{Home, Report, Snapshot, WINDOW};
+use crate::service::mail::{Address, Draft, Mail, ReplyTo};
+use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result, Time};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandMailbox")]
@@ -26,19 +27,25 @@ pub(crate) struct Mailbox {
     /// The number of the last report.
     report: u64,
     /// The region that made it, or 0 if the home must send its letters again.
-    reported_in: u32,
+    pub(super) reported_in: u32,
     /// The last letter that this session has taken.
-    received: u64,
+    pub(super) received: u64,
     /// The last letter that has had its effect. Only events are repeated for a new session.
-    applied: u64,
+    pub(crate) applied: u64,
     /// The last letter that the home may delete.
     confirmed: u64,
     /// For each event that the client has not acknowledged, its letter and its number in the session.
-    unseen: BTreeMap<u64, u64>,
+    pub(super) unseen: BTreeMap<u64, u64>,
     /// Calls of this session that were sent and are not answered, all from the region `called_in`.
     open_calls: u32,
     called_in: u32,
-    waiting: Vec<Mail>,
+    pub(crate) waiting: Vec<Mail>,
+    /// The first letter for which the client had no room. It has been shown no later one.
+    pub(super) skipped: Option<u64>,
+    /// `received` at the last report. It stays 0 in behaviour 1.
+    reported: u64,
+    /// Since when the next letter has failed for a reason that may pass.
+    pub(super) blocked_since: Option<Time>,
 }
 
 /// The last reports of characters that left while the channel to their home was full.
@@ -58,11 +65,14 @@ impl Mailbox {
     /// The last letter that needs no repeating if the session ends now.
     fn confirmable(&self, session: &Session) -> u64 {
         let oldest = session.replies.front().map_or(session.last_reply_seq.0 + 1, |reply| reply.reply_seq);
-        self.unseen.iter().find(|(_, seq)| **seq >= oldest).map_or(self.received, |(letter, _)| letter - 1)
+        let unseen = self.unseen.iter().find(|(_, seq)| **seq >= oldest).map(|(letter, _)| *letter);
+        unseen.or(self.skipped).map_or(self.received, |letter| letter - 1)
     }
 
-    fn report(&self, region: Option<u32>) -> Report {
-        Report { number: self.report, region, received: self.received, confirmed: self.confirmed }
+    fn report(&mut self, region: Option<u32>, keeps_messages: bool) -> Report {
+        self.reported = if keeps_messages { self.received } else { 0 };
+        let applied = keeps_messages.then_some(self.applied);
+        Report { number: self.report, region, received: self.received, confirmed: self.confirmed, applied }
     }
 
     fn may_call_in(&self, region: u32) -> bool {
@@ -72,11 +82,11 @@ impl Mailbox {
 }
 
 impl Ctx<'_> {
-    fn mailbox(&self, who: Entity) -> Option<(&Mailbox, &Session)> {
+    pub(super) fn mailbox(&self, who: Entity) -> Option<(&Mailbox, &Session)> {
         Some((&self.raw.get::<Stored<Mailbox>>(who)?.0, self.raw.session(self.character_id(who)?)?))
     }
 
-    fn mailbox_mut(&mut self, who: Entity) -> &mut Mailbox {
+    pub(super) fn mailbox_mut(&mut self, who: Entity) -> &mut Mailbox {
         if self.raw.get::<Stored<Mailbox>>(who).is_none() {
             self.raw.set(who, Stored(Mailbox::default()));
         }
@@ -84,13 +94,48 @@ impl Ctx<'_> {
     }
 
     /// Lets a service reply to the running route.
-    pub(crate) fn forward(&mut self, who: Entity, draft: Draft) -> Result {
+    pub(crate) fn forward(&mut self, who: Entity, draft: Draft, terms: Terms) -> Result {
         self.is_forwarded = true;
-        self.call_service(who, draft, self.raw.command_seq(who).map_or(0, |seq| seq.0))
+        self.call_service(who, draft, terms, self.raw.command_seq(who).map_or(0, |seq| seq.0))
     }
 
-    pub(super) fn call_service(&mut self, who: Entity, draft: Draft, seq: u64) -> Result {
-        let (character, mail) = (self.character(who)?.id, self.seal(Some(who), draft)?);
+    /// Attaches a refund to the call of the running route, like [`Forward::or_undo`](crate::Forward::or_undo). It is
+    /// for a filter that takes a fee for a route which another plugin forwards, such as `guild.create`.
+    pub fn or_undo(&mut self, refund: impl Message) -> Result {
+        if !self.is_in_route {
+            return Err(Error::Misused("`ctx.or_undo` is for routes and filters; use `message.or_undo` elsewhere"));
+        }
+        let fallback = self.fallback(self.subject, None, ().or_undo(refund).terms)?;
+        self.refunds.extend(fallback.unwrap_or_default().refunds);
+        Ok(())
+    }
+
+    /// Adds those refunds to the route's call. It is posted before the last filters run, to keep the order of messages.
+    pub(crate) fn attach_refunds(&mut self, who: Entity) -> Result {
+        let refunds = std::mem::take(&mut self.refunds);
+        if refunds.is_empty() || !self.is_forwarded {
+            return Ok(());
+        }
+        // Other calls of this handler have the number 0.
+        let is_call = |mail: &Mail| matches!(mail.reply_to, ReplyTo::Session { seq: 1.., .. });
+        for posted in self.raw.posted_mut().filter(|posted| posted.code == MESSAGE_CODE) {
+            if let Some(mut mail) = Mail::decode(&posted.body).ok().filter(is_call) {
+                return mail.fallback.get_or_insert_default().add(refunds).map(|()| posted.body = mail.encode().into());
+            }
+        }
+        let mail = self.mailbox_mut(who).waiting.iter_mut().rfind(|mail| is_call(mail));
+        mail.expect("a call is posted or waits").fallback.get_or_insert_default().add(refunds)?;
+        settle_component::<Mailbox>(self, who)
+    }
+
+    pub(super) fn end_call(&mut self, who: Entity) {
+        let mailbox = self.mailbox_mut(who);
+        mailbox.open_calls = mailbox.open_calls.saturating_sub(1);
+        self.send_waiting_calls(who);
+    }
+
+    pub(super) fn call_service(&mut self, who: Entity, draft: Draft, terms: Terms, seq: u64) -> Result {
+        let (character, mail) = (self.character(who)?.id, self.seal(Some(who), draft, terms)?);
         let epoch = self.raw.session(character).ok_or(Error::NotACharacter(who))?.epoch.0;
         let (mail, here) = (Mail { reply_to: ReplyTo::Session { character, epoch, seq }, ..mail }, self.raw.region().0);
         self.attempt(|ctx| {
@@ -127,6 +172,7 @@ impl Ctx<'_> {
             mailbox.reported_in = 0;
             if is_new_session {
                 (mailbox.received, mailbox.open_calls, mailbox.unseen) = (mailbox.confirmed, 0, BTreeMap::new());
+                mailbox.skipped = None;
             }
             self.tend_mailbox(who);
         }
@@ -141,15 +187,22 @@ impl Ctx<'_> {
         }
         let Some((mailbox, session)) = self.mailbox(who) else { return };
         let (here, confirmed) = (self.raw.region().0, mailbox.confirmable(session));
-        // A client that is far behind could not take the letters that a report brings.
-        let is_new = mailbox.reported_in != here && session.has_room_for_event(REPLY_MAX_BYTES, 0, 0);
-        let is_due = is_new || confirmed > mailbox.confirmed && mailbox.reported_in == here;
+        let keeps_messages = self.keeps_messages();
+        let repeats_from = mailbox.skipped.filter(|_| session.has_room_for_event(REPLY_MAX_BYTES, WINDOW as usize, 0));
+        // In behaviour 1, a client that is far behind could not take the letters that a report brings.
+        let can_take = keeps_messages || session.has_room_for_event(REPLY_MAX_BYTES, 0, 0);
+        let is_new = mailbox.reported_in != here && can_take || repeats_from.is_some();
+        let needs_more = keeps_messages && mailbox.received >= mailbox.reported + WINDOW / 2;
+        let is_due = is_new || (confirmed > mailbox.confirmed || needs_more) && mailbox.reported_in == here;
         if is_due && self.has_room(&Address::of::<Home>(character), Room::Report) {
             let mailbox = self.mailbox_mut(who);
             (mailbox.report, mailbox.reported_in) = (mailbox.report + u64::from(is_new), here);
             mailbox.confirmed = confirmed;
+            if let Some(letter) = repeats_from {
+                (mailbox.received, mailbox.skipped) = (letter - 1, None);
+            }
             mailbox.unseen.retain(|letter, _| *letter > confirmed);
-            let report = mailbox.report(Some(here));
+            let report = mailbox.report(Some(here), keeps_messages);
             let _ = self.post_mail(&Mail::new::<Home, _>(character, &report), Room::Report);
         }
         self.send_waiting_calls(who);
@@ -169,10 +222,11 @@ impl Ctx<'_> {
     pub(crate) fn close_mailbox(&mut self, who: Entity) {
         let Some((mailbox, session)) = self.mailbox(who) else { return };
         let (character, confirmed) = (session.character, mailbox.confirmable(session));
+        let keeps_messages = self.keeps_messages();
         let mailbox = self.mailbox_mut(who);
         (mailbox.report, mailbox.reported_in, mailbox.unseen) = (mailbox.report + 1, 0, BTreeMap::new());
-        (mailbox.received, mailbox.confirmed) = (confirmed, confirmed);
-        let report = mailbox.report(None);
+        (mailbox.received, mailbox.confirmed, mailbox.skipped) = (confirmed, confirmed, None);
+        let report = mailbox.report(None, keeps_messages);
         for &query in self.rules.app.services.queries.keys() {
             let kept = self.run_query(who, query).and_then(|body| {
                 let snapshot = Snapshot { query: query.to_owned(), report: report.number, body };
@@ -193,94 +247,9 @@ impl Ctx<'_> {
         &mut self.raw.resource_mut(|| Stored(Departures::default())).expect("the framework registers it").0.reports
     }
 
-    fn run_query(&mut self, who: Entity, name: &str) -> Result<Bytes> {
+    pub(crate) fn run_query(&mut self, who: Entity, name: &str) -> Result<Bytes> {
         let query = self.rules.app.services.queries.get(name).ok_or(Error::NoHandler)?;
         let body = self.attempt_guarded(who, |ctx| (query.run)(ctx, who))?;
         Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of query {name}")).map(|()| body.into())
-    }
-
-    /// Takes a letter if its character is here and it is the next one.
-    pub(crate) fn take_letter(&mut self, bytes: &[u8]) {
-        let Ok(Numbered { character, number, letter }) = Numbered::decode(bytes) else { return };
-        if character.0 == 0 {
-            return self.take_instance_order(letter.body);
-        }
-        let Some(who) = self.raw.entity_of(character) else { return };
-        let Some((&Mailbox { received, applied, .. }, _)) = self.mailbox(who) else { return };
-        if number <= received {
-            return;
-        }
-        let is_next = number == received + 1;
-        let is_repeated = number <= applied && !matches!(letter.content, Content::Event);
-        let is_taken = is_next && (is_repeated || self.open_letter(who, character, number, letter).is_ok());
-        let mailbox = self.mailbox_mut(who);
-        match is_taken {
-            true => (mailbox.received, mailbox.applied) = (number, applied.max(number)),
-            false => mailbox.reported_in = 0,
-        }
-    }
-
-    /// Fails, without an effect, only if the letter must come again later.
-    fn open_letter(&mut self, who: Entity, character: CharacterId, number: u64, letter: Letter) -> Result {
-        let Letter { content, code, body, returns_to, .. } = letter;
-        match content {
-            Content::Expired => returns_to.map_or(Ok(()), |to| self.post_mail(&returned(to, code, body), Room::Reply)),
-            Content::Event => {
-                let seq = self.raw.next_reply_seq(character);
-                self.tell_encoded(who, code, body)?;
-                self.mailbox_mut(who).unseen.insert(number, seq);
-                Ok(())
-            }
-            Content::Reply { epoch, .. } if self.raw.session(character).is_none_or(|it| it.epoch.0 != epoch) => Ok(()),
-            Content::Reply { seq, .. } => {
-                if seq != 0 {
-                    self.raw.reply(character, CommandSeq(seq), code, body).map_err(|_| Error::Congested)?;
-                }
-                let mailbox = self.mailbox_mut(who);
-                mailbox.open_calls = mailbox.open_calls.saturating_sub(1);
-                self.send_waiting_calls(who);
-                Ok(())
-            }
-            Content::Instance => {
-                self.take_lead(who, &body);
-                Ok(())
-            }
-            Content::Message => self.open_message(who, code, body, returns_to, false),
-            Content::Returned => self.open_message(who, code, body, None, true),
-            Content::Query { name, caller } => self.answer(caller, |ctx| ctx.run_query(who, &name).map_err(refusal)),
-            Content::Command { name, caller } => {
-                self.answer(caller, |ctx| ctx.rules.call_queued(ctx, who, &name, &body))
-            }
-        }
-    }
-
-    fn open_message(&mut self, who: Entity, code: u32, body: Bytes, sender: Option<Address>, is_back: bool) -> Result {
-        let app = &self.rules.app;
-        let handler = app.messages.get(&code).and_then(|it| if is_back { &it.returned } else { &it.received }.as_ref());
-        // Services are upgraded before regions.
-        let is_known = app.messages.contains_key(&code) || app.retired.iter().any(|name| code_of(name) == code);
-        if !(is_known || is_back) || sender.as_ref().is_some_and(|sender| !self.has_room(sender, Room::Reply)) {
-            return Err(Error::Congested);
-        }
-        let result = handler.map(|(receiver, _)| {
-            let result = self.attempt_guarded(who, |ctx| (receiver.run)(ctx, who, &body));
-            result.inspect_err(|error| self.log_failure(receiver.name, error))
-        });
-        match (result, sender) {
-            // Its own events or messages have no room now.
-            (Some(Err(Error::Congested)), _) => Err(Error::Congested),
-            (Some(Ok(())), _) | (_, None) => Ok(()),
-            (_, Some(sender)) => self.post_mail(&returned(sender, code, body), Room::Reply),
-        }
-    }
-
-    fn answer(&mut self, key: String, run: impl FnOnce(&mut Self) -> Result<Bytes, Refusal>) -> Result {
-        if !self.has_room(&Address::of::<Outside>(&key), Room::Reply) {
-            return Err(Error::Congested);
-        }
-        match run(self) {
-            Err(refusal) if refusal.code == Code::Unavailable => Err(Error::Congested),
-            result => ReplyTo::Outside { key }.mail(result).map_or(Ok(()), |mail| self.post_mail(&mail, Room::Reply)),
-        }
     }
 }

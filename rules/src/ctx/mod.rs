@@ -1,14 +1,15 @@
 //! [`Ctx`]: what a handler can read and do.
 
+pub(crate) mod backlog;
 mod components;
 mod events;
 mod items;
+mod letters;
 pub(crate) mod mail;
 pub(crate) mod mailbox;
 pub(crate) mod replicate;
 pub(crate) mod services;
 mod space;
-mod stub;
 pub(crate) mod timers;
 mod transaction;
 
@@ -23,6 +24,8 @@ use self::mail::Envelope;
 pub use self::space::Walk;
 use self::transaction::Touch;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::Refund;
+use crate::delivery::kept::Kept;
 use crate::rules::{Account, Rules};
 use crate::{CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
 
@@ -41,7 +44,13 @@ pub struct Ctx<'a> {
     /// Changed components that their owners have not been sent yet.
     unsent: Vec<(Entity, u32)>,
     /// Messages to entities of this region, which are delivered when the handler has committed.
-    outbox: VecDeque<Envelope>,
+    pub(crate) outbox: VecDeque<Envelope>,
+    /// Events for clients' backlogs, and messages for the region's store. [`Ctx::finish`] writes both.
+    untold: Vec<(Entity, backlog::Event)>,
+    pub(crate) kept: Vec<Kept>,
+    /// See [`Ctx::or_undo`].
+    refunds: Vec<Refund>,
+    pub(crate) is_in_route: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
     sent: usize,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
@@ -55,7 +64,7 @@ pub struct Ctx<'a> {
 
 impl<'a> Ctx<'a> {
     pub(crate) fn new(raw: Context<'a, Rules>, rules: &'a Rules) -> Self {
-        let (touched, unsent, outbox, needed, scratch) = Default::default();
+        let (touched, unsent, outbox, untold, kept, refunds, needed, scratch) = Default::default();
         Self {
             raw,
             rules,
@@ -63,6 +72,10 @@ impl<'a> Ctx<'a> {
             touched,
             unsent,
             outbox,
+            untold,
+            kept,
+            refunds,
+            is_in_route: false,
             sent: 0,
             removals: 0,
             needed,
@@ -81,6 +94,12 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn delta(&self) -> Duration {
         Duration::from_millis(self.raw.passed_ms())
+    }
+
+    /// The version of Marchland's own behaviour that this world has. See [`BEHAVIOUR`](crate::BEHAVIOUR).
+    #[must_use]
+    pub fn behaviour(&self) -> u32 {
+        self.raw.behaviour()
     }
 
     /// The region's random generator, which is the same on every replica.

@@ -1,7 +1,5 @@
 //! What a region's handlers can send to services, and through them to the whole world.
 
-use std::fmt::Display;
-
 use bytes::Bytes;
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::MESSAGE_CODE;
@@ -9,16 +7,19 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::target::Terms;
 use crate::limits::PINNED_MAX;
 use crate::service::home::Home;
 use crate::service::mail::{Address, Draft, Mail};
-use crate::service::topics::{Listeners, Subscribe, Topic};
-use crate::{Answer, Character, CharacterId, Entity, Error, Forward, Handler, Message, Result, To};
+use crate::service::topics::{Subscribe, Topic};
+use crate::{Character, Entity, Error, Forward, Message, Result};
 
 /// How full a channel to a service group may be for each kind of message. What ends a piece of work has more room than
 /// what begins one.
 #[derive(Clone, Copy)]
 pub(crate) enum Room {
+    /// It can wait in the region.
+    Kept = (CHANNEL_MESSAGES_MAX / 4) as isize,
     Game = (CHANNEL_MESSAGES_MAX / 2) as isize,
     Report = (CHANNEL_MESSAGES_MAX * 3 / 4) as isize,
     Reply = (CHANNEL_MESSAGES_MAX * 7 / 8) as isize,
@@ -31,43 +32,15 @@ pub(crate) struct Pinned {
 }
 
 impl Ctx<'_> {
-    /// Sends a message to a key of a service, without waiting for a reply. The handler runs exactly once, after this
-    /// one has succeeded. Messages from one region to one key arrive in order.
-    ///
-    /// If this handler runs for a character, that is the service's [caller](crate::ServiceCtx::caller), and a refused
-    /// message returns to its [`on_returned`](crate::App::on_returned) handler. It fails with [`Error::Congested`] if
-    /// the service group has not been taking messages for some time.
-    pub fn submit<S: Message, M: Message, A: Answer>(
-        &mut self,
-        _handler: impl Handler<S, M, A>,
-        key: impl Display,
-        message: M,
-    ) -> Result {
-        self.send_draft(Draft::to_key::<S, M>(key, &message))
-    }
-
-    /// Starts a call without waiting for its reply, such as one from [`instances`](crate::instances). A refusal is
-    /// logged.
+    /// Starts a call without waiting for its reply, such as one from [`instances`](crate::instances). If it fails, it
+    /// is refunded or kept like a [message](Ctx::send).
     pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
-        call.into_draft().map_or(Ok(()), |draft| self.send_draft(draft))
-    }
-
-    /// Like [`Ctx::send`], to a character anywhere in the world, by id or by name. The message waits while the
-    /// character is offline, unless you pass [`To::if_online`]. It is returned if there is no such character, if its
-    /// mailbox is full, or if its handler fails.
-    pub fn send_to<M: Message>(&mut self, to: impl Into<To>, message: M) -> Result {
-        self.send_draft(Draft::message(to.into(), &message))
-    }
-
-    /// Like [`Ctx::tell`], to a character anywhere in the world. See [`Ctx::send_to`]. If a session ends before its
-    /// client has acknowledged the event, the next session gets it again.
-    pub fn tell_to<E: Message>(&mut self, to: impl Into<To>, event: E) -> Result {
-        self.send_draft(Draft::event(to.into(), &event))
+        call.into_draft().map_or(Ok(()), |(draft, terms)| self.send_draft(draft, terms))
     }
 
     /// Appends an event to the world's event log, which the studio's website reads.
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.send_draft(self.rules.export(&event, self.now())?)
+        self.send_draft(self.rules.export(&event, self.now())?, Terms::default())
     }
 
     /// Subscribes a character to a topic until it is unsubscribed, also across borders and sign-ins.
@@ -83,26 +56,7 @@ impl Ctx<'_> {
     fn set_subscribed(&mut self, who: Entity, topic: &str, is_wanted: bool) -> Result {
         let subscribe = Subscribe { character: self.character(who)?.id, is_wanted };
         // As a call, so that it stays in order with the character's other changes across a border.
-        self.call_service(who, Draft::to_key::<Topic, _>(topic, &subscribe), 0)
-    }
-
-    /// Pushes an event to the online subscribers of a topic. See [`ServiceCtx::publish`](crate::ServiceCtx::publish).
-    pub fn publish<E: Message>(&mut self, topic: &str, event: E) -> Result {
-        self.send_push(topic, Listeners::Subscribers, &event)
-    }
-
-    /// Pushes an event to those of these characters that are online, wherever they are.
-    pub fn push<E: Message>(&mut self, to: impl IntoIterator<Item = CharacterId>, event: E) -> Result {
-        self.send_push(self.raw.region(), Listeners::Characters { ids: to.into_iter().collect() }, &event)
-    }
-
-    /// Pushes an event to every player of the world.
-    pub fn broadcast<E: Message>(&mut self, event: E) -> Result {
-        self.send_push(self.raw.region(), Listeners::Everyone, &event)
-    }
-
-    fn send_push<E: Message>(&mut self, key: impl Display, to: Listeners, event: &E) -> Result {
-        self.send_draft(Draft::to_key::<Topic, _>(key, &self.rules.publication(to, event)?))
+        self.call_service(who, Draft::to_key::<Topic, _>(topic, &subscribe), Terms::default(), 0)
     }
 
     /// Keeps these entities in a player's view whenever they are in range, however crowded it is. It replaces the
@@ -124,17 +78,19 @@ impl Ctx<'_> {
         Ok(Character { id, name: self.name(entity)?.to_owned() })
     }
 
-    fn send_draft(&mut self, draft: Draft) -> Result {
-        let mail = self.seal(self.subject, draft)?;
+    pub(super) fn send_draft(&mut self, draft: Draft, terms: Terms) -> Result {
+        let mail = self.seal(self.subject, draft, terms)?;
         self.post_mail(&mail, Room::Game)
     }
 
     /// Checks a message, and names `sender` as its caller if that is a character.
-    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft) -> Result<Mail> {
+    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft, terms: Terms) -> Result<Mail> {
         let sender = sender.filter(|entity| self.raw.slot_of(*entity).is_some());
         let caller = sender.and_then(|entity| self.character(entity).ok());
-        let mail = self.rules.seal(draft, caller.as_ref().map(|caller| Address::of::<Home>(caller.id)))?;
-        Ok(Mail { caller_entity: sender.filter(|_| caller.is_some()), caller, ..mail })
+        let home = caller.as_ref().map(|caller| Address::of::<Home>(caller.id));
+        let mail = self.rules.seal(draft, home, self.behaviour())?;
+        let fallback = self.fallback(sender, mail.payload(), terms)?;
+        Ok(Mail { caller_entity: sender.filter(|_| caller.is_some()), caller, fallback, ..mail })
     }
 
     pub(crate) fn has_room(&self, to: &Address, room: Room) -> bool {

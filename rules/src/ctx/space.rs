@@ -80,7 +80,7 @@ impl<'a> Ctx<'a> {
     /// Whether an entity can stand at a position.
     #[must_use]
     pub fn is_free(&self, at: Vec2) -> bool {
-        self.is_on_map(at) && self.raw.ground().is_free(at.into())
+        crate::map::is_free(self.raw.ground(), at)
     }
 
     /// Whether two positions are on the map, with no wall between them.
@@ -127,8 +127,13 @@ impl<'a> Ctx<'a> {
     }
 
     /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.
+    ///
+    /// After [`Ctx::lead_out`], the place is one of the world.
     pub fn teleport(&mut self, entity: Entity, to: Vec2) -> Result {
         self.local(entity)?;
+        if self.is_led_out(entity) && self.behaviour() >= 2 {
+            return self.lead_out_to(entity, to);
+        }
         if self.is_free(to) && self.raw.jump(entity, self.on_ground(to)) { Ok(()) } else { Err(Error::Blocked(to)) }
     }
 

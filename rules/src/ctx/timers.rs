@@ -4,17 +4,23 @@
 //! fixed time, is stored in the entity's [`Pending`] component, and the timer holds its key.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_region_core::{TIMERS_MAX, Timer};
+use marchland_types::planted;
 
 use super::Ctx;
+use super::mail::{Envelope, Kind};
 use super::transaction::settle_component;
 use crate::data::Stored;
+use crate::delivery::Carrier;
 use crate::limits::ENTITY_TIMERS_MAX;
+use crate::schedule::Running;
+use crate::service::mail::check_key;
 use crate::time::millis;
-use crate::{Entity, Error, Message, Result, Time};
+use crate::{Entity, Error, Message, Result, Schedule, Time};
 
 /// The top byte of a timer's argument is this, or else the length of the message in the other bytes.
 const KEYED: u64 = 0xff << 56;
@@ -29,6 +35,19 @@ pub(crate) struct Pending {
 struct Entry {
     body: Bytes,
     at: Option<Time>,
+    /// Set by [`Ctx::start_timer`].
+    running: Option<Running>,
+}
+
+impl Pending {
+    /// The message of one of its entity's timers.
+    pub(crate) fn body(pending: Option<&Self>, timer: &Timer) -> Option<Bytes> {
+        let inline = timer.argument.to_le_bytes();
+        match key_of(timer) {
+            Some(key) => Some(pending?.by_key.get(&key)?.body.clone()),
+            None => inline.get(..usize::from(inline[7])).map(Bytes::copy_from_slice),
+        }
+    }
 }
 
 fn key_of(timer: &Timer) -> Option<u64> {
@@ -40,27 +59,56 @@ impl Ctx<'_> {
     /// it, and pauses while the character is offline or the world is down.
     pub fn after<M: Message>(&mut self, delay: Duration, entity: Entity, message: M) -> Result {
         let body = self.encode_message(&message)?;
-        self.start_timer(entity, M::CODE, body, delay, None)
+        self.add_timer(entity, M::CODE, delay, Entry { body: body.into(), at: None, running: None })
     }
 
     /// Delivers a message to an entity at a point in real time, such as `ctx.now().next_utc(20, 0)`. If the character
     /// is offline or the world is down then, it is delivered as soon as they are back.
     pub fn at<M: Message>(&mut self, time: Time, entity: Entity, message: M) -> Result {
         let body = self.encode_message(&message)?;
-        self.start_timer(entity, M::CODE, body, time - self.now(), Some(time))
+        self.add_timer(entity, M::CODE, time - self.now(), Entry { body: body.into(), at: Some(time), running: None })
+    }
+
+    /// Delivers a message to an entity on a schedule. It replaces the entity's timer with the same key and type of
+    /// message. The timer crosses borders with the entity, and ends with it.
+    pub fn start_timer<M: Message>(
+        &mut self,
+        entity: Entity,
+        key: impl Display,
+        schedule: Schedule,
+        message: M,
+    ) -> Result {
+        let (body, running) = (self.encode_message(&message)?.into(), schedule.start(key.to_string(), self.now()));
+        check_key(&running.key)?;
+        self.attempt(|ctx| {
+            ctx.stop_timer::<M>(entity, &running.key)?;
+            let delay = running.due - ctx.now();
+            ctx.add_timer(entity, M::CODE, delay, Entry { body, at: Some(running.due), running: Some(running) })
+        })
+    }
+
+    /// Stops the entity's timer with this key and type of message, if there is one.
+    pub fn stop_timer<M: Message>(&mut self, entity: Entity, key: impl Display) -> Result {
+        self.stop_timers(entity, M::CODE, Some(&key.to_string()))
     }
 
     /// Stops all of an entity's timers with messages of this type.
     pub fn cancel<M: Message>(&mut self, entity: Entity) -> Result {
+        self.stop_timers(entity, M::CODE, None)
+    }
+
+    fn stop_timers(&mut self, entity: Entity, code: u32, key: Option<&str>) -> Result {
         self.local(entity)?;
-        for (id, _) in self.raw.timers_of(entity).into_iter().filter(|(_, timer)| timer.code == M::CODE) {
-            self.raw.stop(id);
+        for (id, timer) in self.raw.timers_of(entity).into_iter().filter(|(_, timer)| timer.code == code) {
+            if key.is_none() || key == self.entry(&timer).and_then(|entry| Some(&*entry.running.as_ref()?.key)) {
+                self.raw.stop(id);
+            }
         }
         self.drop_unused_entries(entity);
         Ok(())
     }
 
-    fn start_timer(&mut self, entity: Entity, code: u32, body: Vec<u8>, delay: Duration, at: Option<Time>) -> Result {
+    fn add_timer(&mut self, entity: Entity, code: u32, delay: Duration, entry: Entry) -> Result {
         self.local(entity)?;
         Error::check_limit(self.raw.timer_count(entity) + 1, ENTITY_TIMERS_MAX, || {
             format!("the timers of entity {entity}")
@@ -70,15 +118,17 @@ impl Ctx<'_> {
             let (found, limit) = (TIMERS_MAX + 1, TIMERS_MAX);
             started.map(drop).ok_or(Error::Limit { what: "the region's timers".into(), found, limit })
         };
-        if body.len() < 8 && at.is_none() {
+        if let Entry { body, at: None, .. } = &entry
+            && body.len() < 8
+        {
             let mut argument = [body.len() as u8; 8];
-            argument[..body.len()].copy_from_slice(&body);
+            argument[..body.len()].copy_from_slice(body);
             return start(self, u64::from_le_bytes(argument));
         }
         self.attempt(|ctx| {
             let mut pending = ctx.raw.get::<Stored<Pending>>(entity).cloned().unwrap_or(Stored(Pending::default()));
             let key = pending.0.by_key.last_key_value().map_or(0, |(last, _)| last + 1);
-            pending.0.by_key.insert(key, Entry { body: body.into(), at });
+            pending.0.by_key.insert(key, entry);
             ctx.raw.set(entity, pending);
             start(ctx, KEYED + key)?;
             settle_component::<Pending>(ctx, entity)
@@ -100,19 +150,35 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn fire(&mut self, entity: Entity, timer: &Timer) {
-        let inline = timer.argument.to_le_bytes();
-        let keyed = self.entry(timer).map(|entry| entry.body.clone());
-        if keyed.is_some() {
+        let Some(body) = Pending::body(self.raw.get::<Stored<Pending>>(entity).map(|it| &it.0), timer) else { return };
+        // Before the handler, which may stop or replace it.
+        let repeats = self.repeat(entity, timer).is_some();
+        if !repeats && key_of(timer).is_some() {
             self.drop_unused_entries(entity);
         }
-        let body = keyed.as_deref().or(inline.get(..usize::from(inline[7])));
-        let handler = self.rules.app.messages.get(&timer.code).and_then(|handler| handler.received.as_ref());
-        if let (Some(body), Some((receiver, _))) = (body, handler) {
-            self.run_logged(receiver.name, Some(entity), |ctx| (receiver.run)(ctx, entity, body));
+        if !self.keeps_messages() {
+            let Some(receiver) = self.rules.app.receiver(timer.code, false) else { return };
+            return self.run_logged(receiver.name, Some(entity), |ctx| (receiver.run)(ctx, entity, &body));
+        }
+        // Planted: the message of a timer whose handler fails is dropped.
+        if let Err(error) = self.handle(entity, timer.code, &body, false)
+            && let Some(to) = self.address(entity).filter(|_| !repeats && !planted!("timer-not-kept"))
+        {
+            self.fail(Envelope::new(to, Kind::Message, timer.code, body), &error);
         }
     }
 
-    /// The engine postpones timers by the time that an entity was absent. This moves those of [`Ctx::at`] back.
+    /// Schedules the next run of a repeating timer, unless its message is retired.
+    fn repeat(&mut self, entity: Entity, timer: &Timer) -> Option<()> {
+        let next = self.entry(timer)?.running.as_ref()?.next(self.now())?;
+        self.rules.app.receiver(timer.code, false)?;
+        self.raw.after(millis(next.due - self.now()), *timer)?;
+        let entry = self.raw.get_mut::<Stored<Pending>>(entity)?.0.by_key.get_mut(&key_of(timer)?)?;
+        (entry.at, entry.running) = (Some(next.due), Some(next));
+        Some(())
+    }
+
+    /// The engine postpones timers by the time that an entity was absent. This moves those in real time back.
     pub(crate) fn restart_fixed_timers(&mut self, entity: Entity) {
         for (id, timer) in self.raw.timers_of(entity) {
             if let Some(at) = self.entry(&timer).and_then(|entry| entry.at) {

@@ -30,7 +30,7 @@ pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) ->
     }
     let Some(slot) = ctx.raw.slot_of(entity) else { return Ok(()) };
     let what = || format!("after writing {}, the bytes of all components of entity {entity}", M::NAME);
-    Error::check_limit(ctx.raw.components_len(slot), ENTITY_MAX_BYTES, what)
+    Error::check_limit(ctx.raw.components_len(slot) - ctx.backlog_len(entity), ENTITY_MAX_BYTES, what)
 }
 
 pub(super) fn settle_resource<M: Message>(ctx: &mut Ctx<'_>, _: Entity) -> Result {
@@ -49,6 +49,7 @@ impl Ctx<'_> {
     pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (savepoint, touched, unsent, outbox) =
             (self.raw.savepoint(), self.touched.len(), self.unsent.len(), self.outbox.len());
+        let (untold, refunds) = (self.untold.len(), self.refunds.len());
         let mut result = work(self);
         if self.touched.len() > touched && result.is_ok() {
             result = self.commit(touched).and(result);
@@ -58,6 +59,8 @@ impl Ctx<'_> {
             self.touched.truncate(touched);
             self.unsent.truncate(unsent);
             self.outbox.truncate(outbox);
+            self.untold.truncate(untold);
+            self.refunds.truncate(refunds);
             self.removals += 1;
         }
         result
@@ -122,11 +125,17 @@ impl Ctx<'_> {
         result
     }
 
-    /// Delivers the messages that committed handlers sent within this region, and sends owners their changes.
-    pub(crate) fn finish(mut self) {
+    pub(crate) fn deliver_all(&mut self) {
         while let Some(envelope) = self.outbox.pop_front() {
             self.deliver(envelope);
         }
+    }
+
+    /// Delivers the messages that committed handlers sent within this region, and sends owners their changes.
+    pub(crate) fn finish(mut self) {
+        self.deliver_all();
+        self.store_kept();
+        self.store_untold();
         self.send_to_owners();
     }
 }

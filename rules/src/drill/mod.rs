@@ -3,12 +3,14 @@
 //! Neither is part of the rules, so changing them needs no upgrade.
 
 mod bot;
+mod queues;
+mod snapshot;
 
 use marchland_region_core::{BotPlayer, WholeWorld};
 
 pub use self::bot::{Bot, component_in_look};
-use crate::data::Stored;
-use crate::{App, Component, Entity, Item, Resource, Result};
+pub use self::snapshot::Snapshot;
+use crate::{App, Result};
 
 type Behaviour = Box<dyn FnMut(&mut Bot<'_>)>;
 type Check = Box<dyn Fn(&Snapshot<'_>) -> Result + Send + Sync>;
@@ -17,26 +19,6 @@ type Check = Box<dyn Fn(&Snapshot<'_>) -> Result + Send + Sync>;
 pub(crate) struct Drill {
     bots: Vec<Box<dyn Fn() -> Behaviour + Send + Sync>>,
     invariants: Vec<(&'static str, Check)>,
-}
-
-/// The entities and resources of all regions at one moment. See [`App::invariant`].
-pub struct Snapshot<'a>(&'a WholeWorld<'a>);
-
-impl Snapshot<'_> {
-    /// Every entity that has this component.
-    pub fn all<C: Component>(&self) -> impl Iterator<Item = (Entity, C)> {
-        self.0.entities.iter().filter_map(|record| Some((record.entity(), record.get::<Stored<C>>()?.0)))
-    }
-
-    /// This resource, of each region that has changed it.
-    pub fn resources<R: Resource>(&self) -> impl Iterator<Item = &R> {
-        self.0.regions.iter().filter_map(|region| Some(&region.resource::<Stored<R>>()?.0))
-    }
-
-    /// Every item, with its holder.
-    pub fn items(&self) -> impl Iterator<Item = (Entity, &Item)> {
-        self.0.entities.iter().flat_map(|record| record.inventory.items.iter().map(|item| (record.entity(), item)))
-    }
 }
 
 impl App {
@@ -61,8 +43,12 @@ impl App {
 
 impl crate::Rules {
     pub(crate) fn check_invariants(&self, world: &WholeWorld<'_>) -> Vec<(&'static str, Result<(), String>)> {
-        let checks = self.app.drill.invariants.iter();
-        checks.map(|(name, check)| (*name, check(&Snapshot(world)).map_err(|error| error.to_string()))).collect()
+        let mut snapshot = Snapshot::new(self, world);
+        let mut run = |check: &Check| match (check(&snapshot), snapshot.incomplete.take()) {
+            (Err(error), Some(name)) => Err(format!("{error} (the {name} of closed instances was too large to keep)")),
+            (result, _) => result.map_err(|error| error.to_string()),
+        };
+        self.app.drill.invariants.iter().map(|(name, check)| (*name, run(check))).collect()
     }
 
     pub(crate) fn bot_player(&self, number: usize) -> BotPlayer<'_> {

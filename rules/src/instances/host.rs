@@ -8,21 +8,21 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use bytes::Bytes;
 use marchland_region_core::Timer;
+use marchland_types::planted;
 
-use super::registry::{News, Request};
+use super::registry::{Name, News, Relay, Request};
 use super::template::{Plan, Receiver};
-use super::visit::Lead;
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
 use crate::ctx::mail::Held;
 use crate::ctx::mailbox::Departures;
 use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES, SEAT_KEPT};
+use crate::delivery::{Carrier, Fallback};
+use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES};
 use crate::rules::run_systems;
-use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo};
-use crate::service::run::refusal;
+use crate::service::mail::{Address, Mail, ReplyTo};
 use crate::service::{decode, encode};
-use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time, To};
+use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 
 /// From the registry to a region.
 #[derive(Message)]
@@ -30,7 +30,7 @@ use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time, To};
 pub(crate) enum Order {
     Open { info: InstanceInfo, parameters: Bytes, requests: Vec<Request> },
     Enter { serial: u64, request: Request },
-    Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo },
+    Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo, name: Name, fallback: Option<Fallback> },
     Close { serial: u64 },
 }
 
@@ -56,11 +56,13 @@ pub(crate) struct Hosted {
     is_unreported: bool,
     /// Seats of characters that are on their way, and until when they are kept.
     pub(super) seats: BTreeMap<CharacterId, Time>,
-    invitations: u32,
+    pub(super) invitations: u32,
     opened_at: Time,
     empty_since: Option<Time>,
     /// When the earliest timer wakes the region.
     wakes_at: Option<Time>,
+    /// Those that wait for a character to arrive. See `seats.rs`.
+    pub(crate) requests: Vec<Request>,
 }
 
 impl<'a> Ctx<'a> {
@@ -126,28 +128,20 @@ impl<'a> Ctx<'a> {
         hosted.is_unreported = true;
     }
 
-    /// For messages that end a piece of work. They fail only if a service group has been down for a long time.
-    pub(crate) fn post_or_log(&mut self, mails: impl IntoIterator<Item = Mail>) {
-        for mail in mails {
-            self.post_mail(&mail, Room::Reply)
-                .unwrap_or_else(|error| self.log_failure("an instance's message", &error));
-        }
-    }
-
     pub(super) fn tell_watchers(&mut self, change: InstanceChange) {
         let Some(instance) = self.instance().cloned() else { return };
         let (key, body) = (instance.id.clone(), Bytes::from(encode(&InstanceEvent { instance, change })));
         let handlers = self.rules.app.services.handlers.keys();
         let watchers = handlers.filter(|it| it.message == InstanceEvent::CODE && !it.is_returned);
         let to = |service| Mail::encoded(Address { service, key: key.clone() }, InstanceEvent::CODE, body.clone());
-        self.post_or_log(watchers.map(|watcher| to(watcher.service)));
+        watchers.for_each(|watcher| self.pass(to(watcher.service)));
     }
 
     /// Tells the registry that the world has templates, or that this region is free.
     pub(crate) fn greet_registry(&mut self) {
         let (region, is_pooled) = (self.raw.region().0, self.raw.is_pooled());
         if !self.rules.app.templates.plans.is_empty() {
-            self.post_or_log([if is_pooled { News::Standby { region } } else { News::Started }.mail()]);
+            self.pass(if is_pooled { News::Standby { region } } else { News::Started }.mail());
         }
     }
 
@@ -161,23 +155,28 @@ impl<'a> Ctx<'a> {
             }
             // Services are upgraded before regions, so the template may be unknown here yet.
             Order::Open { info, requests, .. } => {
-                self.post_or_log([News::Closed { info }.mail()]);
+                self.pass(News::Closed { info }.mail());
                 let error = Error::Refused("the instance cannot be opened during an upgrade; try again".into());
-                self.post_or_log(requests.iter().flat_map(|request| request.refusals(&error)));
+                requests.iter().for_each(|request| request.refuse(self, &error));
                 if self.raw.instance().is_none() {
-                    self.post_or_log([News::Standby { region: self.raw.region().0 }.mail()]);
+                    self.pass(News::Standby { region: self.raw.region().0 }.mail());
                 }
             }
-            Order::Enter { serial, request } if self.is_open(serial) => self.invite(&request),
+            Order::Enter { serial, request } if self.is_open(serial) => self.invite(request),
             Order::Enter { request, .. } => {
                 self.report_closing();
-                self.post_or_log([request.mail()]);
+                self.pass(request.mail());
             }
-            Order::Deliver { serial, code, body, reply_to } => {
+            Order::Deliver { serial, code, body, reply_to, name, fallback } => {
                 let handler = self.plan().and_then(|plan| plan.messages.get(&code));
                 let result = (self.is_open(serial).or_refuse("the instance has closed"))
                     .and_then(|()| self.receive_guarded(handler.ok_or(Error::NoHandler)?, &body));
-                self.post_or_log(reply_to.mail(result.map(|()| Bytes::new()).map_err(refusal)));
+                match result {
+                    Ok(()) => self.reply(&reply_to, Ok(Bytes::new())),
+                    // Planted: a message that the instance does not handle is dropped.
+                    Err(_) if planted!("relay-not-returned") => {}
+                    Err(error) => self.fail(Mail { reply_to, fallback, ..Relay { name, code, body }.mail() }, &error),
+                }
             }
             Order::Close { serial } if self.is_open(serial) => self.hosted_mut().phase = Phase::Closing,
             Order::Close { .. } => {}
@@ -195,42 +194,16 @@ impl<'a> Ctx<'a> {
         let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (decode(order), self.plan()) else { return };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
         *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
+        self.rules.spawn_map_objects(self, |ctx, error| ctx.log_failure("spawning a map object", &error));
         if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
             self.hosted_mut().phase = Phase::Closing;
             self.report_closing();
-            return self.post_or_log(requests.iter().flat_map(|request| request.refusals(&error)));
+            return requests.iter().for_each(|request| request.refuse(self, &error));
         }
         (self.hosted_mut().has_opened, self.hosted_mut().is_unreported) = (true, true);
         self.report_info();
         self.tell_watchers(InstanceChange::Ready);
-        requests.iter().for_each(|request| self.invite(request));
-    }
-
-    /// Gives all members a seat and sends for them, or refuses all.
-    fn invite(&mut self, request: &Request) {
-        let (Some(plan), Some(hosted)) = (self.plan(), self.hosted()) else { return };
-        let Some(members) = &request.members else {
-            return self.post_or_log(request.reply_to.mail(Ok(hosted.info.encode().into())));
-        };
-        let absent: Vec<_> = members.ids.iter().copied().filter(|id| !self.is_inside(*id)).collect();
-        let new = absent.iter().filter(|id| !hosted.seats.contains_key(id)).count();
-        if self.seats_taken() + new > plan.players_max as usize {
-            let full = format!("the instance is full: it has room for {} players", plan.players_max);
-            return self.post_or_log(request.refusals(&Error::Refused(full.into())));
-        }
-        let (until, region) = (self.now() + SEAT_KEPT, self.raw.region().0);
-        for member in absent {
-            let hosted = self.hosted_mut();
-            hosted.seats.insert(member, until);
-            let lead = Lead { serial: hosted.info.serial, region, at: plan.entrance(hosted.invitations) };
-            hosted.invitations = hosted.invitations.wrapping_add(1);
-            self.post_or_log([Letter::new(Content::Instance, 0, lead.encode().into()).mail(To::if_online(member))]);
-        }
-        self.post_or_log(request.reply_to.mail(Ok(Bytes::new())));
-    }
-
-    pub(super) fn seats_taken(&self) -> usize {
-        self.hosted().map_or(0, |hosted| hosted.info.players as usize + hosted.seats.len())
+        requests.into_iter().for_each(|request| self.invite(request));
     }
 
     fn report_info(&mut self) {
@@ -256,8 +229,11 @@ impl<'a> Ctx<'a> {
         self.tend_visitors();
         self.report_info();
         self.report_closing();
-        if self.hosted().is_some_and(|hosted| hosted.phase == Phase::Closed) && self.is_drained() {
-            self.end_instance();
+        if self.hosted().is_some_and(|hosted| hosted.phase == Phase::Closed) {
+            self.fail_requests(&Error::Undeliverable("the instance has closed"));
+            if self.is_drained() {
+                self.end_instance();
+            }
         }
     }
 
@@ -265,6 +241,7 @@ impl<'a> Ctx<'a> {
         let (Some(plan), Some(hosted), now) = (self.plan(), self.hosted(), self.now()) else { return };
         if hosted.seats.values().any(|until| *until <= now) {
             self.hosted_mut().seats.retain(|_, until| *until > now);
+            self.fail_requests(&Error::Undeliverable("nobody arrived in the instance in time"));
         }
         let Some(hosted) = self.hosted().filter(|hosted| hosted.phase == Phase::Open) else { return };
         let empty_since = (self.seats_taken() == 0).then(|| hosted.empty_since.unwrap_or(now));
@@ -300,7 +277,12 @@ impl<'a> Ctx<'a> {
             run_systems(self, &plan.closed);
             self.tell_watchers(InstanceChange::Closed);
         }
-        self.post_or_log([standby]);
+        self.pass(standby);
+        if self.keeps_messages() {
+            // What `on_closed` has sent can still change resources.
+            self.deliver_all();
+            self.archive_resources();
+        }
         self.raw.end_instance();
     }
 }

@@ -10,15 +10,19 @@
 //! | `registry.rs` | the built-in service that maps names to regions, and keeps the standbys |
 //! | `queries.rs` | listing, and the commands of operators |
 //! | `host.rs` | the life of an instance in its region |
+//! | `seats.rs` | requests to enter, until their characters have arrived |
+//! | `archive.rs` | what invariants can see of closed instances |
 //! | `visit.rs` | a character's way in and out |
 
+pub(crate) mod archive;
 pub(crate) mod host;
 mod queries;
-mod registry;
+pub(crate) mod registry;
+mod seats;
 pub(crate) mod template;
 pub(crate) mod visit;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use self::registry::{Name, Registry, Relay, Request};
@@ -131,31 +135,41 @@ fn call<R: Message, M: Message>(message: &M) -> Forward<R> {
     Forward::to(Draft::to_key::<Registry, M>("", message))
 }
 
-fn name<P: Message>(id: impl Display) -> Name {
-    Name { template: P::CODE, id: id.to_string() }
-}
-
 /// Leads characters into the instance with this id, wherever they are. It is opened with these parameters unless it
 /// exists. An empty id always opens a new one. The call succeeds once all have a seat, and those who are online follow
 /// within a few ticks. If there is no room for all, nobody enters.
 pub fn lead<P: Message>(who: impl IntoIterator<Item = CharacterId>, id: impl Display, parameters: P) -> Forward<()> {
-    let members = Some(registry::Members { ids: who.into_iter().collect() });
-    call(&Request::new(name::<P>(id), encode(&parameters), members))
+    lead_with(who, [], id, parameters)
+}
+
+/// Like [`lead`], with `followers` that did not ask to come, such as a leader's party. A follower that is in a match
+/// stays there. A match is an instance that was opened with an empty id, or whose template is
+/// [exclusive](Template::exclusive).
+pub fn lead_with<P: Message>(
+    who: impl IntoIterator<Item = CharacterId>,
+    followers: impl IntoIterator<Item = CharacterId>,
+    id: impl Display,
+    parameters: P,
+) -> Forward<()> {
+    let mut ids = BTreeSet::from_iter(who);
+    let followers = followers.into_iter().filter(|follower| ids.insert(*follower)).collect();
+    let members = Some(registry::Members { ids, followers });
+    call(&Request::new(Name::of::<P>(id), encode(&parameters), members))
 }
 
 /// Opens an instance without players, unless it exists. The reply comes once it is ready.
 pub fn spawn<P: Message>(id: impl Display, parameters: P) -> Forward<InstanceInfo> {
-    call(&Request::new(name::<P>(id), encode(&parameters), None))
+    call(&Request::new(Name::of::<P>(id), encode(&parameters), None))
 }
 
 /// Closes an instance. Its players return to where they entered.
 pub fn despawn<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
-    call(&registry::Despawn { name: name::<P>(id) })
+    call(&registry::Despawn { name: Name::of::<P>(id) })
 }
 
 /// Describes an instance.
 pub fn show<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
-    call(&queries::Show { name: name::<P>(id) })
+    call(&queries::Show { name: Name::of::<P>(id) })
 }
 
 /// Lists instances, one page at a time.
@@ -166,5 +180,5 @@ pub fn list(query: InstanceQuery) -> Forward<InstancePage> {
 /// Delivers a message to the [handler](Template::on) of an instance, exactly once. The call is refused if the instance
 /// is not open, or if the handler fails.
 pub fn send<P: Message, M: Message>(id: impl Display, message: M) -> Forward<()> {
-    call(&Relay { name: name::<P>(id), code: M::CODE, body: encode(&message).into() })
+    call(&Relay { name: Name::of::<P>(id), code: M::CODE, body: encode(&message).into() })
 }

@@ -12,15 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::GroupId;
-use marchland_types::{RegionId, planted};
+use marchland_types::planted;
 
 use super::host::Order;
 use super::{EntryRefused, InstanceInfo, InstanceState};
+use crate::delivery::{Carrier, Fallback};
 use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
-use crate::service::home::Numbered;
 use crate::service::mail::{Content, Letter, Mail, ReplyTo, check_key};
-use crate::service::run::refusal;
 use crate::service::{Catalogue, encode};
 use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To};
 
@@ -51,10 +49,18 @@ pub(crate) struct Name {
     pub(crate) id: String,
 }
 
-#[derive(Message, Clone)]
+impl Name {
+    pub(crate) fn of<P: Message>(id: impl std::fmt::Display) -> Self {
+        Self { template: P::CODE, id: id.to_string() }
+    }
+}
+
+#[derive(Message, Clone, Default)]
 #[message(name = "MarchlandMembers")]
 pub(crate) struct Members {
     pub(crate) ids: BTreeSet<CharacterId>,
+    /// Those of them that did not ask to come.
+    pub(crate) followers: BTreeSet<CharacterId>,
 }
 
 #[derive(Message, Clone)]
@@ -65,16 +71,17 @@ pub(crate) struct Request {
     /// `None` if it only spawns the instance.
     pub(crate) members: Option<Members>,
     pub(crate) reply_to: ReplyTo,
+    pub(crate) fallback: Option<Fallback>,
 }
 
 /// The row of an instance, under its template's name and its id.
 #[derive(Message)]
 #[message(name = "MarchlandInstanceEntry")]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub(super) info: InstanceInfo,
     opened_by: Option<CharacterId>,
     /// Those that wait with it for a region. The first has its parameters.
-    requests: Vec<Request>,
+    pub(crate) requests: Vec<Request>,
 }
 
 /// The queue for standbys, by serial.
@@ -101,10 +108,29 @@ pub(super) struct Despawn {
 
 #[derive(Message)]
 #[message(name = "MarchlandRelay")]
-pub(super) struct Relay {
-    pub(super) name: Name,
-    pub(super) code: u32,
-    pub(super) body: Bytes,
+pub(crate) struct Relay {
+    pub(crate) name: Name,
+    pub(crate) code: u32,
+    pub(crate) body: Bytes,
+}
+
+impl Relay {
+    pub(crate) fn mail(&self) -> Mail {
+        Mail::new::<Registry, _>("", self)
+    }
+}
+
+/// The instance that a message is for, and the game's part of it: a handler's message, or the template's parameters.
+pub(crate) fn unwrap(mail: &Mail) -> Option<Relay> {
+    match mail.code {
+        Relay::CODE => Relay::decode(&mail.body).ok(),
+        Request::CODE => Request::decode(&mail.body).ok().map(|it| Relay {
+            code: it.name.template,
+            name: it.name,
+            body: it.parameters,
+        }),
+        _ => None,
+    }
 }
 
 /// What regions and the registry's own timer send.
@@ -133,22 +159,29 @@ impl News {
 
 impl Request {
     pub(super) fn new(name: Name, parameters: Vec<u8>, members: Option<Members>) -> Self {
-        Self { name, parameters: parameters.into(), members, reply_to: ReplyTo::Nobody }
+        Self { name, parameters: parameters.into(), members, reply_to: ReplyTo::Nobody, fallback: None }
     }
 
-    pub(super) fn mail(&self) -> Mail {
-        Mail { reply_to: self.reply_to.clone(), ..Mail::new::<Registry, _>("", self) }
+    pub(crate) fn mail(&self) -> Mail {
+        let mail = Mail::new::<Registry, _>("", &Self { fallback: None, ..self.clone() });
+        Mail { reply_to: self.reply_to.clone(), fallback: self.fallback.clone(), ..mail }
     }
 
-    /// The messages that tell its caller and the other members of a failure.
-    pub(super) fn refusals(&self, error: &Error) -> Vec<Mail> {
+    pub(super) fn ids(&self) -> impl Iterator<Item = CharacterId> {
+        self.members.iter().flat_map(|members| &members.ids).copied()
+    }
+
+    /// Fails the request, and tells its other members why.
+    pub(super) fn refuse(&self, carrier: &mut impl Carrier, error: &Error) {
         let event =
             Letter::new(Content::Event, EntryRefused::CODE, EntryRefused { reason: error.to_string() }.encode().into());
         let is_caller =
             |id: &CharacterId| matches!(self.reply_to, ReplyTo::Session { character, .. } if character == *id);
-        let others = self.members.iter().flat_map(|members| &members.ids).filter(|id| !is_caller(id));
-        let told = others.map(|id| event.clone().mail(To::if_online(*id)));
-        told.chain(self.reply_to.mail(Err(refusal(error.clone())))).collect()
+        self.ids().filter(|id| !is_caller(id)).for_each(|id| carrier.pass(event.clone().mail(To::if_online(id))));
+        // Planted: a refused request is dropped.
+        if !planted!("entry-not-refunded") {
+            carrier.fail(self.mail(), error);
+        }
     }
 }
 
@@ -172,21 +205,18 @@ fn store(cx: &mut ServiceCtx<'_>, entry: &Entry) -> Result {
 }
 
 fn order(cx: &mut ServiceCtx<'_>, region: u32, order: &Order) {
-    let letter = Letter::new(Content::Instance, 0, encode(order).into());
-    let body = Numbered { character: CharacterId(0), number: 0, letter }.encode().into();
-    cx.out.posts.push((GroupId::region(cx.conditions.world, RegionId(region)), body));
-}
-
-fn refuse(cx: &mut ServiceCtx<'_>, request: &Request, error: &Error) {
-    request.refusals(error).iter().for_each(|mail| cx.post_always(mail));
+    cx.post_to_region(region, Content::Instance, encode(order));
 }
 
 pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: Request) -> Result {
-    let request = Request { reply_to: cx.defer_reply(), ..request };
+    let (reply_to, fallback) = cx.defer_reply();
+    let mut request = Request { reply_to, fallback, ..request };
+    // A world of behaviour 1 must continue unchanged, whatever its plugins ask for.
+    request.members.iter_mut().filter(|_| !cx.keeps_messages()).for_each(|members| members.followers.clear());
     let mut entry =
         match find(cx, &request.name).and_then(|found| found.map_or_else(|| create(cx, registry, &request), Ok)) {
             Err(error @ (Error::Refused(_) | Error::Limit { .. })) if !cx.is_missing_reads() => {
-                refuse(cx, &request, &error);
+                request.refuse(cx, &error);
                 return Ok(());
             }
             found => found?,
@@ -257,7 +287,7 @@ fn open(cx: &mut ServiceCtx<'_>, mut entry: Entry, region: u32) -> Result {
 
 /// Frees an instance's name, and refuses the requests that wait with it.
 fn remove(cx: &mut ServiceCtx<'_>, registry: &mut Registry, entry: &Entry, reason: &'static str) -> Result {
-    entry.requests.iter().for_each(|request| refuse(cx, request, &Error::Refused(reason.into())));
+    entry.requests.iter().for_each(|request| request.refuse(cx, &Error::Refused(reason.into())));
     if entry.info.state == InstanceState::Waiting {
         registry.waiting -= 1;
         cx.remove_row::<Wait>(entry.info.serial)?;
@@ -288,8 +318,8 @@ pub(super) fn despawn(
 fn relay(cx: &mut ServiceCtx<'_>, _: &mut Registry, Relay { name, code, body }: Relay) -> Result {
     let InstanceInfo { serial, region, state, .. } = need(cx, &name)?.info;
     (state != InstanceState::Waiting).or_refuse("the instance is not open yet")?;
-    let reply_to = cx.defer_reply();
-    order(cx, region, &Order::Deliver { serial, code, body, reply_to });
+    let (reply_to, fallback) = cx.defer_reply();
+    order(cx, region, &Order::Deliver { serial, code, body, reply_to, name, fallback });
     Ok(())
 }
 

@@ -8,12 +8,13 @@ use glam::Vec2;
 use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
-use crate::app::{EntityHook, Named, System, TypeInfo};
+use crate::app::{EntityHook, Named, Spawner, System, TypeInfo, spawner};
 use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
 use crate::map::{Land, Map};
+use crate::rules::MapEntity;
 use crate::schema::Role;
 use crate::service::{ToJson, decode, encode, to_json};
-use crate::{App, Content, Ctx, Entity, Error, Handler, Message, OrRefuse, Result, SetupError};
+use crate::{App, Bundle, Content, Ctx, Entity, Error, Handler, MapObject, Message, OrRefuse, Result, SetupError};
 
 const OPEN_SIDE_M: f32 = 50.0;
 const PLAYERS_DEFAULT: u32 = 8;
@@ -42,6 +43,11 @@ pub(crate) struct Plan {
     pub(crate) closed: Vec<System>,
     pub(crate) systems: Vec<System>,
     pub(crate) messages: BTreeMap<u32, Receiver>,
+    pub(crate) admit: Vec<EntityHook>,
+    pub(crate) rejoin_within: Option<Duration>,
+    pub(crate) is_exclusive: bool,
+    pub(crate) spawners: Vec<(&'static str, Spawner)>,
+    pub(crate) map_entities: Vec<MapEntity>,
     map: Option<Content>,
 }
 
@@ -89,7 +95,12 @@ impl Templates {
         let of = |(code, plan): (&u32, &Plan)| {
             let parts = [plan.land.hash(), plan.players_max.into(), millis(plan.empty_for), millis(plan.lifetime)];
             let messages = plan.messages.keys().copied().map(u64::from);
-            parts.into_iter().chain(messages).fold(hash((*code).into(), plan.name.as_bytes()), mix)
+            // These add nothing unless they are used, so that the hashes of released games stay the same.
+            let options = (plan.map_entities.iter().map(|entity| entity.key))
+                .chain(plan.rejoin_within.map(crate::time::millis))
+                .chain(plan.is_exclusive.then_some(1))
+                .chain(plan.admit.iter().map(|_| 2));
+            parts.into_iter().chain(messages).chain(options).fold(hash((*code).into(), plan.name.as_bytes()), mix)
         };
         let limits = [self.standbys, self.per_world, self.per_character].map(u64::from);
         (!self.plans.is_empty()).then(|| self.plans.iter().map(of).chain(limits).fold(0, mix))
@@ -129,6 +140,11 @@ impl<P: Message> Template<P> {
             closed,
             systems,
             messages,
+            admit: Vec::new(),
+            rejoin_within: None,
+            is_exclusive: false,
+            spawners: Vec::new(),
+            map_entities: Vec::new(),
             map: None,
         };
         Self { plan, register: Vec::new(), parameters: PhantomData }
@@ -138,6 +154,17 @@ impl<P: Message> Template<P> {
     /// tilesets with [`App::map_file`].
     pub fn map(mut self, map: Content) -> Self {
         self.plan.map = Some(map);
+        self
+    }
+
+    /// Like [`App::map_object`], for this template's map. Each instance gets its own entities, before `on_opened`.
+    pub fn map_object<B: Bundle>(
+        mut self,
+        selector: &'static str,
+        components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static,
+    ) -> Self {
+        self.plan.spawners.push((selector, spawner(components)));
+        self.register.push(B::register);
         self
     }
 
@@ -183,7 +210,29 @@ impl<P: Message> Template<P> {
         self
     }
 
-    /// Runs when a character has arrived.
+    /// Decides whether an arriving character may enter, and can take a key from it in the same transaction. One that
+    /// is refused returns to the world unseen, and gets [`EntryRefused`]. The call that led the characters succeeds
+    /// when the first of them has entered, and fails if none does.
+    pub fn admit(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.admit.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Keeps the seat of a character that leaves the world inside. If it signs in within this time, it returns to where
+    /// it stood, without [`Template::admit`].
+    pub fn rejoin_within(mut self, time: Duration) -> Self {
+        self.plan.rejoin_within = Some(time);
+        self
+    }
+
+    /// Makes every instance a match, out of which no party leader can take a member. See
+    /// [`lead_with`](super::lead_with).
+    pub fn exclusive(mut self) -> Self {
+        self.plan.is_exclusive = true;
+        self
+    }
+
+    /// Runs when a character has entered. To keep one out, use [`Template::admit`].
     pub fn on_entered(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
         self.plan.entered.push(EntityHook::new(hook));
         self
@@ -213,7 +262,7 @@ impl<P: Message> Template<P> {
         self
     }
 
-    /// Handles a message from [`send`](super::send).
+    /// Handles a message to [`To::instance`](crate::To::instance), or a call of [`send`](super::send).
     pub fn on<M: Message>(mut self, handler: impl Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static) -> Self {
         self.plan.messages.insert(M::CODE, receiver(handler));
         self.register.push(|app| _ = app.store::<M>(Role::Message));

@@ -8,8 +8,9 @@ use marchland_types::{RegionId, planted};
 
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
+use crate::map::is_free;
 use crate::rules::run_hooks;
-use crate::{CharacterId, Ctx, Entity, Message, OrRefuse, Result};
+use crate::{CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 /// The letter that sends for a character.
 #[derive(Message, Clone, Copy)]
@@ -18,6 +19,12 @@ pub(super) struct Lead {
     pub(super) serial: u64,
     pub(super) region: u32,
     pub(super) at: Vec2,
+    /// See [`lead_with`](super::lead_with).
+    pub(super) is_follower: bool,
+    /// It may not enter once its seat has expired, because its request is refunded then.
+    pub(super) needs_seat: bool,
+    /// Set if it signed out inside. See [`Template::rejoin_within`](super::Template::rejoin_within).
+    pub(super) rejoins_until: Option<Time>,
 }
 
 #[derive(Message, Clone, Default)]
@@ -32,6 +39,8 @@ pub(crate) struct Visit {
     is_led_out: bool,
     /// Where it is to go next.
     lead: Option<Lead>,
+    /// Where it appears in the world, if not at `home`.
+    exit: Option<Vec2>,
 }
 
 pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
@@ -82,10 +91,42 @@ impl Ctx<'_> {
         Ok(())
     }
 
-    pub(crate) fn take_lead(&mut self, who: Entity, body: &[u8]) {
-        if let Some(lead) = Lead::decode(body).ok().filter(|_| !self.rules.app.templates.plans.is_empty()) {
-            self.visit_mut(who).lead = Some(lead);
+    /// Like [`Ctx::lead_out`], to any free place of the world's map, such as a graveyard.
+    pub fn lead_out_to(&mut self, character: Entity, to: Vec2) -> Result {
+        if !self.raw.ground().of_world().map_or_else(|| self.rules.land.is_free(to), |ground| is_free(ground, to)) {
+            return Err(Error::Blocked(to));
         }
+        self.lead_out(character).map(|()| self.visit_mut(character).exit = Some(to))
+    }
+
+    pub(crate) fn is_led_out(&self, who: Entity) -> bool {
+        self.visit(who).is_some_and(|visit| visit.is_led_out)
+    }
+
+    pub(crate) fn take_lead(&mut self, who: Entity, body: &[u8]) {
+        match Lead::decode(body).ok().filter(|_| !self.rules.app.templates.plans.is_empty()) {
+            Some(lead) if lead.is_follower && (self.is_in_match(who) || self.is_on_own_way(who)) => {
+                self.tell_refusal(who, &Error::Refused("you stay in your match; follow your party afterwards".into()));
+            }
+            Some(lead) => self.visit_mut(who).lead = Some(lead),
+            None => {}
+        }
+    }
+
+    fn is_on_own_way(&self, who: Entity) -> bool {
+        self.visit(who).and_then(|visit| visit.lead).is_some_and(|lead| !lead.is_follower)
+    }
+
+    /// It also counts if the character has only just arrived.
+    fn is_in_match(&self, who: Entity) -> bool {
+        self.instance().zip(self.plan()).is_some_and(|(instance, plan)| {
+            let is_match = plan.is_exclusive || instance.id == instance.serial.to_string();
+            is_match && self.is_open(instance.serial) && !self.is_led_out(who)
+        })
+    }
+
+    fn tell_refusal(&mut self, who: Entity, error: &Error) {
+        self.run_logged("refusing an entry", None, |ctx| ctx.tell(who, EntryRefused { reason: error.to_string() }));
     }
 
     /// A world region's part of a tick.
@@ -108,7 +149,10 @@ impl Ctx<'_> {
             && let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who)
             && visit.home_region != 0
         {
-            self.put_at(who, visit.home);
+            self.put_at(who, visit.exit.unwrap_or(visit.home));
+            if let Some(lead) = visit.lead.filter(|lead| lead.rejoins_until > Some(self.now())) {
+                self.visit_mut(who).lead = Some(lead);
+            }
         }
     }
 
@@ -121,11 +165,21 @@ impl Ctx<'_> {
     /// A character that signs out in an instance is stored at the place at which it left the world.
     pub(crate) fn sign_out_of_instance(&mut self, who: Entity) {
         let Some(visit) = self.visit(who).cloned() else { return };
+        let rejoin = self.keep_seat(who);
         self.leave_instance(who);
-        self.visit_mut(who).lead = None;
+        self.visit_mut(who).lead = rejoin;
         if self.raw.is_pooled() {
             self.raw.teleport(who, [visit.home.x, 0.0, visit.home.y]);
         }
+    }
+
+    /// Returns the way back in, if the template allows that.
+    fn keep_seat(&mut self, who: Entity) -> Option<Lead> {
+        let (id, until) =
+            (self.character_id(who).filter(|id| self.is_inside(*id))?, self.now() + self.plan()?.rejoin_within?);
+        self.hosted_mut().seats.insert(id, until);
+        let (serial, region, at) = (self.instance()?.serial, self.raw.region().0, self.position(who).ok()?);
+        Some(Lead { serial, region, at, is_follower: false, needs_seat: true, rejoins_until: Some(until) })
     }
 
     fn leave_instance(&mut self, who: Entity) {
@@ -156,9 +210,8 @@ impl Ctx<'_> {
             if let Some(lead) = self.visit(who).and_then(|visit| visit.lead).filter(|lead| lead.region == here) {
                 self.visit_mut(who).lead = None;
                 if let Err(error) = self.enter_instance(who, lead) {
-                    self.run_logged("refusing an entry", None, |ctx| {
-                        ctx.tell(who, EntryRefused { reason: error.to_string() })
-                    });
+                    self.tell_refusal(who, &error);
+                    self.fail_requests(&error);
                 }
             }
             let Some(Visit { home_region, home, inside, is_led_out, lead, .. }) = self.visit(who).cloned() else {
@@ -178,16 +231,22 @@ impl Ctx<'_> {
         self.count_visitors();
     }
 
-    fn enter_instance(&mut self, who: Entity, Lead { serial, at, .. }: Lead) -> Result {
+    fn enter_instance(&mut self, who: Entity, Lead { serial, at, needs_seat, rejoins_until, .. }: Lead) -> Result {
         let plan = self.plan().filter(|_| self.is_open(serial)).or_refuse("the instance has closed")?;
         let character = self.character(who)?;
         // Its seat may have expired on the way.
-        self.hosted_mut().seats.remove(&character.id);
+        let has_seat = self.hosted_mut().seats.remove(&character.id).is_some();
         if self.visit(who).is_some_and(|visit| visit.inside == serial) {
-            self.visit_mut(who).is_led_out = false;
+            (self.visit_mut(who).is_led_out, self.visit_mut(who).exit) = (false, None);
+            self.complete_requests(character.id);
             return Ok(());
         }
         (self.seats_taken() < plan.players_max as usize).or_refuse("the instance is full")?;
+        (has_seat || !needs_seat).or_refuse("your seat in the instance has expired")?;
+        let mut hooks = plan.admit.iter().filter(|_| rejoins_until.is_none());
+        let admitted = self.attempt_guarded(who, |ctx| hooks.try_for_each(|hook| (hook.run)(ctx, who)));
+        admitted.inspect_err(|error| self.log_failure("admitting a character", error))?;
+        self.complete_requests(character.id);
         self.visit_mut(who).inside = serial;
         self.put_at(who, at);
         self.count_visitors();

@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 use super::Rules;
 use crate::app::{Call, Command, Route};
 use crate::data::Stored;
+use crate::delivery::kept;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::schema::Origin;
 use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
@@ -47,7 +48,9 @@ impl From<Error> for Refusal {
         match error {
             Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
             Error::Malformed(_) => refusal(Code::Malformed, error),
-            Error::NotRegistered { .. } => refusal(Code::Internal, error),
+            Error::NotRegistered { .. } | Error::OtherHandler { .. } | Error::Misused(_) => {
+                refusal(Code::Internal, error)
+            }
             _ => refusal(Code::Refused, error),
         }
     }
@@ -73,6 +76,7 @@ impl Rules {
         route: &Route,
         request: &[u8],
     ) -> Result<Bytes, Refusal> {
+        ctx.is_in_route = true;
         let result = ctx.attempt_as(Some(who), |ctx| {
             let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>, is_before: bool| {
                 let filters = route.filters.iter().map(|at| &self.app.filters[*at]);
@@ -82,12 +86,14 @@ impl Rules {
             filter(ctx, &call, true)?;
             call.reply = Some((route.handler)(ctx, who, request)?).filter(|_| !ctx.is_forwarded);
             filter(ctx, &call, false)?;
+            ctx.attach_refunds(who)?;
             // A handler that ignored a ghost's error would otherwise give another result near a border.
             if let Some(ghost) = ctx.needed.get().filter(|ghost| request_move(ctx, who, *ghost).is_some()) {
                 return Err(Error::Remote(ghost));
             }
             checked_reply(call.reply.unwrap_or_default())
         });
+        ctx.is_in_route = false;
         let error = match result {
             Ok(reply) => {
                 if ctx.is_forwarded {
@@ -112,7 +118,7 @@ impl Rules {
         let order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
         let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
         let Some(command) = self.app.commands.get(name.as_str()) else {
-            let known: Vec<_> = self.app.commands.keys().copied().collect();
+            let known: Vec<_> = self.own_commands().map(|(name, _)| *name).collect();
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
         };
@@ -132,20 +138,33 @@ impl Rules {
         Ok(reply.to_string().into())
     }
 
-    /// Runs a character command that came through the character's home.
+    /// Runs a character command that came through the character's home. The outer error means that these rules have no
+    /// command that fits it.
     pub(crate) fn call_queued(
         &self,
         ctx: &mut Ctx<'_>,
         who: Entity,
         name: &str,
         json: &[u8],
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Result<Bytes>, Refusal> {
         let Some((name, command)) = self.app.commands.get_key_value(name).filter(|(_, it)| it.for_character) else {
             return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
         };
         let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default(), ctx.stored_json())?;
         let reply = ctx.attempt_guarded(who, |ctx| checked_reply((command.handler)(ctx, who, &request)?));
-        reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())).map_err(crate::service::run::refusal)
+        Ok(reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())))
+    }
+
+    /// The arguments of such a command, as the code and the stored form of its request.
+    pub(crate) fn stored_arguments(&self, name: &str, json: &[u8]) -> Option<(u32, Bytes)> {
+        let command = self.app.commands.get(name)?;
+        let request = encode_arguments(command, &serde_json::from_slice(json).ok()?, Origin::Stored).ok()?;
+        let version = [crate::wire::VERSIONED, command.request.version];
+        Some((crate::code_of(command.request.name), [&version[..], &request].concat().into()))
+    }
+
+    fn own_commands(&self) -> impl Iterator<Item = (&&'static str, &Command)> {
+        self.app.commands.iter().filter(|(name, _)| !name.starts_with(kept::PREFIX))
     }
 
     fn list_commands(&self) -> Json {
@@ -153,7 +172,7 @@ impl Rules {
             let (arguments, request) = (command.request.field_types(), command.request.describe_json());
             json!({ "name": name, "character": command.for_character, "arguments": arguments, "request": request })
         };
-        self.app.commands.iter().map(describe).collect()
+        self.own_commands().map(describe).collect()
     }
 }
 

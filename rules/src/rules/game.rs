@@ -1,7 +1,7 @@
 //! The engine's calls. Each goes to the wrapped game, if there is one, and then to the app's handlers.
 
 use bytes::Bytes;
-use marchland_region_core::service::{MESSAGE_CODE, Services};
+use marchland_region_core::service::{KeptCounts, MESSAGE_CODE, Services};
 use marchland_region_core::{
     Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, Entrance, Game, GroupId, Guide,
     LINGER_DEFAULT_MS, Letter, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, WholeWorld, World,
@@ -11,12 +11,15 @@ use super::calls::Moves;
 use super::life_cycle::{run_hooks, run_systems};
 use super::record::Record;
 use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
+use crate::ctx::backlog::Backlog;
 use crate::ctx::mail::Held;
 use crate::ctx::mailbox::{Departures, Mailbox};
 use crate::ctx::replicate::Stale;
 use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::region::{ALARM, Store};
+use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
 use crate::instances::visit::Visit;
 use crate::service::to_json;
@@ -51,17 +54,23 @@ impl Game for Rules {
         crate::BEHAVIOUR
     }
 
+    fn kept(&self, world: &World) -> KeptCounts {
+        Store::of(world).map(|store| store.index.counts()).unwrap_or_default()
+    }
+
     fn components(&self, registry: &mut Registry) {
         self.wrapped().inspect(|game| game.components(registry));
         self.app.components.values().for_each(|component| (component.register)(registry));
         self.app.resources.values().for_each(|resource| (resource.register)(registry));
         registry.add::<Stored<Account>>();
+        registry.add::<Stored<Backlog>>();
         registry.add::<Stored<Moves>>();
         registry.add::<Stored<Pending>>();
         registry.add::<Stored<Speed>>();
         registry.add::<Stored<Stale>>();
         registry.add_resource::<Stored<Held>>();
         registry.add_resource::<Stored<Record>>();
+        registry.add_lasting_resource::<Stored<Store>>();
         if self.services().is_some() {
             registry.add::<Stored<Mailbox>>();
             registry.add::<Stored<Pinned>>();
@@ -70,6 +79,7 @@ impl Game for Rules {
         if !self.app.templates.plans.is_empty() {
             registry.add::<Stored<Visit>>();
             registry.add_resource::<Stored<Hosted>>();
+            registry.add_lasting_resource::<Stored<Archive>>();
         }
     }
 
@@ -197,7 +207,7 @@ impl Game for Rules {
 
     fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
         let json = match self.app.components.get(&tag) {
-            Some(component) => (component.to_json)(bytes),
+            Some(component) => (component.ty.to_json)(bytes),
             None if tag == <Account as crate::Message>::CODE => to_json::<Account>(bytes),
             None => return self.wrapped()?.component_json(tag, bytes),
         };
@@ -208,6 +218,7 @@ impl Game for Rules {
         self.wrapped().inspect(|game| game.signed_in(raw, who, account));
         raw.set(who, Stored(Account { id: account.to_owned() }));
         raw.remove::<Stored<Moves>>(who);
+        raw.remove::<Stored<Backlog>>(who);
         self.with_ctx(raw, |ctx| {
             ctx.send_all_owned(who);
             ctx.open_mailbox(who, true);
@@ -223,7 +234,10 @@ impl Game for Rules {
         self.wrapped().inspect(|game| game.leaving(raw, who));
         self.with_ctx(raw, |ctx| run_hooks(ctx, &self.app.hooks.left, who));
         self.with_ctx(raw, |ctx| ctx.sign_out_of_instance(who));
-        self.with_ctx(raw, |ctx| ctx.close_mailbox(who));
+        self.with_ctx(raw, |ctx| {
+            ctx.close_mailbox(who);
+            ctx.drop_backlog(who);
+        });
     }
 
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
@@ -236,6 +250,7 @@ impl Game for Rules {
 
     fn timer(&self, raw: &mut Context<'_, Self>, timer: Timer) {
         match (timer.entity, self.wrapped()) {
+            _ if timer == ALARM => self.with_ctx(raw, |ctx| ctx.retry_waiting()),
             // It only wakes the region, whose tick looks at the deadlines.
             (None, _) if timer.code == FRAMEWORK_CODE && raw.is_pooled() => {}
             (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx)),
@@ -254,10 +269,11 @@ impl Game for Rules {
                 entities.into_iter().for_each(|entity| ctx.restart_fixed_timers(entity));
             }
             if ctx.raw.tick().0.is_multiple_of(RETRY_EVERY_TICKS) {
-                ctx.retry_held();
+                ctx.retry_waiting();
                 ctx.tend_mailboxes();
                 let stale: Vec<_> = ctx.raw.with::<Stored<Stale>>().map(|(entity, _)| entity).collect();
                 stale.into_iter().for_each(|who| ctx.send_all_owned(who));
+                ctx.drain_backlogs();
             }
             if !is_standby {
                 run_systems(ctx, &self.app.hooks.systems);

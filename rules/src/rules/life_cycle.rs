@@ -29,14 +29,15 @@ fn owns(ctx: &Ctx<'_>, position: Vec2) -> bool {
 
 impl Rules {
     /// Records all map objects, and returns those that are new.
-    fn record_map_objects(&self, ctx: &mut Ctx<'_>) -> Vec<&super::MapEntity> {
+    fn record_map_objects<'a>(&self, ctx: &mut Ctx<'a>) -> Vec<&'a super::MapEntity> {
+        let all = ctx.plan().map_or(&ctx.rules.map_entities, |plan| &plan.map_entities);
         let known = &mut record(ctx).map_objects;
-        self.map_entities.iter().filter(|entity| known.insert(entity.key)).collect()
+        all.iter().filter(|entity| known.insert(entity.key)).collect()
     }
 
-    fn spawn_map_objects(&self, ctx: &mut Ctx<'_>, mut failed: impl FnMut(&Ctx<'_>, crate::Error)) {
+    pub(crate) fn spawn_map_objects(&self, ctx: &mut Ctx<'_>, mut failed: impl FnMut(&Ctx<'_>, crate::Error)) {
         for entity in self.record_map_objects(ctx) {
-            if owns(ctx, entity.position)
+            if (ctx.raw.is_pooled() || owns(ctx, entity.position))
                 && let Err(error) = (entity.spawn)(ctx)
             {
                 failed(ctx, error);
@@ -49,6 +50,7 @@ impl Rules {
         ctx.greet_registry();
         self.spawn_map_objects(ctx, |ctx, error| ctx.log_failure("spawning a map object", &error));
         if owns(ctx, self.land.spawn_points[0]) {
+            ctx.announce_behaviour();
             run_systems(ctx, &self.app.hooks.world_created);
         }
     }
@@ -58,14 +60,17 @@ impl Rules {
     pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>, has_new_rules: bool) {
         self.record_schema(ctx);
         if !ctx.raw.is_pooled() {
+            ctx.announce_behaviour();
             ctx.greet_registry();
+        }
+        let is_standby = ctx.raw.is_pooled() && ctx.instance().is_none();
+        if !is_standby {
             self.spawn_map_objects(ctx, |_, error| panic!("cannot spawn a new map object: {error}"));
         }
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
             self.equip(ctx, entity);
         }
-        let is_standby = ctx.raw.is_pooled() && ctx.instance().is_none();
         for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
         }
@@ -77,7 +82,7 @@ impl Rules {
             self.record_schema(ctx);
             self.record_map_objects(ctx);
         }
-        ctx.retry_held();
+        ctx.retry_waiting();
         run_systems(ctx, &self.app.hooks.redrawn);
     }
 

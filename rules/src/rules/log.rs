@@ -37,8 +37,8 @@ impl Log {
     }
 
     fn write(&self, handler: &'static str, error: &Error, now: Time) -> Option<String> {
-        if let Error::Refused(reason) = error {
-            tracing::debug!(target: "marchland_rules", "{handler} refused: {reason}");
+        if error.is_refusal() {
+            tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
             return None;
         }
         let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);

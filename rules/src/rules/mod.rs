@@ -65,7 +65,18 @@ pub(crate) struct Speed {
 }
 
 impl Rules {
-    pub(crate) fn new(app: App, land: Land, map_entities: Vec<MapEntity>, schema: Schema, content_hash: u64) -> Self {
+    pub(crate) fn new(
+        mut app: App,
+        land: Land,
+        map_entities: Vec<MapEntity>,
+        schema: Schema,
+        content_hash: u64,
+    ) -> Self {
+        // After the content hash, because these commands are not the game's.
+        crate::delivery::region::register(&mut app);
+        if app.services.groups > 0 {
+            crate::delivery::service::register(&mut app);
+        }
         let seen = |by: &[SeenBy]| -> Vec<u32> {
             app.components.iter().filter(|(_, it)| by.contains(&it.seen_by)).map(|(code, _)| *code).collect()
         };

@@ -30,6 +30,11 @@ impl AnyGround {
         Self(self.0, world.map(|world| world.0))
     }
 
+    /// In an instance of a wrapped game, the ground of the world.
+    pub(crate) fn of_world(&self) -> Option<&dyn Ground> {
+        Some(&**self.1.as_ref()?)
+    }
+
     fn of<G: Game>(&self) -> &G::Ground {
         (&**self.1.as_ref().unwrap_or(&self.0) as &dyn Any).downcast_ref().expect("the wrapped game made the ground")
     }

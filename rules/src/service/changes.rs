@@ -30,7 +30,7 @@ impl ServiceCtx<'_> {
         let watchers: BTreeSet<_> = watchers.map(|it| it.service).collect();
         let by_id = watchers.iter().map(|&service| Address { service, key: id.to_string() });
         let mut keys: Vec<_> = by_id.filter(|to| self.rules.group_of(self.conditions.world, to) == own).collect();
-        for topic in self.subscriptions(id)?.topics.iter().filter_map(|topic| Address::from_bytes(topic)) {
+        for (topic, _) in self.subscriptions(id)?.topics.iter().filter_map(|topic| Address::split(topic)) {
             if watchers.contains(&topic.service) && !keys.contains(&topic) {
                 keys.push(topic);
             }

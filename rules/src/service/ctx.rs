@@ -2,17 +2,23 @@
 
 use std::any::Any;
 use std::cell::RefCell;
-use std::fmt::Display;
 
 use bytes::Bytes;
-use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads, Space};
+use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads};
+use marchland_types::{GroupId, RegionId};
 
-use super::mail::{Draft, Mail, ReplyTo};
-use super::{Answer, Character, Forward, Handler, To, decode, encode};
+use super::home::Numbered;
+use super::mail::{Content, Draft, Letter, Mail, ReplyTo};
+use super::topics::Listeners;
+use super::{Character, Forward, To, decode, encode};
+use crate::delivery::target::{Players, Terms};
+use crate::delivery::{Carrier, Fallback, Parcel, Sender};
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
-use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result, Rules, Table, Time};
+use crate::{
+    CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Recipients, Result, Rules, Sendable, Table, Target, Time,
+};
 
 /// One key of a service, as its handler sees it.
 ///
@@ -28,13 +34,15 @@ pub struct ServiceCtx<'a> {
     pub(super) speaker: Option<CharacterId>,
     /// The handler has passed the duty to reply on.
     pub(super) is_deferred: bool,
+    behaviour: u32,
     reads: &'a Reads,
     missing: RefCell<Vec<Query>>,
 }
 
 impl<'a> ServiceCtx<'a> {
     pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
-        Self {
+        let cx = Self {
+            behaviour: 1,
             rules,
             conditions,
             mail,
@@ -43,7 +51,14 @@ impl<'a> ServiceCtx<'a> {
             is_deferred: false,
             reads,
             missing: RefCell::default(),
-        }
+        };
+        Self { behaviour: cx.read_behaviour(), ..cx }
+    }
+
+    /// See [`Ctx::behaviour`](crate::Ctx::behaviour).
+    #[must_use]
+    pub fn behaviour(&self) -> u32 {
+        self.behaviour
     }
 
     /// The key whose state the handler has.
@@ -101,44 +116,70 @@ impl<'a> ServiceCtx<'a> {
         }))
     }
 
-    /// Sends a message to a key of any service. See [`Ctx::submit`](crate::Ctx::submit).
-    pub fn submit<S: Message, M: Message, A: Answer>(
-        &mut self,
-        _handler: impl Handler<S, M, A>,
-        key: impl Display,
-        message: M,
-    ) -> Result {
-        self.send(Draft::to_key::<S, M>(key, &message))
+    /// Sends a message to a character, a key of any service or an instance. See [`Ctx::send`](crate::Ctx::send). One to
+    /// the caller arrives before the reply. The only entity that a service can reach is its caller's.
+    pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
+        let Outgoing { message, terms } = message.into_outgoing();
+        let draft = match to.into().draft(&message) {
+            Ok(draft) => draft,
+            Err(entity) => Draft::message(self.character_of(entity)?.into(), &message),
+        };
+        self.post(self.seal(draft, terms)?)
     }
 
-    /// Sends a message to a character. See [`Ctx::send_to`](crate::Ctx::send_to). It arrives before the reply.
-    pub fn send_to<M: Message>(&mut self, to: impl Into<To>, message: M) -> Result {
-        self.send(Draft::message(to.into(), &message))
+    /// Sends an event to players. See [`Ctx::tell`](crate::Ctx::tell).
+    pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
+        let draft = match to.into().0 {
+            Players::Session(entity) => Draft::event(To::if_online(self.character_of(entity)?), &event),
+            Players::Near(_) => return Err(Error::Misused("only a region knows who is near an entity")),
+            Players::Character(to) => Draft::event(to, &event),
+            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, self.speaker),
+            Players::Listeners(to) => return self.notify_edges(self.rules.publication(to, &event)?),
+        };
+        self.post(self.seal(draft, Terms::default())?)
     }
 
-    /// Sends an event to a character's player. See [`Ctx::tell_to`](crate::Ctx::tell_to).
-    pub fn tell_to<E: Message>(&mut self, to: impl Into<To>, event: E) -> Result {
-        self.send(Draft::event(to.into(), &event))
+    fn character_of(&self, entity: Entity) -> Result<CharacterId> {
+        let caller = self.mail.caller.as_ref().filter(|_| self.mail.caller_entity == Some(entity));
+        caller.map(|it| it.id).ok_or(Error::Misused("a service reaches no entity but its caller; use a character's id"))
     }
 
     /// Appends to the event log. See [`Ctx::emit`](crate::Ctx::emit).
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.send(self.rules.export(&event, self.now())?)
+        self.post(self.seal(self.rules.export(&event, self.now())?, Terms::default())?)
     }
 
     /// Starts a call without waiting for its reply. See [`Ctx::dispatch`](crate::Ctx::dispatch).
     pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
-        call.into_draft().map_or(Ok(()), |draft| self.send(draft))
+        call.into_draft().map_or(Ok(()), |(draft, terms)| self.post(self.seal(draft, terms)?))
     }
 
-    /// Leaves the reply to the receiver of the returned address.
-    pub(crate) fn defer_reply(&mut self) -> ReplyTo {
+    /// Takes over the duty to reply to the current message, or to fail it.
+    pub(crate) fn defer_reply(&mut self) -> (ReplyTo, Option<Fallback>) {
         self.is_deferred = true;
-        self.mail.reply_to.clone()
+        (self.mail.reply_to.clone(), self.fallback())
     }
 
-    fn send(&mut self, draft: Draft) -> Result {
-        self.post(self.rules.seal(draft, Some(self.mail.to.clone()))?)
+    /// That of the current message.
+    pub(super) fn fallback(&self) -> Option<Fallback> {
+        let implied = || Parcel::from(self.mail.clone()).fallback_mut(self.rules).clone();
+        self.mail.fallback.clone().or_else(|| self.keeps_messages().then(implied))
+    }
+
+    pub(super) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
+        let mut mail = self.rules.seal(draft, Some(self.mail.to.clone()), self.behaviour)?;
+        // Services get new rules a moment before they hear of the new behaviour.
+        if self.keeps_messages() || !terms.refunds.is_empty() {
+            let from = Sender::Key { address: self.mail.to.clone() };
+            mail.fallback = Some(self.rules.fallback(Some(from), mail.payload(), terms)?);
+        }
+        Ok(mail)
+    }
+
+    /// Sends a letter that is for a region rather than for a character.
+    pub(crate) fn post_to_region(&mut self, region: u32, content: Content, body: Vec<u8>) {
+        let numbered = Numbered { character: CharacterId(0), number: 0, letter: Letter::new(content, 0, body.into()) };
+        self.out.posts.push((GroupId::region(self.conditions.world, RegionId(region)), numbered.encode().into()));
     }
 
     pub(super) fn post(&mut self, mail: Mail) -> Result {
@@ -162,7 +203,8 @@ impl<'a> ServiceCtx<'a> {
             return Ok(answer);
         }
         let mut missing = self.missing.borrow_mut();
-        let found = self.reads.len() + missing.len() + 1;
+        // The read of the group's behaviour is not the handler's, and stands for this one.
+        let found = self.reads.len() + missing.len();
         Error::check_limit(found, SERVICE_READS_MAX, || "the reads of one handler".into())?;
         missing.push(query);
         Err(Error::NotLoaded)
@@ -188,7 +230,7 @@ impl<'a> ServiceCtx<'a> {
         &mut self,
         work: impl FnOnce(&mut Self, &mut S) -> Result<T>,
     ) -> Result<T> {
-        let key = Space::State.key(&[&self.mail.to.bytes()]);
+        let key = self.mail.to.state_key();
         let stored = self.record(&key)?;
         let mut state = stored.as_deref().map_or_else(|| Ok(S::default()), decode)?;
         let value = work(self, &mut state)?;

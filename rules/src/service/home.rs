@@ -7,18 +7,25 @@
 //! ```
 //!
 //! A letter that misses its character is simply dropped, because the next region reports. This one rule gives order
-//! across borders, delivery after a sign-out, and presence. The region's half is in `ctx/mailbox.rs`.
+//! across borders, delivery after a sign-out, and presence. The region's half is in `ctx/mailbox.rs` and
+//! `ctx/letters.rs`.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use marchland_region_core::{GroupId, Refusal};
+use marchland_region_core::{GroupId, mix};
 use marchland_types::{RegionId, planted};
 
-use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo, returned};
+use super::erasure::erase;
+use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo};
 use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
+use crate::delivery::Sender;
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
-use crate::{CharacterId, Message, OrRefuse, Result};
+use crate::{CharacterId, Error, Message, OrRefuse, Result, code_of};
 
-/// Letters that are sent before the first of them is confirmed.
+pub(crate) const OFFLINE: Error = Error::Undeliverable("the character is offline");
+const UNKNOWN: Error = Error::Undeliverable("there is no such character");
+/// Letters that are sent before the region reports the first of them.
 pub(crate) const WINDOW: u64 = 64;
 
 #[derive(Message, Default)]
@@ -27,15 +34,21 @@ pub(crate) struct Home {
     /// The number of the newest report.
     report: u64,
     /// `None` while the character is offline.
-    region: Option<u32>,
+    pub(super) region: Option<u32>,
     /// Letters up to this number are deleted.
-    confirmed: u64,
-    sent: u64,
+    pub(super) confirmed: u64,
+    pub(super) sent: u64,
     last: u64,
     /// Transient letters up to this number are from before the last sign-out.
-    expired: u64,
+    pub(super) expired: u64,
     /// Messages that were on their way must not leave anything behind.
-    is_erased: bool,
+    pub(super) is_erased: bool,
+    /// The window starts after this letter, even if the client has not acknowledged earlier ones.
+    received: u64,
+    /// Up to this number, only events and replies are left. `None` if the last report was of behaviour 1.
+    pub(super) applied: Option<u64>,
+    /// The stored letters by their quota.
+    quotas: BTreeMap<u32, u64>,
 }
 
 /// Has one stateless key for each name as it was typed.
@@ -52,6 +65,8 @@ pub(crate) struct Report {
     pub(crate) region: Option<u32>,
     pub(crate) received: u64,
     pub(crate) confirmed: u64,
+    /// `None` in behaviour 1.
+    pub(crate) applied: Option<u64>,
 }
 
 /// The result of a query when the character last left the world.
@@ -85,56 +100,55 @@ pub(super) fn register(catalogue: &mut Catalogue) {
 }
 
 fn resolve(cx: &mut ServiceCtx<'_>, _: &mut Names, letter: Letter) -> Result<Forward<()>> {
-    let found = cx.find(cx.key())?.or_refuse("there is no character with this name")?;
+    let found = cx.find(cx.key())?.ok_or(Error::Undeliverable("there is no character with this name"))?;
     let mail = Mail::new::<Home, _>(found.id, &letter);
     Ok(Forward::to(Draft::Sealed(mail)))
 }
 
-/// Returns the letters that will never be read, and refuses the calls among them.
-fn erase(cx: &mut ServiceCtx<'_>, home: &mut Home, change: CharacterChanged) -> Result {
-    if change.name.is_some() {
-        return Ok(());
-    }
-    let letters = cx.rows::<Letter>(home.confirmed + 1, WINDOW as usize)?;
-    for letter in &letters {
-        home.confirmed += 1;
-        cx.remove_row::<Letter>(home.confirmed)?;
-        let answer = match (&letter.content, &letter.returns_to) {
-            (Content::Command { caller, .. }, _) => {
-                ReplyTo::Outside { key: caller.clone() }.mail(Err(Refusal::because("the character was deleted")))
-            }
-            // One that was sent may have had its effect, and returning it as well would double what it carries.
-            (_, Some(sender)) if home.confirmed > home.sent.max(home.expired) => {
-                Some(returned(sender.clone(), letter.code, letter.body.clone()))
-            }
-            _ => None,
-        };
-        answer.iter().for_each(|mail| cx.post_always(mail));
-    }
-    home.is_erased = true;
-    if letters.len() == WINDOW as usize {
-        cx.post_always(cx.mail);
-        return Ok(());
-    }
-    *home = Home { is_erased: true, ..Home::default() };
-    cx.rows::<Snapshot>((), ROWS_READ_MAX)?.iter().try_for_each(|snapshot| cx.remove_row::<Snapshot>(&snapshot.query))
+/// Each type of message has a quota for each kind of sender, so that no flood can block anything else.
+fn quota(letter: &Letter, owner: CharacterId, from: Option<&Sender>) -> u32 {
+    let sender = match from {
+        Some(Sender::Key { address }) => address.service,
+        Some(Sender::Entity { address, .. }) => address.character.is_some_and(|other| other != owner).into(),
+        None => 0,
+    };
+    let code = if let Content::Command { name, .. } = &letter.content { code_of(name) } else { letter.code };
+    mix(mix(code.into(), sender.into()), matches!(letter.content, Content::Event).into()) as u32 | 1
 }
 
-fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, letter: Letter) -> Result {
-    (!home.is_erased).or_refuse("there is no such character")?;
+fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result {
+    if home.is_erased {
+        return Err(UNKNOWN);
+    }
+    let (character, mut fallback) = (cx.key_character()?, cx.fallback());
+    let is_refund = fallback.as_ref().is_some_and(|fallback| fallback.is_refund);
     // These end something that the character began, so they are never refused.
-    if !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
+    if !is_refund && !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
         if home.report == 0 {
-            cx.character(cx.key_character()?)?.or_refuse("there is no such character")?;
+            cx.character(character)?.ok_or(UNKNOWN)?;
         }
         match (&letter.content, home.region) {
             (Content::Query { name, caller }, None) => return answer_from_snapshot(cx, name, caller),
-            (_, None) if letter.is_transient => return crate::refuse("the character is offline"),
-            (Content::Command { caller, .. }, None) => cx.post_always(&outside::queued(caller)),
+            (_, None) if letter.is_transient => return Err(OFFLINE),
+            (Content::Command { caller, .. }, None) => {
+                fallback.iter_mut().for_each(|fallback| fallback.is_unattended = true);
+                cx.post_always(&outside::queued(caller));
+            }
             _ => {}
         }
-        (home.last - home.confirmed < LETTERS_MAX).or_refuse("the character has too many unread messages")?;
+        let waiting = match &fallback {
+            Some(fallback) => {
+                letter.quota = quota(&letter, character, fallback.from.as_ref());
+                *home.quotas.entry(letter.quota).and_modify(|count| *count += 1).or_insert(1)
+            }
+            None => home.last - home.confirmed + 1,
+        };
+        if waiting > LETTERS_MAX {
+            return Err(Error::MailboxFull);
+        }
     }
+    // A call that ends with an event has succeeded once that is stored.
+    letter.fallback = fallback.filter(|_| !letter.is_for_client());
     home.last += 1;
     cx.put_row(home.last, &letter)?;
     send_window(cx, home)
@@ -152,19 +166,56 @@ fn keep_snapshot(cx: &mut ServiceCtx<'_>, home: &mut Home, new: Snapshot) -> Res
     if is_newer { cx.put_row(&new.query, &new) } else { Ok(()) }
 }
 
+impl Letter {
+    fn is_for_client(&self) -> bool {
+        matches!(self.content, Content::Event | Content::Reply { .. })
+    }
+}
+
+/// Deletes the letters after `after` and up to `last` that `is_done` selects. Returns how far one page has come.
+fn delete(
+    cx: &mut ServiceCtx<'_>,
+    home: &mut Home,
+    after: u64,
+    last: u64,
+    is_done: fn(&Letter) -> bool,
+) -> Result<u64> {
+    let limit = (last.saturating_sub(after) as usize).min(ROWS_READ_MAX);
+    let letters = if limit == 0 { return Ok(after) } else { cx.numbered_rows::<Letter>(after + 1, limit)? };
+    for (number, letter) in letters.iter().filter(|(number, letter)| *number <= last && is_done(letter)) {
+        cx.remove_row::<Letter>(*number)?;
+        home.quotas.entry(letter.quota).and_modify(|count| *count = count.saturating_sub(1));
+    }
+    home.quotas.retain(|_, count| *count > 0);
+    Ok(letters.get(limit - 1).map_or(last, |(number, _)| last.min(*number)))
+}
+
 fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Result {
-    if home.is_erased {
+    if home.is_erased && home.region.is_none() {
         return Ok(());
     }
-    for number in home.confirmed + 1..=report.confirmed.min(home.last) {
-        cx.remove_row::<Letter>(number)?;
+    if report.confirmed == home.last && home.last - home.confirmed <= WINDOW {
+        // The usual case, which needs no read.
+        (home.confirmed + 1..=home.last).try_for_each(|number| cx.remove_row::<Letter>(number))?;
+        (home.confirmed, home.quotas) = (home.last, BTreeMap::new());
     }
-    home.confirmed = home.confirmed.max(report.confirmed);
+    home.confirmed = delete(cx, home, home.confirmed, report.confirmed, |_| true)?;
+    if home.confirmed < report.confirmed {
+        cx.post_always(cx.mail);
+    }
+    if report.number >= home.report {
+        // A client that acknowledges nothing must not use up the quotas of messages that were handled long ago.
+        let after = home.confirmed.max(home.applied.unwrap_or(0));
+        home.applied =
+            report.applied.map(|last| delete(cx, home, after, last, |it| !it.is_for_client())).transpose()?;
+        let earlier = if report.number == home.report { home.received } else { 0 };
+        home.received = report.applied.map_or(0, |_| report.received.max(earlier));
+    }
     // After a recovery from several nodes, the character may be ahead of its home.
-    home.last = home.last.max(report.received);
+    home.last = home.last.max(report.received).max(report.applied.unwrap_or(0));
     home.sent = home.sent.max(home.confirmed);
     if report.number > home.report {
-        if home.region != report.region {
+        if home.region != report.region && !home.is_erased {
             announce(cx, Presence { region: report.region });
         }
         (home.report, home.region) = (report.number, report.region);
@@ -175,6 +226,9 @@ fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Resu
         if report.region.is_none() {
             home.expired = home.last;
             answer_missed_calls(cx, home)?;
+            if home.is_erased {
+                return erase(cx, home, CharacterChanged { id: cx.key_character()?, name: None });
+            }
         }
     }
     send_window(cx, home)
@@ -203,18 +257,23 @@ fn announce(cx: &mut ServiceCtx<'_>, presence: Presence) {
 
 fn send_window(cx: &mut ServiceCtx<'_>, home: &mut Home) -> Result {
     let (Some(region), character) = (home.region, cx.key_character()?) else { return Ok(()) };
-    let (region, end) =
-        (GroupId::region(cx.conditions.world, RegionId(region)), home.last.min(home.confirmed + WINDOW));
-    let letters = match end.saturating_sub(home.sent) {
+    let region = GroupId::region(cx.conditions.world, RegionId(region));
+    let end = home.last.min(home.confirmed.max(home.received) + WINDOW);
+    let mut letters = match end.saturating_sub(home.sent) {
         0 => return Ok(()),
         // Usually the one that was just written, which needs no read.
-        1 => Vec::from_iter(cx.row::<Letter>(end)?),
-        count => cx.rows(home.sent + 1, count as usize)?,
+        1 => BTreeMap::from_iter(cx.row::<Letter>(end)?.map(|letter| (end, letter))),
+        count => BTreeMap::from_iter(cx.numbered_rows(home.sent + 1, count as usize)?),
     };
-    for (number, letter) in (home.sent + 1..).zip(letters) {
-        let has_expired = letter.is_transient && number <= home.expired;
-        // Only the character knows whether it took the letter before it left, so it is the one to return it.
-        let letter = if has_expired { Letter { content: Content::Expired, ..letter } } else { letter };
+    for number in home.sent + 1..=end {
+        // A letter that was handled is deleted, but the region must see its number.
+        let blank = || Letter { is_transient: true, ..Letter::new(Content::Expired, 0, Bytes::new()) };
+        let mut letter = letters.remove(&number).unwrap_or_else(blank);
+        if number <= home.expired {
+            letter.fallback.iter_mut().for_each(|fallback| fallback.is_unattended = true);
+            // Only the character knows whether it took the letter before it left, so it is the one to return it.
+            letter.content = if letter.is_transient { Content::Expired } else { letter.content };
+        }
         cx.out.posts.push((region, Numbered { character, number, letter }.encode().into()));
     }
     home.sent = end;

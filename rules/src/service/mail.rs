@@ -4,14 +4,17 @@ use std::fmt::Display;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
-use marchland_region_core::service::group_of;
+use marchland_region_core::service::{Space, group_of};
 use marchland_region_core::{Code, GroupId, Refusal};
 use marchland_types::WorldId;
 use marchland_types::limits::TYPED_NAME_MAX_BYTES;
 
 use super::home::{Home, Names};
-use super::{Handler, Selector, encode, outside};
+use super::{Handler, HandlerId, Selector, encode, outside};
+use crate::delivery::Fallback;
+use crate::delivery::target::{Encoded, Terms};
 use crate::limits::{KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::schedule::Running;
 use crate::{CharacterId, Entity, Error, Message, Result, Rules};
 
 /// A character, as services know it.
@@ -25,6 +28,8 @@ pub struct Character {
 }
 
 /// The character that receives a message, wherever it is. A [`CharacterId`] or a name converts to it.
+///
+/// Its functions also name the other receivers of `send` and `tell`.
 #[derive(Clone, Debug)]
 pub struct To {
     home: Address,
@@ -76,9 +81,16 @@ impl Address {
         [&self.service.to_be_bytes()[..], &(self.key.len() as u16).to_be_bytes(), self.key.as_bytes()].concat()
     }
 
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn state_key(&self) -> Bytes {
+        Space::State.key(&[&self.bytes()])
+    }
+
+    /// The inverse of [`Address::bytes`]. It also returns what follows.
+    pub(crate) fn split(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let (service, rest) = bytes.split_first_chunk()?;
-        Some(Self { service: u32::from_be_bytes(*service), key: String::from_utf8(rest.get(2..)?.to_vec()).ok()? })
+        let (length, rest) = rest.split_first_chunk()?;
+        let (key, rest) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
+        Some((Self { service: u32::from_be_bytes(*service), key: String::from_utf8(key.to_vec()).ok()? }, rest))
     }
 }
 
@@ -118,13 +130,16 @@ pub(crate) struct Mail {
     pub(crate) code: u32,
     pub(crate) body: Bytes,
     pub(crate) is_returned: bool,
-    /// The sender, which gets the message back if its handler fails.
+    /// Where behaviour 1 returns it.
     pub(crate) returns_to: Option<Address>,
     pub(crate) caller: Option<Character>,
     pub(crate) caller_entity: Option<Entity>,
     pub(crate) reply_to: ReplyTo,
     /// How many handlers in a row have led to it.
     pub(crate) hops: u32,
+    pub(crate) fallback: Option<Fallback>,
+    /// Set by [`ServiceCtx::start_timer`](super::ServiceCtx::start_timer).
+    pub(crate) timer: Option<Running>,
 }
 
 impl Mail {
@@ -140,6 +155,8 @@ impl Mail {
             caller_entity,
             reply_to: ReplyTo::Nobody,
             hops: 0,
+            fallback: None,
+            timer: None,
         }
     }
 
@@ -175,6 +192,8 @@ pub(crate) enum Content {
     },
     /// It leads the character into an instance. For character 0, it is the registry's order to a pooled region.
     Instance,
+    /// For character 0: a message for an entity in or near the region.
+    Envelope,
 }
 
 /// A message to a character. Its home stores it until the character has confirmed it.
@@ -185,12 +204,23 @@ pub(crate) struct Letter {
     pub(crate) code: u32,
     pub(crate) body: Bytes,
     pub(crate) is_transient: bool,
+    /// Where behaviour 1 returns it.
     pub(crate) returns_to: Option<Address>,
+    /// On the way to the home, the [`Mail`] has it.
+    pub(crate) fallback: Option<Fallback>,
+    /// The quota that it counts towards in its home, or 0.
+    pub(crate) quota: u32,
 }
 
 impl Letter {
     pub(crate) fn new(content: Content, code: u32, body: Bytes) -> Self {
-        Self { content, code, body, is_transient: false, returns_to: None }
+        Self { content, code, body, is_transient: false, returns_to: None, fallback: None, quota: 0 }
+    }
+
+    /// The message that brings a stored letter to its home again.
+    pub(crate) fn resent(mut self, character: CharacterId) -> Mail {
+        let (fallback, to) = (self.fallback.take(), To { is_transient: self.is_transient, ..character.into() });
+        Mail { fallback, ..self.mail(to) }
     }
 
     pub(crate) fn mail(self, to: To) -> Mail {
@@ -200,7 +230,7 @@ impl Letter {
 
 /// A message that a handler wants to send. [`Rules::seal`] checks it.
 pub(crate) enum Draft {
-    ToKey(Mail, &'static str),
+    ToKey(Mail, &'static str, Option<HandlerId>),
     ToCharacter(To, Letter, &'static str),
     /// The framework made it, or has checked it before.
     Sealed(Mail),
@@ -208,7 +238,7 @@ pub(crate) enum Draft {
 
 impl Draft {
     pub(crate) fn to_key<S: Message, M: Message>(key: impl Display, message: &M) -> Self {
-        Self::ToKey(Mail::new::<S, M>(key, message), M::NAME)
+        Self::ToKey(Mail::new::<S, M>(key, message), M::NAME, None)
     }
 
     pub(crate) fn message<M: Message>(to: To, message: &M) -> Self {
@@ -222,7 +252,7 @@ impl Draft {
 
 pub(crate) enum Outcome {
     Reply(Vec<u8>),
-    Forward(Box<Draft>),
+    Forward(Box<Draft>, Terms),
 }
 
 /// What a route or a service's handler returns to pass its call on. The caller receives the reply `R` of the last
@@ -234,8 +264,17 @@ pub struct Forward<R> {
 }
 
 impl<R> Forward<R> {
-    pub(crate) fn into_draft(self) -> Option<Draft> {
-        if let Outcome::Forward(draft) = self.outcome { Some(*draft) } else { None }
+    /// Attaches a refund. If the call is refused or fails, here or at any later hop, the current entity or key gets
+    /// `refund` before the caller gets the error. See [`Message::or_undo`].
+    pub fn or_undo(mut self, refund: impl Message) -> Self {
+        if let Outcome::Forward(_, terms) = &mut self.outcome {
+            terms.refunds.push(Encoded::of(&refund));
+        }
+        self
+    }
+
+    pub(crate) fn into_draft(self) -> Option<(Draft, Terms)> {
+        if let Outcome::Forward(draft, terms) = self.outcome { Some((*draft, terms)) } else { None }
     }
 }
 
@@ -246,19 +285,19 @@ impl<R: Message> Forward<R> {
     }
 
     pub(crate) fn to(draft: Draft) -> Self {
-        Self { outcome: Outcome::Forward(Box::new(draft)), reply: PhantomData }
+        Self { outcome: Outcome::Forward(Box::new(draft), Terms::default()), reply: PhantomData }
     }
 }
 
 /// Passes the current call on to a key of a service: `Ok(forward(deposit, "main", request))`.
 ///
-/// What the current handler has done stays, even if the next one refuses. The message then returns to its sender.
+/// What the current handler has done stays, even if the next one refuses. Undo it with [`Forward::or_undo`].
 pub fn forward<S: Message, M: Message, A: Answer>(
-    _handler: impl Handler<S, M, A>,
+    handler: impl Handler<S, M, A>,
     key: impl Display,
     message: M,
 ) -> Forward<A::Reply> {
-    Forward::to(Draft::to_key::<S, M>(key, &message))
+    Forward::to(Draft::ToKey(Mail::new::<S, M>(key, &message), M::NAME, Some(HandlerId::of(&handler))))
 }
 
 /// Ends the current call by sending an event to a character's player. The call succeeds once the event is stored, and
@@ -304,12 +343,16 @@ impl Rules {
         group_of(world, self.app.services.groups, address.service, &address.key)
     }
 
+    pub(crate) fn has_services(&self) -> bool {
+        self.app.services.groups > 0
+    }
+
     pub(crate) fn require_services(&self, name: &'static str) -> Result {
-        if self.app.services.groups > 0 { Ok(()) } else { Err(Error::NotRegistered { name, method: "services" }) }
+        if self.has_services() { Ok(()) } else { Err(Error::NotRegistered { name, method: "services" }) }
     }
 
     /// Checks a message against the catalogue and the limits, and notes its sender.
-    pub(crate) fn seal(&self, draft: Draft, sender: Option<Address>) -> Result<Mail> {
+    pub(crate) fn seal(&self, draft: Draft, sender: Option<Address>, behaviour: u32) -> Result<Mail> {
         let check = |body: &Bytes, name, is_registered: bool, method| {
             self.require_services(name)?;
             Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {name}"))?;
@@ -318,8 +361,11 @@ impl Rules {
         let wants_back = |code| sender.clone().filter(|sender| self.handles_returned(sender, code));
         match draft {
             Draft::Sealed(mail) => Ok(mail),
-            Draft::ToKey(mail, name) => {
+            Draft::ToKey(mail, name, handler) => {
                 check(&mail.body, name, self.app.services.handlers.contains_key(&mail.selector()), "serve")?;
+                if let Some(handler) = handler.filter(|_| behaviour >= 2) {
+                    self.app.services.check_handler(mail.selector(), handler)?;
+                }
                 check_key(&mail.to.key)?;
                 Ok(Mail { returns_to: wants_back(mail.code), ..mail })
             }

@@ -5,13 +5,16 @@
 //! | `mail.rs` | the messages between regions and keys |
 //! | `run.rs` | runs one job: the handler, then its reply or its failure |
 //! | `ctx.rs`, `rows.rs`, `timers.rs`, `topics.rs` | what a handler can do |
-//! | `home.rs` | the built-in service that reaches characters |
+//! | `home.rs`, `erasure.rs` | the built-in service that reaches characters |
 //! | `changes.rs` | tells keys that a character was renamed or erased |
 //! | `outside.rs`, `events.rs` | the built-in services for the studio's website |
+//! | `behaviour.rs` | the version of the framework's behaviour |
 //! | `task.rs` | background tasks |
 
+pub(crate) mod behaviour;
 mod changes;
 mod ctx;
+mod erasure;
 pub(crate) mod events;
 pub(crate) mod home;
 pub(crate) mod mail;
@@ -22,7 +25,7 @@ mod task;
 mod timers;
 pub(crate) mod topics;
 
-use std::any::type_name;
+use std::any::{TypeId, type_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::service::TaskBody;
@@ -41,7 +44,7 @@ use crate::{Ctx, Entity, Error, Message, Result, wire};
 
 /// A function that handles the message `M` for one key of the service whose state is `S`.
 ///
-/// It also names its own destination: `ctx.submit(deposit, "main", Deposit { gold })`.
+/// It also names its own destination: `ctx.send(To::key(deposit, "main"), Deposit { gold })`.
 #[diagnostic::on_unimplemented(
     message = "this is not the handler of a service",
     label = "expected `fn(&mut ServiceCtx, &mut State, Request) -> Result<Reply>`"
@@ -64,6 +67,22 @@ impl Selector {
     }
 }
 
+/// The function that a sender named. A [`Selector`] alone would select any function with the same types.
+#[derive(Clone, Copy)]
+pub(crate) struct HandlerId {
+    name: &'static str,
+    /// `None` for a pointer, a reference or a box, whose type does not tell which function it is.
+    ty: Option<TypeId>,
+}
+
+impl HandlerId {
+    pub(crate) fn of<F: 'static>(_: &F) -> Self {
+        let name = type_name::<F>();
+        let is_indirect = size_of::<F>() > 0 && (name.starts_with('&') || !name.ends_with("{{closure}}"));
+        Self { name, ty: (!is_indirect).then(TypeId::of::<F>) }
+    }
+}
+
 type Erased = Box<dyn Fn(&mut ServiceCtx<'_>, &[u8]) -> Result<Outcome> + Send + Sync>;
 
 pub(crate) struct Registered {
@@ -71,6 +90,7 @@ pub(crate) struct Registered {
     /// `None` for the framework's own handlers.
     pub(crate) plugin: Option<&'static str>,
     run: Erased,
+    id: HandlerId,
 }
 
 impl Registered {
@@ -78,17 +98,19 @@ impl Registered {
         handler: F,
         plugin: Option<&'static str>,
     ) -> Self {
+        let id = HandlerId::of(&handler);
         let run = move |cx: &mut ServiceCtx<'_>, body: &[u8]| {
             let message = decode(body)?;
             cx.with_state(|cx, state| handler(cx, state, message)).map(|answer| answer.into_forward().outcome)
         };
-        Self { name: type_name::<F>(), plugin, run: Box::new(run) }
+        Self { name: id.name, plugin, run: Box::new(run), id }
     }
 }
 
 /// A call of a service that operators and the studio's website can make.
 pub(crate) struct Endpoint {
     pub(crate) to: Selector,
+    pub(crate) handler: HandlerId,
     pub(crate) request: TypeInfo,
     pub(crate) reply: TypeInfo,
     /// Converts a request from plain protobuf to the stored form.
@@ -127,7 +149,16 @@ impl Catalogue {
     pub(crate) fn enable(&mut self) {
         if self.groups == 0 {
             self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
-            [home::register, topics::register, outside::register, events::register].iter().for_each(|add| add(self));
+            let all = [behaviour::register, home::register, topics::register, outside::register, events::register];
+            all.iter().for_each(|add| add(self));
+        }
+    }
+
+    /// Refuses to run another function than the one that the sender named.
+    pub(crate) fn check_handler(&self, selector: Selector, wanted: HandlerId) -> Result {
+        match self.handlers.get(&selector).filter(|it| it.id.ty.zip(wanted.ty).is_some_and(|(a, b)| a != b)) {
+            Some(other) => Err(Error::OtherHandler { wanted: wanted.name, registered: other.name }),
+            None => Ok(()),
         }
     }
 

@@ -16,6 +16,7 @@ use serde_json::{Value as Json, json};
 use super::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
 use super::{Catalogue, ServiceCtx, To};
 use crate::app::TypeInfo;
+use crate::delivery::{Carrier, kept};
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::{CharacterId, Error, Message, Result, Rules};
 
@@ -62,8 +63,14 @@ pub(super) fn finished(key: &str, code: Code, body: Bytes) -> Mail {
     Mail::new::<Outside, _>(key, &Finished { code: code as u32, body })
 }
 
-pub(super) fn queued(key: &str) -> Mail {
+pub(crate) fn queued(key: &str) -> Mail {
     Mail::new::<Outside, _>(key, &Queued)
+}
+
+/// Names the call that a key remembers, for operators.
+pub(crate) fn describe(key: &str) -> String {
+    let parts = key.split_once(' ').and_then(|(length, rest)| rest.split_at_checked(length.parse().ok()?));
+    parts.map_or_else(|| key.to_owned(), |(actor, key)| format!("{actor}, with the idempotency key {key:?}"))
 }
 
 pub(super) fn reply(outcome: ServiceOutcome, body: impl ToString) -> ServiceReply {
@@ -142,6 +149,9 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
                 return unknown("service command");
             };
             check_key(key)?;
+            if cx.keeps_messages() {
+                app.services.check_handler(endpoint.to, endpoint.handler)?;
+            }
             let to = Address { service: endpoint.to.service, key: key.clone() };
             let mail = Mail::encoded(to, endpoint.to.message, (endpoint.store)(&request(&endpoint.request)?)?.into());
             return Ok(Ok(Mail { reply_to: ReplyTo::Outside { key: caller }, ..mail }));
@@ -203,5 +213,6 @@ pub(super) fn list(rules: &Rules) -> ServiceReply {
     app.services.queries.keys().for_each(|name| add(name, "character_query", None));
     let for_characters = app.commands.iter().filter(|(_, it)| it.for_character);
     for_characters.for_each(|(name, it)| add(name, "character_command", Some(&it.request)));
+    calls.retain(|name, _| !name.starts_with(kept::PREFIX));
     reply(ServiceOutcome::Done, Json::from_iter(calls.into_values()))
 }

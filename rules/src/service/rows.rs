@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use bytes::Bytes;
-use marchland_region_core::service::{Query, Space};
+use marchland_region_core::service::{Pairs, Query, Space};
 
 use super::{ServiceCtx, decode, encode};
 use crate::limits::{ROW_KEY_MAX_BYTES, ROWS_READ_MAX, STATE_MAX_BYTES};
@@ -97,12 +97,22 @@ impl ServiceCtx<'_> {
 
     /// This key's first `limit` rows of a type, in order, starting at `from`. Pass `()` to start at the first one.
     pub fn rows<R: Message>(&self, from: impl RowKey, limit: usize) -> Result<Vec<R>> {
+        self.records::<R>(from, limit)?.iter().map(|(_, bytes)| decode(bytes)).collect()
+    }
+
+    /// For rows whose key is a number.
+    pub(super) fn numbered_rows<R: Message>(&self, from: u64, limit: usize) -> Result<Vec<(u64, R)>> {
+        let number = |key: &Bytes| key.last_chunk().map_or(0, |number| u64::from_be_bytes(*number));
+        self.records::<R>(from, limit)?.iter().map(|(key, bytes)| Ok((number(key), decode(bytes)?))).collect()
+    }
+
+    fn records<R: Message>(&self, from: impl RowKey, limit: usize) -> Result<Pairs> {
         Error::check_limit(limit, ROWS_READ_MAX, || "the rows of one read".into())?;
         let from = self.row_key::<R>(from)?;
         let to = Space::Row.key(&[&self.mail.to.bytes(), &(R::CODE + 1).to_be_bytes()]);
         let writes = &self.out.writes;
         let stored = self.read(Query::Range(from.clone(), to.clone(), writes.widen(&from..&to, limit)))?;
-        writes.merge(&from..&to, limit, stored.clone()).iter().map(|(_, bytes)| decode(bytes)).collect()
+        Ok(writes.merge(&from..&to, limit, stored.clone()))
     }
 
     /// Adds or replaces a row. Reads return only rows, so a row should contain the values that it is ordered by.

@@ -8,14 +8,17 @@ use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{ServiceOutcome, ServiceReply, ServiceRequest};
 use marchland_region_core::service::{
-    Conditions, Job, Output, Plan, Query, Reads, Services, Space, TaskBody, call_key,
+    Conditions, Job, KeptCounts, Output, Plan, Query, Reads, Services, TaskBody, call_key,
 };
 use marchland_region_core::{Code, Refusal};
+use marchland_types::planted;
 
 use super::events::Log;
-use super::mail::{Address, Content, Letter, Mail, Outcome, ReplyTo, returned};
+use super::mail::{Address, Mail, Outcome, ReplyTo};
 use super::outside::Outside;
-use super::{ServiceCtx, events, outside};
+use super::{ServiceCtx, behaviour, events, outside};
+use crate::delivery::Carrier;
+use crate::delivery::kept::{Index, Kept};
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::{Error, Message, Result, Rules};
 
@@ -40,7 +43,7 @@ impl Services for Rules {
     fn plan(&self, job: &Job) -> Plan {
         let Ok(mail) = mail_of(job) else { return Plan::default() };
         let handler = self.app.services.handlers.get(&mail.selector()).filter(|handler| handler.plugin.is_some());
-        let mut reads = vec![Query::Get(Space::State.key(&[&mail.to.bytes()]))];
+        let mut reads = vec![Query::Get(behaviour::record_key()), Query::Get(mail.to.state_key())];
         if let Job::Timer(key, _) = job {
             reads.push(Query::Get(key.clone()));
         }
@@ -66,13 +69,22 @@ impl Services for Rules {
     fn tasks(&self) -> Vec<(String, TaskBody)> {
         self.app.services.tasks.clone()
     }
+
+    fn kept_key(&self) -> Option<Bytes> {
+        Some(Address::of::<Index>("").state_key())
+    }
+
+    fn kept_counts(&self, record: &[u8]) -> KeptCounts {
+        Index::decode(record).unwrap_or_default().counts()
+    }
 }
 
 impl ServiceCtx<'_> {
     fn handle(&mut self, timer: Option<&Bytes>) {
         let handler = self.rules.app.services.handlers.get(&self.mail.selector());
-        timer.inspect(|timer| self.consume_timer(timer));
+        let repeats = timer.is_some_and(|timer| self.consume_timer(timer));
         let result = match handler {
+            None if self.keeps_messages() => Err(self.rules.unhandled(self.mail.code)),
             None => Err(Error::NoHandler),
             Some(_) if self.conditions.is_abandoned => Err(Error::Hung),
             Some(handler) => {
@@ -81,8 +93,8 @@ impl ServiceCtx<'_> {
         };
         let Some(error) = result.err().filter(|_| !self.is_missing_reads()) else { return };
         self.out = Output::default();
-        timer.inspect(|timer| self.consume_timer(timer));
-        if timer.is_some() && error == Error::Congested {
+        timer.inspect(|timer| _ = self.consume_timer(timer));
+        if timer.is_some() && !repeats && error == Error::Congested {
             return self.put_timer(self.now() + TIMER_RETRY, self.mail);
         }
         let name = handler.map_or("a message to a service", |handler| handler.name);
@@ -90,7 +102,11 @@ impl ServiceCtx<'_> {
             ReplyTo::Nobody => self.rules.log.failure(name, &error, self.now()),
             ReplyTo::Session { .. } | ReplyTo::Outside { .. } => self.rules.log.route_failure(name, &error, self.now()),
         }
-        self.fail(error);
+        // A store that cannot keep a message could not keep this failure either.
+        // Planted: a message whose handler fails is dropped.
+        if !repeats && self.mail.code != Kept::CODE && !planted!("mail-not-returned") {
+            self.fail(self.mail.clone(), &error);
+        }
     }
 
     fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
@@ -103,33 +119,20 @@ impl ServiceCtx<'_> {
             Outcome::Reply(_) if self.is_deferred => Ok(()),
             Outcome::Reply(reply) => {
                 Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into())?;
-                self.mail.reply_to.mail(Ok(reply.into())).into_iter().for_each(|mail| self.post_always(&mail));
+                self.reply(&self.mail.reply_to, Ok(reply.into()));
                 Ok(())
             }
-            Outcome::Forward(draft) => {
+            Outcome::Forward(draft, terms) => {
                 let Mail { caller, caller_entity, reply_to, .. } = self.mail.clone();
-                let mail = self.rules.seal(*draft, Some(self.mail.to.clone()))?;
+                let mut mail = self.seal(*draft, terms)?;
+                // Planted: a forwarded call loses the refunds of its earlier hops.
+                if let Some(mut fallback) = self.fallback().filter(|_| !planted!("refunds-not-forwarded")) {
+                    fallback.add(mail.fallback.unwrap_or_default().refunds)?;
+                    mail.fallback = Some(fallback);
+                }
                 self.post(Mail { caller, caller_entity, reply_to, ..mail })
             }
         }
-    }
-
-    /// Returns the message first, so that a refund arrives before the refusal.
-    fn fail(&mut self, error: Error) {
-        let letter = (self.mail.code == Letter::CODE).then(|| Letter::decode(&self.mail.body).ok()).flatten();
-        let reply_to = match letter.as_ref().map(|letter| &letter.content) {
-            Some(Content::Command { caller, .. } | Content::Query { caller, .. }) => {
-                &ReplyTo::Outside { key: caller.clone() }
-            }
-            _ => &self.mail.reply_to,
-        };
-        let (sender, code, body) = match letter {
-            Some(letter) => (letter.returns_to, letter.code, letter.body),
-            None => (self.mail.returns_to.clone(), self.mail.code, self.mail.body.clone()),
-        };
-        let hops = self.mail.hops + 1;
-        let back = sender.map(|sender| Mail { hops, ..returned(sender, code, body) });
-        back.into_iter().chain(reply_to.mail(Err(refusal(error)))).for_each(|mail| self.post_always(&mail));
     }
 
     fn answer_request(&mut self, request: &ServiceRequest) -> ServiceReply {

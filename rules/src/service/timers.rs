@@ -1,35 +1,43 @@
 //! A key's timers. Each is a message to the key itself, stored under its due time.
 
+use std::fmt::Display;
+
 use bytes::Bytes;
 use marchland_region_core::service::Space;
 
-use super::mail::{Draft, Mail};
-use super::{Answer, Handler, ServiceCtx};
-use crate::{Message, OrRefuse, Result, Time};
+use super::mail::{Draft, Mail, check_key};
+use super::{Answer, Handler, HandlerId, ServiceCtx};
+use crate::limits::SERVICE_TIMER_MIN;
+use crate::{Message, OrRefuse, Result, Schedule, Time};
 
 impl ServiceCtx<'_> {
-    /// Delivers a message to this key at a point in real time, or as soon as possible if the world is down then. A key
-    /// has one timer for each type of message, so this replaces an earlier one.
-    pub fn at<S: Message, M: Message, A: Answer>(
+    /// Delivers a message to a handler of the current key on a schedule. It replaces the timer with the same `key` and
+    /// type of message. See [`Ctx::start_timer`](crate::Ctx::start_timer).
+    pub fn start_timer<S: Message, M: Message, A: Answer>(
         &mut self,
-        time: Time,
-        _handler: impl Handler<S, M, A>,
+        handler: impl Handler<S, M, A>,
+        key: impl Display,
+        schedule: Schedule,
         message: M,
     ) -> Result {
         (S::CODE == self.mail.to.service).or_refuse("a timer must be for the service that starts it")?;
         let mut mail = Mail::new::<S, M>(self.key(), &message);
+        // The keys of built-in services can be longer than a game's.
         if self.rules.app.services.handlers.get(&mail.selector()).is_none_or(|handler| handler.plugin.is_some()) {
-            mail = self.rules.seal(Draft::ToKey(mail, M::NAME), None)?;
+            mail =
+                self.rules.seal(Draft::ToKey(mail, M::NAME, Some(HandlerId::of(&handler))), None, self.behaviour())?;
         }
-        self.cancel::<M>()?;
+        let running = schedule.start(key.to_string(), self.now());
+        self.stop_timer::<M>(&running.key)?;
         // A timer that is always due would keep its group busy for ever.
-        self.put_timer(time.max(self.now() + crate::limits::SERVICE_TIMER_MIN), &mail);
+        self.put_timer(running.due.max(self.now() + SERVICE_TIMER_MIN), &Mail { timer: Some(running), ..mail });
         Ok(())
     }
 
-    /// Stops this key's timer with a message of this type, if there is one.
-    pub fn cancel<M: Message>(&mut self) -> Result {
-        let name = self.timer_name(M::CODE);
+    /// Stops the timer with this key and type of message, if there is one.
+    pub fn stop_timer<M: Message>(&mut self, key: impl Display) -> Result {
+        let key = key.to_string();
+        let name = check_key(&key).map(|()| self.timer_name(M::CODE, &key))?;
         if let Some(due) = self.record(&Space::Due.key(&[&name]))? {
             self.write(Space::Timer.key(&[&due, &name]), None);
             self.write(Space::Due.key(&[&name]), None);
@@ -37,18 +45,26 @@ impl ServiceCtx<'_> {
         Ok(())
     }
 
-    fn timer_name(&self, code: u32) -> Vec<u8> {
-        [self.mail.to.bytes(), code.to_be_bytes().into()].concat()
+    fn timer_name(&self, code: u32, key: &str) -> Vec<u8> {
+        [&self.mail.to.bytes(), &code.to_be_bytes()[..], key.as_bytes()].concat()
+    }
+
+    fn name_of_timer(&self, mail: &Mail) -> Vec<u8> {
+        self.timer_name(mail.code, mail.timer.as_ref().map_or("", |running| &running.key))
     }
 
     pub(super) fn put_timer(&mut self, time: Time, mail: &Mail) {
-        let (name, due) = (self.timer_name(mail.code), time.unix_ms().to_be_bytes());
+        let (name, due) = (self.name_of_timer(mail), time.unix_ms().to_be_bytes());
         self.write(Space::Timer.key(&[&due, &name]), Some(mail.encode().into()));
         self.write(Space::Due.key(&[&name]), Some(Bytes::copy_from_slice(&due)));
     }
 
-    pub(super) fn consume_timer(&mut self, record: &Bytes) {
+    /// Removes the timer that is running, or schedules its next run. Returns whether it repeats.
+    pub(super) fn consume_timer(&mut self, record: &Bytes) -> bool {
         self.write(record.clone(), None);
-        self.write(Space::Due.key(&[&self.timer_name(self.mail.code)]), None);
+        self.write(Space::Due.key(&[&self.name_of_timer(self.mail)]), None);
+        let is_handled = self.rules.app.services.handlers.contains_key(&self.mail.selector());
+        let next = self.mail.timer.as_ref().filter(|_| is_handled).and_then(|running| running.next(self.now()));
+        next.map(|next| self.put_timer(next.due, &Mail { timer: Some(next), ..self.mail.clone() })).is_some()
     }
 }

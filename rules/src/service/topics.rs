@@ -8,7 +8,7 @@ use marchland_proto::cluster::{Notice, Publication, notice};
 use marchland_proto::storage::Subscriptions;
 use marchland_region_core::service::subscriptions_key;
 
-use super::mail::Address;
+use super::mail::{Address, Draft};
 use super::{Catalogue, ServiceCtx};
 use crate::limits::{PUSH_MAX_BYTES, PUSH_RECIPIENTS_MAX, SERVICE_SENDS_MAX, SUBSCRIPTIONS_MAX};
 use crate::wire::DecodeError;
@@ -44,6 +44,15 @@ pub(crate) struct Publish {
     to: Listeners,
     code: u32,
     body: Bytes,
+    /// See [`ServiceCtx::speak_for`].
+    speaker: Option<CharacterId>,
+}
+
+impl Publish {
+    /// The message that makes a named topic's key push it.
+    pub(crate) fn via(self, topic: impl std::fmt::Display, speaker: Option<CharacterId>) -> Draft {
+        Draft::to_key::<Topic, _>(topic, &Self { speaker, ..self })
+    }
 }
 
 impl Rules {
@@ -51,7 +60,7 @@ impl Rules {
         if let Listeners::Characters { ids } = &to {
             Error::check_limit(ids.len(), PUSH_RECIPIENTS_MAX, || "the recipients of one push".into())?;
         }
-        Ok(Publish { to, code: E::CODE, body: self.encode_event(event, PUSH_MAX_BYTES)?.into() })
+        Ok(Publish { to, code: E::CODE, body: self.encode_event(event, PUSH_MAX_BYTES)?.into(), speaker: None })
     }
 }
 
@@ -91,23 +100,7 @@ impl ServiceCtx<'_> {
         self.speaker = Some(speaker);
     }
 
-    /// Pushes an event to the online subscribers of this key's topic. A player who is reconnecting or far behind
-    /// misses a push, and the client is told so.
-    pub fn publish<E: Message>(&mut self, event: E) -> Result {
-        self.notify_edges(self.rules.publication(Listeners::Subscribers, &event)?)
-    }
-
-    /// Like [`ServiceCtx::publish`], to those of these characters that are online.
-    pub fn push<E: Message>(&mut self, to: impl IntoIterator<Item = CharacterId>, event: E) -> Result {
-        self.notify_edges(self.rules.publication(Listeners::Characters { ids: to.into_iter().collect() }, &event)?)
-    }
-
-    /// Like [`ServiceCtx::publish`], to every player of the world.
-    pub fn broadcast<E: Message>(&mut self, event: E) -> Result {
-        self.notify_edges(self.rules.publication(Listeners::Everyone, &event)?)
-    }
-
-    fn notify_edges(&mut self, Publish { to, code, body }: Publish) -> Result {
+    pub(super) fn notify_edges(&mut self, Publish { to, code, body, speaker }: Publish) -> Result {
         let is_push = |notice: &&Notice| matches!(notice.what, Some(notice::What::Publication(_)));
         let found = self.out.notices.iter().filter(is_push).count() + 1;
         Error::check_limit(found, SERVICE_SENDS_MAX, || "the pushes of one handler".into())?;
@@ -117,7 +110,7 @@ impl ServiceCtx<'_> {
             Listeners::Characters { ids } if ids.is_empty() => return Ok(()),
             Listeners::Characters { ids } => (Bytes::new(), ids.iter().map(|id| id.0).collect()),
         };
-        let unless = self.speaker.map(|speaker| Address::of::<Muted>(speaker).bytes()).unwrap_or_default().into();
+        let unless = speaker.or(self.speaker).map(|it| Address::of::<Muted>(it).bytes()).unwrap_or_default().into();
         let publication = Publication { topic, characters, unless, code, body };
         self.out.notices.push(Notice { what: Some(notice::What::Publication(publication)) });
         Ok(())

@@ -24,6 +24,7 @@
 
 mod client;
 mod instances;
+mod kept;
 mod players;
 mod random;
 mod services;
@@ -86,6 +87,7 @@ pub struct TestWorld {
     /// When a region last had players or work.
     active_ms: u64,
     restarts: bool,
+    allows_failures: bool,
 }
 
 fn build(game: impl Plugin) -> Arc<Rules> {
@@ -107,9 +109,15 @@ impl TestWorld {
 
     /// A new world that is cut into regions, like one started with `--grid`.
     pub fn with_grid(game: impl Plugin, columns: u32, rows: u32) -> Self {
+        Self::with_behaviour(game, columns, rows, crate::BEHAVIOUR)
+    }
+
+    /// A world that an earlier Marchland created. It keeps that [behaviour](crate::BEHAVIOUR) until it is upgraded.
+    pub fn with_behaviour(game: impl Plugin, columns: u32, rows: u32, behaviour: u32) -> Self {
         let rules = build(game);
         let (origin, size) = cell(&rules, columns, rows);
-        let mut country = Country::with_cells(rules.clone(), &rules.parameters(), [columns, rows], origin, size);
+        let mut country =
+            Country::with_behaviour(rules.clone(), &rules.parameters(), [columns, rows], [origin, size], behaviour);
         country.add_replicas();
         let active_ms = country.now_ms();
         let mut world = Self {
@@ -123,6 +131,7 @@ impl TestWorld {
             orders: 0,
             active_ms,
             restarts: false,
+            allows_failures: false,
         };
         world.tick();
         world.settle();
@@ -133,6 +142,12 @@ impl TestWorld {
     #[must_use]
     pub fn now(&self) -> Time {
         Time::from_unix_ms(self.country.now_ms())
+    }
+
+    /// A hash of the state of all regions. A test can record it, to notice a change that needs a new version.
+    #[must_use]
+    pub fn state_hash(&self) -> u64 {
+        self.each_region().map(Region::state_hash).fold(0, marchland_region_core::mix)
     }
 
     /// Runs one tick of 50 ms in every region.
@@ -147,7 +162,7 @@ impl TestWorld {
         if self.each_region().any(|region| region.world().session_count() > 0 || region.is_busy()) {
             self.active_ms = self.country.now_ms();
         }
-        if let Some(failure) = self.rules.log.take_unseen() {
+        if let Some(failure) = self.rules.log.take_unseen().filter(|_| !self.allows_failures) {
             panic!("{failure}");
         }
         if let Some((handler, text)) = self.country.take_last_panic() {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use glam::Vec2;
 use marchland_proto::storage::{StoredAction, stored_input::What};
-use marchland_region_core::WholeWorld;
 
 use super::{Refused, TestWorld};
 use crate::{Entity, Pcg};
@@ -15,7 +14,7 @@ const PLAYERS: usize = 6;
 impl TestWorld {
     /// Checks the game's [invariants](crate::App::invariant) on the world as it is now.
     pub fn check_invariants(&self) -> Result<(), Refused> {
-        let results = self.rules.check_invariants(&WholeWorld::of(self.country.regions()));
+        let results = self.rules.check_invariants(&self.whole());
         results.into_iter().try_for_each(|(name, result)| result.map_err(|why| Refused(format!("{name}: {why}"))))
     }
 

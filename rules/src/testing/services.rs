@@ -10,14 +10,16 @@ use marchland_proto::cluster::{EventQuery, OutsideCall, Publication, ServiceOutc
 use marchland_proto::storage::{
     ChannelAck, ChannelMessage, CharacterNews, GameMessage, Subscriptions, channel_message,
 };
+use marchland_region_core::WholeWorld;
 use marchland_region_core::service::{
-    Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, Space, due_ms, group_of_request,
-    subscriptions_key, timers_until,
+    Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, due_ms, group_of_request, subscriptions_key,
+    timers_until,
 };
 use marchland_types::{GroupId, GroupKind, WorldId};
 use serde_json::Value as Json;
 
 use super::{PATIENCE_TICKS, Refused, TestWorld};
+use crate::service::behaviour;
 use crate::service::mail::Address;
 use crate::{CharacterId, Entity, LoggedEvent, Message};
 
@@ -28,6 +30,8 @@ pub(super) struct ServiceGroups {
     records: BTreeMap<GroupId, Records>,
     /// Between service groups.
     queue: VecDeque<(GroupId, Bytes)>,
+    /// To regions, which take them in their next tick.
+    sent: Vec<(GroupId, GameMessage)>,
     /// By service group and region: the last message that was taken, and the last one that was sent back.
     channels: BTreeMap<(GroupId, u32), (u64, u64)>,
     /// Regions whose messages do not arrive.
@@ -42,7 +46,7 @@ impl ServiceGroups {
 
     pub(super) fn next_due_ms(&self) -> Option<u64> {
         let first = |records: &Records| records.range(timers_until(u64::MAX)).next().map(|(key, _)| due_ms(key));
-        self.records.values().filter_map(first).min()
+        self.records.values().filter_map(first).chain((!self.sent.is_empty()).then_some(0)).min()
     }
 }
 
@@ -51,8 +55,19 @@ impl TestWorld {
         self.country.region(1).world().world()
     }
 
+    pub(super) fn whole(&self) -> WholeWorld<'_> {
+        let ServiceGroups { records, queue, sent, channels, .. } = &self.services;
+        let taken = |to, from: GroupId| channels.get(&(to, from.serial())).map_or(0, |(taken, _)| *taken);
+        let mut world = WholeWorld::with_services(self.country.regions(), taken);
+        world.records.extend(records.values().cloned().flatten());
+        let message = |body| GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() };
+        world.messages.extend(queue.iter().map(|(to, body)| (*to, message(body.clone()))).chain(sent.clone()));
+        world
+    }
+
     /// Handles the regions' messages and the due timers, and all that follows from them.
     pub(super) fn run_services(&mut self) {
+        self.services.sent.clear();
         for region in (1..=self.regions).filter(|region| !self.services.held.contains(region)).collect::<Vec<_>>() {
             let outbox = self.country.region(region).outbox().filter(|(to, _)| to.kind() == Some(GroupKind::Service));
             let posted: Vec<_> = outbox.flat_map(|(to, all)| all.map(move |message| (to, message.clone()))).collect();
@@ -123,7 +138,9 @@ impl TestWorld {
         }
         let (_, sent) = self.services.channels.entry((from, to.serial())).or_default();
         *sent += 1;
-        let body = Some(channel_message::Body::Game(GameMessage { code: MESSAGE_CODE, body, ..Default::default() }));
+        let message = GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() };
+        self.services.sent.push((to, message.clone()));
+        let body = Some(channel_message::Body::Game(message));
         let message = ChannelMessage { from_group: from.0, seq: *sent, body, ..ChannelMessage::default() };
         self.country.pending(to.serial()).messages.push(message);
     }
@@ -167,7 +184,7 @@ impl TestWorld {
     /// The state of one key of a service.
     #[must_use]
     pub fn state<S: Message + Default>(&self, key: impl Display) -> S {
-        let key = Space::State.key(&[&Address::of::<S>(key).bytes()]);
+        let key = Address::of::<S>(key).state_key();
         let stored = self.services.records.values().find_map(|records| records.get(&key));
         stored.map_or_else(S::default, |bytes| crate::service::decode(bytes).expect("a valid state"))
     }
@@ -175,7 +192,7 @@ impl TestWorld {
     /// How many records the service groups store: states, rows, timers and subscriptions.
     #[must_use]
     pub fn service_records(&self) -> usize {
-        self.services.records.values().map(Records::len).sum()
+        self.services.records.values().flat_map(Records::keys).filter(|key| **key != behaviour::record_key()).count()
     }
 
     /// Runs a service command, and returns its reply.

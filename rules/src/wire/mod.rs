@@ -150,7 +150,7 @@ pub(crate) fn decode<M: Message>(bytes: &[u8], source: Source) -> Result<M, Deco
 }
 
 /// Starts a stored value whose version is above 1; the version follows. No protobuf message starts with this byte.
-const VERSIONED: u8 = 0;
+pub(crate) const VERSIONED: u8 = 0;
 
 /// Appends a value in the form in which it is stored.
 pub(crate) fn write_stored<M: Message>(message: &M, out: &mut Vec<u8>) {

@@ -5,6 +5,8 @@ extern crate marchland_rules as marchland;
 mod borders;
 mod characters;
 mod codec;
+mod conservation;
+mod delivery;
 mod drill;
 mod handlers;
 mod instances;
@@ -14,6 +16,7 @@ mod services;
 mod setup;
 mod stored;
 mod tables;
+mod timers;
 mod wrapped;
 
 use marchland::prelude::*;

@@ -2,9 +2,11 @@
 
 extern crate marchland_rules as marchland;
 
+mod behaviour_1;
 mod changes;
 mod chat;
 mod contacts;
+mod dungeons;
 mod groups;
 mod leaderboards;
 mod matchmaking;

@@ -1,0 +1,111 @@
+//! Opens the letters from a character's home, each once and in order.
+//!
+//! No letter blocks those behind it for long. Events and replies for which the client has no room are skipped, and
+//! fetched again when it has, while messages and orders continue. A letter that fails is returned or kept.
+
+use std::time::Duration;
+
+use marchland_types::{CommandSeq, planted};
+
+use super::Ctx;
+use super::mailbox::Mailbox;
+use crate::delivery::Carrier;
+use crate::service::home::{Numbered, OFFLINE};
+use crate::service::mail::{Content, Letter, ReplyTo};
+use crate::{CharacterId, Entity, Error, Message, Result};
+
+/// How long a mailbox waits for a full channel or for its region's upgrade, to keep its letters in order.
+const BLOCKED_MAX: Duration = Duration::from_secs(3);
+
+impl Ctx<'_> {
+    /// Takes a letter if its character is here and it is the next one.
+    pub(crate) fn take_letter(&mut self, bytes: &[u8]) {
+        let Ok(Numbered { character, number, letter }) = Numbered::decode(bytes) else { return };
+        match (character.0, &letter.content) {
+            (0, Content::Envelope) => return self.receive(&letter.body, false),
+            (0, _) => return self.take_instance_order(letter.body),
+            _ => {}
+        }
+        let Some(who) = self.raw.entity_of(character) else { return };
+        let Some((&Mailbox { received, applied, skipped, .. }, _)) = self.mailbox(who) else { return };
+        if number <= received {
+            return;
+        }
+        let is_taken = if number != received + 1 {
+            false
+        } else if self.keeps_messages() {
+            if skipped.is_none() && self.show_letter(who, number, &letter).is_err() {
+                self.mailbox_mut(who).skipped = Some(number);
+            }
+            number <= applied || self.open_letter(who, character, letter)
+        } else {
+            number <= applied && !matches!(letter.content, Content::Event)
+                || self.open_letter_v1(who, number, letter).is_ok()
+        };
+        let mailbox = self.mailbox_mut(who);
+        match is_taken {
+            true => (mailbox.received, mailbox.applied) = (number, applied.max(number)),
+            false => mailbox.reported_in = 0,
+        }
+    }
+
+    /// Returns false, without an effect, if the letter must come again.
+    fn open_letter(&mut self, who: Entity, character: CharacterId, letter: Letter) -> bool {
+        let (result, now) = (self.apply_letter(who, &letter), self.now());
+        let blocked_since = &mut self.mailbox_mut(who).blocked_since;
+        // It stays set while letters keep failing, so that a row of them shares one wait.
+        if !result.as_ref().is_err_and(Error::is_temporary) {
+            *blocked_since = None;
+        } else if now - *blocked_since.get_or_insert(now) < BLOCKED_MAX {
+            return false;
+        }
+        // Planted: a letter that fails is dropped.
+        if let Some(error) = result.err().filter(|_| !planted!("letter-not-returned")) {
+            self.fail(letter.resent(character), &error);
+        }
+        true
+    }
+
+    fn is_in_session(&self, who: Entity, epoch: u64) -> bool {
+        self.mailbox(who).is_some_and(|(_, session)| session.epoch.0 == epoch)
+    }
+
+    /// Gives the client its part of a letter, if there is one. It fails if the client has no room.
+    pub(crate) fn show_letter(&mut self, who: Entity, number: u64, letter: &Letter) -> Result {
+        let (character, body) = (self.character_id(who).ok_or(Error::NotACharacter(who))?, letter.body.clone());
+        if let Content::Event = letter.content {
+            let seq = self.raw.next_reply_seq(character);
+            self.raw.tell(character, letter.code, body).map_err(|_| Error::Congested)?;
+            self.mailbox_mut(who).unseen.insert(number, seq);
+        } else if let Content::Reply { epoch, seq: seq @ 1.. } = letter.content
+            && self.is_in_session(who, epoch)
+        {
+            self.raw.reply(character, CommandSeq(seq), letter.code, body).map_err(|_| Error::Congested)?;
+        }
+        Ok(())
+    }
+
+    /// Runs the part of a letter that happens only once.
+    pub(crate) fn apply_letter(&mut self, who: Entity, Letter { content, code, body, .. }: &Letter) -> Result {
+        match content {
+            Content::Expired => return Err(OFFLINE),
+            Content::Reply { epoch, .. } if self.is_in_session(who, *epoch) => self.end_call(who),
+            Content::Reply { .. } | Content::Event | Content::Envelope => {}
+            Content::Instance => self.take_lead(who, body),
+            Content::Message => self.handle(who, *code, body, false)?,
+            Content::Returned => self.handle(who, *code, body, true)?,
+            Content::Query { name, caller } => {
+                let result = self.run_query(who, name);
+                self.reply(&ReplyTo::Outside { key: caller.clone() }, result);
+            }
+            Content::Command { name, caller } => {
+                let reply = self.rules.call_queued(self, who, name, body).map_err(|unfit| match unfit.code {
+                    marchland_region_core::Code::UnknownAction => Error::NoHandler,
+                    _ => Error::Malformed(String::from_utf8_lossy(&unfit.body).into_owned()),
+                })??;
+                self.reply(&ReplyTo::Outside { key: caller.clone() }, Ok(reply));
+            }
+        }
+        Ok(())
+    }
+}

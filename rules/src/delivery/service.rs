@@ -1,0 +1,94 @@
+//! Service groups as carriers, and the built-in key that keeps a world's undelivered messages on disk.
+
+use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page, Retry, Slots};
+use super::{Carrier, Parcel};
+use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
+use crate::service::mail::{Content, Draft, Mail};
+use crate::{App, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
+
+/// The commands take any key, and pass themselves on to the store's.
+#[derive(Message, Default)]
+#[message(name = "MarchlandKeptDesk")]
+struct Desk;
+
+pub(crate) fn register(app: &mut App) {
+    app.services.built_in(add).built_in(list).built_in(retry).built_in(discard).rows.insert(Kept::CODE);
+    app.built_in_command(kept::LIST, true, pass_on::<List, Page>);
+    app.built_in_command(kept::RETRY, false, pass_on::<Retry, KeptMessage>);
+    app.built_in_command(kept::DISCARD, false, pass_on::<Discard, KeptMessage>);
+}
+
+fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
+    Ok(Forward::to(Draft::to_key::<Index, M>("", &command)))
+}
+
+fn add(cx: &mut ServiceCtx<'_>, index: &mut Index, kept: Kept) -> Result {
+    index.add(cx, 0, kept)
+}
+
+fn list(cx: &mut ServiceCtx<'_>, index: &mut Index, list: List) -> Result<Page> {
+    index.list(cx, cx.rules, list)
+}
+
+fn retry(cx: &mut ServiceCtx<'_>, index: &mut Index, Retry { id }: Retry) -> Result<KeptMessage> {
+    Ok(index.take(cx, &id)?.retry(cx))
+}
+
+fn discard(cx: &mut ServiceCtx<'_>, index: &mut Index, Discard { id }: Discard) -> Result<KeptMessage> {
+    Ok(index.take(cx, &id)?.discard(cx))
+}
+
+impl Slots for ServiceCtx<'_> {
+    const REFUSED_MAX: (u64, u64) = (KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES);
+
+    fn read(&self, from: u64, limit: usize) -> Result<Vec<Kept>> {
+        self.rows(from, limit)
+    }
+
+    fn insert(&mut self, kept: &Kept) -> Result {
+        if kept.state == KeptState::Retrying {
+            self.start_timer(retry, kept.id(), Schedule::at(kept.due), Retry { id: kept.id() })?;
+        }
+        self.put_row(kept.slot(), kept)
+    }
+
+    fn remove(&mut self, kept: &Kept) -> Result {
+        if kept.state == KeptState::Retrying {
+            self.stop_timer::<Retry>(kept.id())?;
+        }
+        self.remove_row::<Kept>(kept.slot())
+    }
+}
+
+impl Kept {
+    pub(super) fn mail(&self) -> Mail {
+        Mail::new::<Index, _>("", self)
+    }
+}
+
+impl Carrier for ServiceCtx<'_> {
+    fn keeps_messages(&self) -> bool {
+        self.behaviour() >= 2
+    }
+
+    fn rules_and_time(&self) -> (&Rules, Time) {
+        (self.rules, self.now())
+    }
+
+    fn pass(&mut self, parcel: impl Into<Parcel>) {
+        match parcel.into() {
+            Parcel::Mail(mail) => self.post_always(&mail),
+            Parcel::Envelope(envelope) => match envelope.via_home() {
+                Some(mail) => self.post_always(&mail),
+                None => {
+                    let region = envelope.search.as_ref().map_or(1, |search| search.start());
+                    self.post_to_region(region, Content::Envelope, envelope.encode());
+                }
+            },
+        }
+    }
+
+    fn keep(&mut self, kept: Kept) {
+        self.post_always(&kept.mail());
+    }
+}

@@ -1,0 +1,91 @@
+//! [`Snapshot`]: what an invariant can see.
+
+use std::any::Any;
+use std::sync::OnceLock;
+
+use marchland_region_core::WholeWorld;
+use marchland_region_core::service::Space;
+
+use super::queues::Queues;
+use crate::data::Stored;
+use crate::instances::archive::Archive;
+use crate::service::decode;
+use crate::service::mail::Address;
+use crate::{Bytes, Component, Entity, Item, Message, Resource, Rules};
+
+/// All regions, services and messages at one moment. See [`App::invariant`](crate::App::invariant).
+pub struct Snapshot<'a> {
+    world: &'a WholeWorld<'a>,
+    archived: Vec<Box<dyn Any + Send + Sync>>,
+    queues: Queues,
+    /// A resource that an invariant has read although some of its values are no longer known.
+    pub(super) incomplete: OnceLock<&'static str>,
+}
+
+/// The keys and values of the records in a space, each with the rest of its record's key.
+pub(super) fn records<'a>(
+    world: &'a WholeWorld<'_>,
+    space: Space,
+) -> impl Iterator<Item = (Address, &'a [u8], &'a Bytes)> {
+    world.records.iter().filter_map(move |(key, value)| {
+        let (address, rest) = Address::split(key.strip_prefix(&[space as u8])?)?;
+        Some((address, rest, value))
+    })
+}
+
+fn of_type<M: Message>(messages: &[(u32, Bytes)]) -> impl Iterator<Item = M> {
+    messages.iter().filter(|(code, _)| *code == M::CODE).filter_map(|(_, body)| decode(body).ok())
+}
+
+impl<'a> Snapshot<'a> {
+    pub(super) fn new(rules: &Rules, world: &'a WholeWorld<'a>) -> Self {
+        let values = world.regions.iter().filter_map(|region| Archive::of(region)).flat_map(|archive| &archive.values);
+        let archived = values.filter_map(|it| (rules.app.resources.get(&it.code)?.decode)(&it.body)).collect();
+        Self { world, archived, queues: Queues::of(rules, world), incomplete: OnceLock::new() }
+    }
+}
+
+impl Snapshot<'_> {
+    /// Every entity that has this component.
+    pub fn all<C: Component>(&self) -> impl Iterator<Item = (Entity, C)> {
+        self.world.entities.iter().filter_map(|record| Some((record.entity(), record.get::<Stored<C>>()?.0)))
+    }
+
+    /// This resource, of each region and instance that has changed it. Instances that have closed are included.
+    pub fn resources<R: Resource>(&self) -> impl Iterator<Item = &R> {
+        let regions = self.world.regions.iter();
+        if regions.clone().filter_map(|region| Archive::of(region)).any(|it| it.incomplete.contains(&R::CODE)) {
+            self.incomplete.get_or_init(|| R::NAME);
+        }
+        let closed = self.archived.iter().filter_map(|value| value.downcast_ref());
+        regions.filter_map(|region| Some(&region.resource::<Stored<R>>()?.0)).chain(closed)
+    }
+
+    /// Every item, with its holder.
+    pub fn items(&self) -> impl Iterator<Item = (Entity, &Item)> {
+        self.world.entities.iter().flat_map(|record| record.inventory.items.iter().map(|item| (record.entity(), item)))
+    }
+
+    /// Each key of a service whose state is not the default, with that state.
+    pub fn states<S: Message>(&self) -> impl Iterator<Item = (String, S)> {
+        let own = records(self.world, Space::State).filter(|(address, ..)| address.service == S::CODE);
+        own.filter_map(|(address, _, state)| Some((address.key, decode(state).ok()?)))
+    }
+
+    /// Every row of this type, with the key that it belongs to.
+    pub fn rows<R: Message>(&self) -> impl Iterator<Item = (String, R)> {
+        let own = records(self.world, Space::Row).filter(|(_, rest, _)| rest.starts_with(&R::CODE.to_be_bytes()));
+        own.filter_map(|(address, _, row)| Some((address.key, decode(row).ok()?)))
+    }
+
+    /// The messages, calls, orders and timers of this type that are on their way or wait for their receiver. A refund
+    /// appears once its message has failed, in place of that.
+    pub fn waiting<M: Message>(&self) -> impl Iterator<Item = M> {
+        of_type(&self.queues.waiting)
+    }
+
+    /// The messages of this type that are [kept](crate::KeptState). None of them is also [waiting](Self::waiting).
+    pub fn kept<M: Message>(&self) -> impl Iterator<Item = M> {
+        of_type(&self.queues.kept)
+    }
+}

@@ -1,0 +1,56 @@
+//! What an operator of a [`TestWorld`] does with kept messages.
+
+use serde_json::{Value as Json, json};
+
+use super::{Refused, TestWorld};
+use crate::delivery::kept::{DISCARD, LIST, Page, RETRY};
+use crate::delivery::region::Store;
+use crate::schema::Types;
+use crate::{KeptMessage, Message};
+
+impl TestWorld {
+    /// Lets handlers of messages, timers and services fail or panic without failing the test.
+    pub fn allow_failures(&mut self) {
+        self.allows_failures = true;
+    }
+
+    /// The messages that were neither handled nor returned, as `marchland admin message list` shows them.
+    pub fn kept(&mut self) -> Vec<KeptMessage> {
+        let regions = (1..=self.regions).filter(|region| Store::of(self.country.region(*region).world()).is_some());
+        let stores: Vec<_> = regions.map(Some).chain(self.rules.has_services().then_some(None)).collect();
+        let (mut messages, mut after) = (Vec::new(), None);
+        for store in stores {
+            loop {
+                let page = self.ask_store(store, LIST, json!({ "after": after })).expect("cannot list messages");
+                let page = Types::of::<Page>().encode_json(Page::NAME, &page).expect("a page");
+                let page = Page::decode(&page).expect("a page");
+                messages.extend(page.messages);
+                after = page.next;
+                if after.is_none() {
+                    break;
+                }
+            }
+        }
+        messages
+    }
+
+    /// Sends a kept message again.
+    pub fn retry_kept(&mut self, id: &str) -> Result<(), Refused> {
+        self.settle_kept(RETRY, id)
+    }
+
+    /// Deletes a kept message.
+    pub fn discard_kept(&mut self, id: &str) -> Result<(), Refused> {
+        self.settle_kept(DISCARD, id)
+    }
+
+    fn settle_kept(&mut self, command: &str, id: &str) -> Result<(), Refused> {
+        let region = id.split_once('-').and_then(|(region, _)| region.parse().ok());
+        self.ask_store(region, command, json!({ "id": id })).map(|_| self.settle())
+    }
+
+    fn ask_store(&mut self, region: Option<u32>, command: &str, arguments: Json) -> Result<Json, Refused> {
+        let Some(region) = region else { return self.service_command(command, "", arguments) };
+        Ok(super::reply(&self.order(region, json!({ "command": command, "arguments": arguments }).to_string())?))
+    }
+}
