@@ -1,11 +1,12 @@
 // @ts-check
-// The Game page: instances, commands, services, failed handlers and the event log.
+// The Game page: instances, commands, services, kept messages, failed handlers and the event log.
 
 import { callService, commands } from './commands.js';
 import { ask, reason } from './dialog.js';
 import { h } from './dom.js';
 import { ago, count, number, time, words } from './format.js';
 import { cluster, watch } from './live.js';
+import { messages } from './messages.js';
 import { badge, button, card, code, empty, heading, hint, json, pager, shown, table } from './widgets.js';
 
 /** @import { Live } from './live.js' */
@@ -82,7 +83,7 @@ function events({ query }) {
   }, empty('No events', 'Events that the game exports appear here.')), pager(query, 'up_to', page.events[0]?.id - 1)]));
 }
 
-const TABS = new Map(Object.entries({ instances, commands, services, failures, events }));
+const TABS = new Map(Object.entries({ instances, commands, services, messages, failures, events }));
 
 /** @type {(view: View) => Child} */
 export function game(view) {

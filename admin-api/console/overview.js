@@ -29,7 +29,9 @@ const troubles = (title, all) => all.length > 0 && card(title, [
 ]);
 
 /** @type {(world: Cluster) => Child} */
-function summary({ problems, notices, nodes, may_fail: mayFail, players, awake, backup_ms_ago: backupMs }) {
+function summary(world) {
+  const { problems, notices, nodes, may_fail: mayFail, players, awake, backup_ms_ago: backupMs } = world;
+  const keptInAll = Object.values(world.kept_messages).reduce((sum, it) => sum + it);
   const { text, tone } = verdict(problems);
   const members = nodes.filter((it) => ['active', 'leaving'].includes(it.state));
   const margin = mayFail ? `${count(mayFail, 'node')} may fail, and the world keeps running.`
@@ -43,6 +45,7 @@ function summary({ problems, notices, nodes, may_fail: mayFail, players, awake, 
       'Players': number(players),
       'Nodes serving': link('#/nodes', `${members.filter((it) => it.vitals?.ready).length} of ${members.length}`),
       'Regions awake': link('#/map', number(awake)),
+      'Kept messages': keptInAll ? link('#/game/messages', number(keptInAll)) : undefined,
       'Last backup': link('#/backups', backupMs === null ? 'None' : `${duration(backupMs)} ago`),
     }, 'tiles'),
   ];

@@ -43,7 +43,7 @@ interface PublicStatus extends NodeStatus {
 interface Cluster {
   world: string; node: number; now_ms: number; may_fail: number; problems: Trouble[]; notices: Trouble[];
   nodes: Machine[]; players: number; awake: number; backup_ms_ago: number | null; services: Replica[];
-  failing_regions: Replica[];
+  failing_regions: Replica[]; kept_messages: { refused: number; retrying: number; failed: number };
 }
 interface Sample {
   at_ms: number; players: number; tick_us: number; tick_max_us: number; commit_us: number; commit_max_us: number;
@@ -62,6 +62,10 @@ interface Instances {
     properties: Values;
   }[];
   next?: string; regions: number; standbys: number;
+}
+interface KeptMessage {
+  id: string; state: 'Refused' | 'Retrying' | 'Failed'; message: string; from: string; to: string; reason: string;
+  attempts: number; since_ms: number; content: string;
 }
 interface Events { events: { id: number; time_ms: number; type: string; data: unknown }[] }
 interface Failure { text: string; last_ms: number; count: number }

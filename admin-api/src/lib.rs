@@ -9,6 +9,7 @@ pub mod client;
 pub mod command;
 pub mod health;
 pub mod http;
+mod kept;
 pub mod leader;
 pub mod map;
 mod moderation;

@@ -43,6 +43,11 @@ impl Operator {
         &self.name
     }
 
+    /// Identifies a service call in the audit log, so that its repeats share one record.
+    pub(crate) fn call_id(&self, idempotency_key: &str) -> u64 {
+        u64::from_le_bytes(crate::token::digest(&format!("{} {idempotency_key}", self.name)).as_chunks().0[0])
+    }
+
     /// Whether the certificate is valid for a world.
     pub(crate) fn is_for(&self, world: WorldId) -> bool {
         // `certs node --roles admin` lists no world by default, and earlier releases accepted such a certificate.

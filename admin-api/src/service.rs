@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status};
 
 use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
+use crate::kept::node as kept;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
 use crate::verify::inspect_pages;
@@ -276,7 +277,9 @@ impl Admin for AdminService {
         let (group, rules, only_tries) = (GroupId(request.group), request.rules, request.only_tries);
         self.change(|backend, audit| async move {
             let StatusReply { groups: mut old, wall_ms, .. } = backend.status().await;
-            old.retain(|replica| replica.rules.is_some() && replica.rules != rules);
+            old.retain(|it| {
+                it.rules.is_some() && (it.rules != rules || (1..request.behaviour).contains(&it.behaviour))
+            });
             let reply = backend.change_rules(request).await;
             tracing::warn!(
                 %operator, %group, ?rules, only_tries, why, code = reply.code, said = reply.reason,
@@ -295,7 +298,11 @@ impl Admin for AdminService {
 
     async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {
         let operator = self.viewer(&request)?;
+        let why = reason_of(&request);
         Ok(Response::new(match request.into_inner().what {
+            Some(Ask::Service(request)) if let Some(call) = kept::change_in(&request) => {
+                return self.change(|backend, audit| kept::recorded(backend, audit, operator, call, why)).await;
+            }
             Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
             Some(Ask::Moderate(json)) => {
                 moderation::reply(self.backend.clone(), self.audit.clone(), operator, &json).await

@@ -21,6 +21,8 @@ tests:
       - {series: 'marchland_backup_age_seconds{instance="a"}', values: 171000+60x80}
       - {series: 'marchland_backup_age_seconds{instance="b"}', values: 60x80}
       - {series: 'marchland_region_step_overruns_total{instance="a", group="g"}', values: 0+1x20 100+600x60}
+      - {series: 'marchland_kept_messages{instance="a", state="refused"}', values: 9x80}
+      - {series: 'marchland_kept_messages{instance="a", state="failed"}', values: 0x20 1x60}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -36,6 +38,7 @@ tests:
           - {labels: '{alertname="DiskFillingUp"}', value: 1}
           - {labels: '{alertname="CertificateExpiring"}', value: 1}
           - {labels: '{alertname="BackupTooOld"}', value: 1}
+          - {labels: '{alertname="MessagesFailed"}', value: 1}
           - {labels: '{alertname="RulesTooSlow"}', value: 1}
     alert_rule_test:
       # One world's backups must not hide that another has none.

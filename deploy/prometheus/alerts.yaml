@@ -67,6 +67,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.world }} has no backup from the last two days."
+      - alert: MessagesFailed
+        expr: marchland_kept_messages{state="failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rules failed on {{ $value }} messages. See `marchland admin message list --state failed`."
       - alert: RulesTooSlow
         expr: rate(marchland_region_step_overruns_total[5m]) > 1
         for: 10m

@@ -1,7 +1,12 @@
 //! A game whose service fails on demand, and whose background task counts the event log.
+//!
+//! The same binary runs the other small games of the tests, because linking a server is slow.
+
+mod gifts;
 
 use marchland::prelude::*;
 use marchland::{Task, json};
+use marchland_jepsen::broken::GAME_VARIABLE;
 
 #[derive(Message, Clone, Default)]
 struct Count {
@@ -44,8 +49,16 @@ fn count_events(task: &Task<'_>) -> Result<(), Box<dyn std::error::Error>> {
     }
 }
 
-fn main() -> ExitCode {
-    let mut app = App::new("broken-services");
+fn counters(app: &mut App) {
     app.open_ground(64.0).service_groups(1).export::<Count>().task("count_events", count_events);
-    app.service_command("add", add).service_command("hang", hangs).service_command("panic", panics).run()
+    app.service_command("add", add).service_command("hang", hangs).service_command("panic", panics);
+}
+
+fn main() -> ExitCode {
+    match std::env::var(GAME_VARIABLE).as_deref() {
+        Ok("meadow") => App::new("meadow").plugin(released_app::game).run(),
+        Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
+        Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),
+        _ => App::new("broken-services").plugin(counters).run(),
+    }
 }

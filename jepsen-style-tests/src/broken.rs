@@ -1,4 +1,4 @@
-//! How the server with broken rules (`broken-rules/main.rs`) is told to fail.
+//! How the servers in `broken-rules/` and `broken-services/` are told to fail.
 
 /// A player who says this makes the handler of their command panic.
 pub const SAY_PANIC: &str = "let it panic";
@@ -18,3 +18,7 @@ pub const TICK_PANICS: u32 = 3;
 pub const TICK_LOOPS: u32 = 4;
 /// An admin command that returns its body and the operator's name.
 pub const ORDER_ECHO: u32 = 7;
+/// The environment variable that makes `marchland-broken-services` run another game.
+pub const GAME_VARIABLE: &str = "TEST_GAME";
+/// The environment variable that gives the game of gifts its corrected rules.
+pub const FIXED_VARIABLE: &str = "TEST_FIXED";

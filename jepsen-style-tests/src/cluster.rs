@@ -21,6 +21,7 @@ use serde::Deserialize;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::broken::GAME_VARIABLE;
 use crate::checker::{AtTheEnd, SessionAtTheEnd};
 use crate::wall::Wall;
 
@@ -75,7 +76,7 @@ impl ReadyNode {
 
 /// The binary under test and where its clusters are.
 #[derive(Clone, Debug)]
-pub struct Binary(PathBuf);
+pub struct Binary(PathBuf, Option<&'static str>);
 
 impl Binary {
     /// `MARCHLAND_BIN` if it is set, else the one that was built with the tests. A relative path is taken from the workspace's
@@ -84,13 +85,19 @@ impl Binary {
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let path = std::env::var_os("MARCHLAND_BIN").map_or_else(|| PathBuf::from(built), |path| workspace.join(path));
         ensure!(path.is_file(), "{} is not there", path.display());
-        Ok(Self(path))
+        Ok(Self(path, None))
     }
 
     /// One that no setting replaces.
     pub fn at(path: &str) -> anyhow::Result<Self> {
         ensure!(Path::new(path).is_file(), "{path} is not there");
-        Ok(Self(PathBuf::from(path)))
+        Ok(Self(PathBuf::from(path), None))
+    }
+
+    /// Chooses one of the games in `broken-services/main.rs`.
+    #[must_use]
+    pub fn with_game(self, game: &'static str) -> Self {
+        Self(self.0, Some(game))
     }
 
     /// Its file.
@@ -103,7 +110,7 @@ impl Binary {
     #[must_use]
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.0);
-        command.stdin(Stdio::null()).kill_on_drop(true);
+        command.stdin(Stdio::null()).kill_on_drop(true).envs(self.1.map(|game| (GAME_VARIABLE, game)));
         command
     }
 

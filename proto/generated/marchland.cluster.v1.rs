@@ -1452,6 +1452,9 @@ pub struct ChangeRulesRequest {
     /// on a copy: nothing changes
     #[prost(bool, tag = "3")]
     pub only_tries: bool,
+    /// a region that has the rules is still upgraded if its behaviour is older
+    #[prost(uint32, tag = "4")]
+    pub behaviour: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ChangeRulesReply {
@@ -1627,6 +1630,9 @@ pub struct StatusReply {
     pub cpu_percent: ::core::option::Option<u32>,
     #[prost(uint64, optional, tag = "50")]
     pub resident_bytes: ::core::option::Option<u64>,
+    /// the newest that this build has; 0 means 1
+    #[prost(uint32, tag = "51")]
+    pub behaviour: u32,
 }
 /// Something in a game's services, background tasks or discovery that needs a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1797,6 +1803,22 @@ pub struct GroupStatus {
     /// the region had the rules of this build, and got others
     #[prost(bool, tag = "37")]
     pub outgrown: bool,
+    /// in force in a region; 0: not known, or the build has only version 1
+    #[prost(uint32, tag = "38")]
+    pub behaviour: u32,
+    /// in a service group, only the leader's is current
+    #[prost(message, optional, tag = "39")]
+    pub kept: ::core::option::Option<KeptStatus>,
+}
+/// The undelivered messages that a group keeps, by their state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptStatus {
+    #[prost(uint64, tag = "1")]
+    pub refused: u64,
+    #[prost(uint64, tag = "2")]
+    pub retrying: u64,
+    #[prost(uint64, tag = "3")]
+    pub failed: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TakeCutRequest {
@@ -2386,6 +2408,7 @@ pub enum TroubleKind {
     /// no host of a service group has the world's rules
     LacksRules = 3,
     Discovery = 4,
+    QueueStuck = 5,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2399,6 +2422,7 @@ impl TroubleKind {
             Self::TaskFails => "TROUBLE_KIND_TASK_FAILS",
             Self::LacksRules => "TROUBLE_KIND_LACKS_RULES",
             Self::Discovery => "TROUBLE_KIND_DISCOVERY",
+            Self::QueueStuck => "TROUBLE_KIND_QUEUE_STUCK",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2409,6 +2433,7 @@ impl TroubleKind {
             "TROUBLE_KIND_TASK_FAILS" => Some(Self::TaskFails),
             "TROUBLE_KIND_LACKS_RULES" => Some(Self::LacksRules),
             "TROUBLE_KIND_DISCOVERY" => Some(Self::Discovery),
+            "TROUBLE_KIND_QUEUE_STUCK" => Some(Self::QueueStuck),
             _ => None,
         }
     }

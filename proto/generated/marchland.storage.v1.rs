@@ -58,6 +58,7 @@ pub struct Genesis {
     /// only in a region's state: the instance that it hosts now
     #[prost(message, optional, tag = "11")]
     pub instance: ::core::option::Option<Instance>,
+    /// the version of the framework's behaviour; 0 means 1
     #[prost(uint32, tag = "12")]
     pub behaviour: u32,
 }
@@ -256,6 +257,7 @@ pub struct Barrier {
     pub content_hash: u64,
     #[prost(bool, tag = "3")]
     pub activate: bool,
+    /// with `activate`: raises the version of the framework's behaviour to this
     #[prost(uint32, tag = "4")]
     pub behaviour: u32,
 }

@@ -110,6 +110,7 @@ impl Misfit {
             DecodeError::UnknownFormat(_)
             | DecodeError::UnknownSection { .. }
             | DecodeError::Section { .. }
+            | DecodeError::Behaviour(_)
             | DecodeError::Parameters(_) => Some(Self::Parts(error.to_string())),
             DecodeError::NotAState
             | DecodeError::Damaged { .. }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
+use marchland_region_core::service::KeptCounts;
 use marchland_region_core::{Census, RulesId};
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, watch};
@@ -73,6 +74,8 @@ pub struct RegionFacts {
     pub overruns: u64,
     /// What its ticks cost.
     pub usage: Usage,
+    /// Undelivered messages that wait here.
+    pub kept: KeptCounts,
 }
 
 /// An entry that was skipped, as every replica remembers it.
@@ -93,6 +96,10 @@ pub struct SkippedFact {
 pub struct RulesFacts {
     /// What this build has.
     pub build: RulesId,
+    /// The newest behaviour that this build has.
+    pub build_behaviour: u32,
+    /// The behaviour in force, or 0 while this replica has no state.
+    pub behaviour: u32,
     /// What the state has; as of its beginning, there is none.
     pub state: Option<RulesId>,
     /// What the region waits for: ticks have no effect meanwhile.
@@ -151,7 +158,7 @@ pub trait RegionPort: Send + Sync + 'static {
     /// What this replica held at a cut, or holds now for cut 0.
     fn inspect(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, InspectReply>;
 
-    /// The encoded state at a cut, and the hash that it has when it is decoded again.
+    /// The encoded state at a cut, or now for cut 0, and the hash that it has when it is decoded again.
     fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>>;
 
     /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.

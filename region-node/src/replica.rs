@@ -248,8 +248,14 @@ impl<G: Game> Replica<G> {
         }
         let state = Some(RulesId { rules_version: region.rules_version(), content_hash: region.content_hash() });
         self.outlets.rules.send_if_modified(|known| {
-            let now =
-                RulesFacts { build: known.build, state, awaited: region.awaited_rules(), ..RulesFacts::default() };
+            let now = RulesFacts {
+                build: known.build,
+                state,
+                build_behaviour: known.build_behaviour,
+                behaviour: region.world().behaviour(),
+                awaited: region.awaited_rules(),
+                ..RulesFacts::default()
+            };
             let changed = *known != now;
             *known = now;
             changed
@@ -274,6 +280,7 @@ impl<G: Game> Replica<G> {
             last_skipped,
             overruns,
             usage: self.usage,
+            kept: self.region.game().kept(world),
             tick: world.tick(),
             ticked_at: self.ticked_at,
             cut: world.cut_number(),
@@ -371,14 +378,14 @@ impl<G: Game> Replica<G> {
     }
 
     pub(crate) fn view_at(&self, cut: CutNumber) -> Option<RegionView<G>> {
+        if cut == CutNumber(0) {
+            return Some(self.region.view());
+        }
         self.cuts.iter().find(|taken| taken.number == cut).map(|taken| taken.view.clone())
     }
 
     pub(crate) fn inspect(&mut self, cut: CutNumber) -> InspectReply {
-        let kept = match cut {
-            CutNumber(0) => Some(self.region.view().inspect()),
-            _ => self.view_at(cut).map(|view| view.inspect()),
-        };
+        let kept = self.view_at(cut).map(|view| view.inspect());
         match kept {
             Some(reply) => reply,
             None if self.region.world().cut_number() < cut => InspectReply {

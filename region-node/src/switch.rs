@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_raft::{Fit, Group};
-use marchland_region_core::{RulesId, order_rules};
+use marchland_region_core::{RulesId, activate_rules};
 use marchland_types::point;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -46,9 +46,9 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
         };
         let Ok(awaits) = awaits else { return };
         if awaits.awaited == Some(awaits.build) {
-            lift(&group, awaits.build).await;
+            lift(&group, awaits.build, awaits.build_behaviour).await;
         } else if !hand_over(&*machine, &group, &awaits).await {
-            lift(&group, awaits.state.unwrap_or_default()).await;
+            lift(&group, awaits.state.unwrap_or_default(), awaits.behaviour).await;
         }
     }
 }
@@ -88,9 +88,9 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
     true
 }
 
-async fn lift(group: &Group, to: RulesId) {
+async fn lift(group: &Group, to: RulesId, behaviour: u32) {
     point!("rules.before_activate");
-    match group.propose(Bytes::from(order_rules(to, true))).await {
+    match group.propose(Bytes::from(activate_rules(to, behaviour))).await {
         Ok(_) => tracing::info!(group = %group.id(), rules = %to, "region resumed"),
         Err(error) => {
             tracing::warn!(group = %group.id(), rules = %to, %error, "the region is still waiting for its rules");

@@ -55,12 +55,20 @@ impl Player for SimulatedBot {
         observe(&mut self.turn, moment.view);
         (self.play)(&mut self.turn);
         self.turn.events.clear();
+        self.turn.replies.clear();
         let actions = self.turn.actions.drain(..).map(|(code, body)| Action { code, body }).collect();
         Deeds { step: step_towards(self.turn.heading), actions }
     }
 
+    fn identified(&mut self, name: &str, entity: crate::Entity) {
+        (self.turn.name, self.turn.entity) = (name.to_owned(), entity);
+    }
+
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
         self.turn.events.extend(code.is_none().then(|| (reply.code, reply.body.clone())));
+        let refusal = || String::from_utf8_lossy(&reply.body).into_owned();
+        let result = if reply.code == Code::Ok as u32 { Ok(reply.body.clone()) } else { Err(refusal()) };
+        self.turn.replies.extend(code.map(|code| (code, result)));
         match game().1.client_schema().routes.iter().find(|route| Some(route.code) == code) {
             Some(route) if reply.code == Code::Internal as u32 => {
                 Err(format!("route {} panicked, or uses a type that is not registered", route.name))

@@ -13,6 +13,7 @@ pub use channels::delivery::{Deliver, DeliverError, PeerDelivery, Routes};
 pub use channels::due::DueChannels;
 pub use channels::outbox::{KeyedOutbox, KeyedService};
 pub use channels::pump::{ChannelPump, Outbox, OutboxError};
+pub use channels::stalls::Stalls;
 pub use directory::accounts::{Accounts, SiteKeys};
 pub use directory::client::{DirectoryClient, DirectoryError};
 pub use directory::server::Directories;

@@ -55,6 +55,9 @@ pub const NOTICE_MAX_BYTES: usize = 512;
 pub const NOTICE_EVENT: u32 = 1_000_002;
 /// The code of the `GameMessage` with which a directory tells services that a character was renamed or erased.
 pub const CHARACTER_NEWS_CODE: u32 = 1_000_003;
+/// The code and body of the event after which an edge sets `resync`, because the region has dropped events. Clients
+/// read it as the removal of a component that does not exist.
+pub const EVENTS_DROPPED: (u32, &[u8]) = (1_000_000, &[0x08, 0]);
 /// Largest WebSocket message that a client is sent: a reply that goes alone, everything in view, and what happens near.
 pub const SERVER_MESSAGE_MAX_BYTES: usize = 160 * 1024;
 /// Largest compressed wall bitmap that a client is sent. With larger walls, clients play without predicting them.

@@ -217,8 +217,13 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     let report = judge(&answers);
     let (characters, sound) = (report.characters, report.sound());
     let (accounts, account_chunks) = accounts(shelf, &found, &said, turn).await?;
+    let format = match said.iter().flat_map(|node| &node.groups).any(|replica| replica.behaviour > 1) {
+        true => shelf::FORMAT,
+        false if account_chunks.is_empty() => shelf::FIRST_FORMAT,
+        false => shelf::ACCOUNTS_FORMAT,
+    };
     Ok(Manifest {
-        format: if account_chunks.is_empty() { shelf::FIRST_FORMAT } else { shelf::FORMAT },
+        format,
         accounts: (!account_chunks.is_empty()).then_some(accounts),
         account_chunks,
         taken_ms: taken_ms.unwrap_or(0),

@@ -21,8 +21,10 @@ use sha2::{Digest, Sha256};
 
 use super::{Member, Source};
 
+/// For a world with a behaviour above 1, which earlier versions would restore and then run wrongly.
+pub(super) const FORMAT: u32 = 3;
 /// Adds accounts. A backup without any has the first format, so that earlier versions can restore it.
-pub(super) const FORMAT: u32 = 2;
+pub(super) const ACCOUNTS_FORMAT: u32 = 2;
 pub(super) const FIRST_FORMAT: u32 = 1;
 const CHUNKS: &str = "chunks";
 /// Among the chunks: the file that is being written.
@@ -455,7 +457,7 @@ mod tests {
         assert_eq!((shelf.numbers().unwrap(), shelf.check(&second).unwrap()), ([2, 3].into(), 7));
         assert!(matches!(shelf.check(&first), Err(ShelfError::Io(..))));
         assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("not a valid chunk name"));
-        fs::write(shelf.manifest_path(4), r#"{"format": 3}"#).unwrap();
-        assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 3))));
+        fs::write(shelf.manifest_path(4), r#"{"format": 4}"#).unwrap();
+        assert!(matches!(shelf.manifest(shelf.newest().unwrap()), Err(ShelfError::Newer(_, 4))));
     }
 }

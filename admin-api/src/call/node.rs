@@ -33,7 +33,8 @@ pub(crate) async fn call(
         return refuse(Code::TooLarge, CallGameError::TooLarge(order.body.len()).to_string());
     }
     operator.name().clone_into(&mut order.actor);
-    let (id, is_list) = (order.id, order.code == NAMED && order.body == LIST);
+    let lists_messages = named(order).is_some_and(|it| it.command == crate::kept::LIST);
+    let (id, is_list) = (order.id, lists_messages || order.code == NAMED && order.body == LIST);
     let (region, why, may_change) = (call.region, recordable(&call.reason), call.since_tick.is_some() && !is_list);
     let work = tokio::spawn(async move {
         let reply = backend.operate(OperateRequest { what: Some(Ask::Call(call)) }).await;
@@ -50,15 +51,20 @@ pub(crate) async fn call(
     work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))
 }
 
+#[derive(Deserialize)]
+struct Named {
+    command: String,
+    character: Option<String>,
+    arguments: Option<Value>,
+}
+
+fn named(order: &AdminOrder) -> Option<Named> {
+    serde_json::from_slice(&order.body).ok().filter(|_| order.code == NAMED)
+}
+
 /// The command as an operator would type it.
 fn describe(order: &AdminOrder) -> String {
-    #[derive(Deserialize)]
-    struct Named {
-        command: String,
-        character: Option<String>,
-        arguments: Option<Value>,
-    }
-    let text = match serde_json::from_slice(&order.body).ok().filter(|_| order.code == NAMED) {
+    let text = match named(order) {
         Some(Named { command, character, arguments }) => {
             let character = character.map_or_else(String::new, |character| format!(" for {character}"));
             format!("{command}{character} {}", arguments.map_or_else(String::new, |json| json.to_string()))

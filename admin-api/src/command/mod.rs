@@ -10,6 +10,7 @@ mod direct;
 mod endpoint;
 mod folders;
 mod instances;
+mod messages;
 mod nodes;
 mod operations;
 mod output;
@@ -167,6 +168,9 @@ enum AdminCommand {
     /// Spawn, list, show and despawn instances: dungeons, rooms and matches.
     #[command(subcommand)]
     Instance(instances::InstanceCommand),
+    /// List, retry and discard the messages that could not be delivered. Requires the admin role.
+    #[command(subcommand)]
+    Message(messages::MessageCommand),
     /// Read the world's event log.
     #[command(subcommand)]
     Events(EventsCommand),
@@ -356,6 +360,7 @@ impl AdminArgs {
             | AdminCommand::Player(_)
             | AdminCommand::Service(_)
             | AdminCommand::Instance(_)
+            | AdminCommand::Message(_)
             | AdminCommand::Events(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
@@ -371,6 +376,7 @@ impl AdminArgs {
             AdminCommand::Player(action) => terminal.player(action).await,
             AdminCommand::Service(command) => terminal.service(command).await,
             AdminCommand::Instance(command) => terminal.instance(command).await,
+            AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
@@ -462,6 +468,10 @@ mod tests {
             ["region split --region 1 --x 4 --z 4", "balancer pause 10", "balancer pause 9999999d", "balancer set"]
         {
             assert!(!parses(&format!("x admin --ready-file r.json {wrong}")), "{wrong}");
+        }
+        assert!(parses("x admin message retry --all --state Failed") && parses("x admin message discard 1 3-17"));
+        for wrong in ["retry", "retry 1 --all", "retry 1 --type Gift", "retry --state failed", "discard --all"] {
+            assert!(!parses(&format!("x admin message {wrong}")), "{wrong}");
         }
         assert!(parses("x verify --ready-file r.json --world a"));
         assert!(!parses("x verify --endpoint a:1 --authority a --certificate b --key c --token-file d --world a"));

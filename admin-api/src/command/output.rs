@@ -8,7 +8,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use crate::client::{ClusterView, NodeAnswer};
-use crate::health::{WorldHealth, time};
+use crate::health::{KeptMessages, WorldHealth, time};
 use crate::map::WorldMap;
 use crate::relocate::Moved;
 use crate::seed::Seeded;
@@ -48,13 +48,16 @@ pub(super) fn made(seeded: &Seeded) -> String {
 
 /// A world that got other rules, for people.
 pub(super) fn renewed(upgraded: &Upgraded) -> String {
-    let Upgraded { rules, regions, changed, longest_still_ms, kept, remaining } = upgraded;
+    let Upgraded { rules, regions, changed, longest_still_ms, kept, remaining, raised_behaviour } = upgraded;
     let mut text = match (changed, kept.len(), remaining) {
         (0, 0, 0) => format!("all {regions} regions already have rules {rules}\n"),
         _ => format!(
             "{changed} of {regions} regions upgraded to rules {rules}; the longest pause was {longest_still_ms} ms\n"
         ),
     };
+    if let Some(behaviour) = raised_behaviour {
+        text += &format!("they now run behaviour {behaviour}\n");
+    }
     if *remaining > 0 {
         text += &format!("{remaining} have no host with these rules yet: replace one more node, and run this again\n");
     }
@@ -159,6 +162,10 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
     if health.answered > 0 {
         let age = health.backup_ms_ago.map_or("none recorded".to_owned(), |ms| format!("{} ago", time(ms)));
         text += &format!("last backup: {age}\n");
+    }
+    if health.kept_messages != KeptMessages::default() {
+        let KeptMessages { refused, retrying, failed } = health.kept_messages;
+        text += &format!("kept messages: {failed} failed, {retrying} retrying, {refused} refused\n");
     }
     for told in health.findings.iter().take(FINDINGS_MAX).chain(health.notices.iter().take(FINDINGS_MAX)) {
         let nodes: Vec<_> = told.nodes.iter().map(ToString::to_string).collect();

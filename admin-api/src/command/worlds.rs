@@ -57,6 +57,8 @@ pub(super) enum WorldCommand {
     /// Upgrade a running world to the rules and content of another build. At least one node must be running that build,
     /// started with `--await-rules`. The new rules are first tested on a copy of every region; then each region in turn
     /// pauses briefly and resumes with them. Players stay connected.
+    ///
+    /// It also gives the world the build's behaviour. If the rules are unchanged, every node must run that build.
     #[command(after_help = "Example:\n  \
         marchland admin world upgrade --json\n\n\
         Exit code 0: every region has the new rules. 1: nothing was changed, or some regions kept the old rules.")]

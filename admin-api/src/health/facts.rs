@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland_proto::cluster::{GroupStatus, StatusReply, Trouble};
+use marchland_proto::cluster::{GroupStatus, KeptStatus, StatusReply, Trouble};
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::Placement;
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, WorldId};
@@ -67,6 +67,8 @@ pub struct NodeFacts {
     pub refusals: Vec<Refusal>,
     /// What is wrong with the game's services and background tasks here.
     pub troubles: Vec<Trouble>,
+    /// The newest behaviour that its build has.
+    pub behaviour: Option<u32>,
 }
 
 /// One replica of one group.
@@ -98,6 +100,10 @@ pub struct ReplicaFacts {
     pub applied: LogIndex,
     /// Entries by which it says that it is behind its leader.
     pub lag: Option<u64>,
+    /// The behaviour in force, if it is a region's.
+    pub behaviour: Option<u32>,
+    /// Undelivered messages. Only the leader's counts are current.
+    pub kept: KeptStatus,
 }
 
 /// What a replica does.
@@ -225,6 +231,7 @@ impl From<&StatusReply> for NodeFacts {
             lineage: said.lineage.map(|lineage| (WorldId(said.lineage_of), lineage)),
             refusals: said.refusals.iter().map(Refusal::from).collect(),
             troubles: said.troubles.clone(),
+            behaviour: (said.behaviour > 0).then_some(said.behaviour),
         }
     }
 }
@@ -247,6 +254,8 @@ impl ReplicaFacts {
             committed: LogIndex(0),
             applied: LogIndex(0),
             lag: None,
+            behaviour: None,
+            kept: KeptStatus::default(),
         }
     }
 
@@ -276,6 +285,8 @@ impl ReplicaFacts {
             committed: LogIndex(said.committed_index),
             applied: LogIndex(said.applied_index),
             lag: said.lag,
+            behaviour: (said.behaviour > 0).then_some(said.behaviour),
+            kept: said.kept.unwrap_or_default(),
         }
     }
 }

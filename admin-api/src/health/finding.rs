@@ -285,6 +285,25 @@ pub enum Finding {
         /// Their names.
         groups: String,
     },
+    /// Messages are kept because the rules failed on them.
+    MessagesFailed {
+        /// How many.
+        count: u64,
+    },
+    /// The oldest messages of some channels have not been taken for a long time.
+    QueueStuck {
+        /// The names of the sending groups.
+        from: String,
+        /// The names of the receiving groups.
+        to: String,
+    },
+    /// Regions run an older behaviour than a node's build has. It is only ever a notice.
+    UpgradeDue {
+        /// The oldest version in force.
+        behaviour: u32,
+        /// The build's version.
+        available: u32,
+    },
     /// The node says that it is not ready, for a reason that this build does not know.
     NotReady {
         /// In its own words.
@@ -340,6 +359,9 @@ impl Finding {
             | Self::Discovery { .. }
             | Self::TaskFails { .. }
             | Self::ServicesLackRules { .. }
+            | Self::MessagesFailed { .. }
+            | Self::QueueStuck { .. }
+            | Self::UpgradeDue { .. }
             | Self::Rot { .. } => Level::AtRisk,
         }
     }
@@ -386,6 +408,9 @@ impl Finding {
             Self::Discovery { .. } => "discovery has a problem".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
+            Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
+            Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
+            Self::UpgradeDue { .. } => "an upgrade is due".into(),
             Self::NotReady { .. } => "the node is not ready".into(),
         }
     }
@@ -462,6 +487,12 @@ impl Finding {
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
+            }
+            Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
+            Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
+            Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
+            Self::UpgradeDue { behaviour, available } => {
+                format!("an upgrade is due: the world runs behaviour {behaviour}, and the build has {available}")
             }
             Self::NotReady { reason } => reason.clone(),
         }
@@ -579,6 +610,21 @@ impl Finding {
                  marchland admin … world upgrade --like NODE"
                     .into()
             }
+            Self::MessagesFailed { .. } => {
+                "See why with `marchland admin message list --state failed`. Fix the rules and upgrade the world, \
+                 then use `message retry`, or `message discard`."
+                    .into()
+            }
+            Self::QueueStuck { .. } => {
+                "Look for another finding about the receiver, and check the network between the nodes and their \
+                 logs. Nothing is lost: delivery is retried automatically."
+                    .into()
+            }
+            Self::UpgradeDue { .. } => {
+                "When every node runs this build, run `marchland admin world upgrade`. Earlier builds cannot run the \
+                 world after that."
+                    .into()
+            }
             Self::NotReady { .. } => "Check the node's log.".into(),
         }
     }
@@ -605,6 +651,7 @@ impl Finding {
             {
                 *for_ms = (*for_ms).max(*other);
             }
+            (Self::MessagesFailed { count }, Self::MessagesFailed { count: other }) => *count += other,
             (own, other) => return own == other,
         }
         true

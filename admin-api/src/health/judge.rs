@@ -6,7 +6,7 @@ use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_types::{GroupId, GroupKind, planted};
 
 use super::facts::{CertificateFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen};
-use super::{Finding, Groups, Level};
+use super::{Finding, Groups, KeptMessages, Level};
 
 /// A group without a sign of its majority for longer has none. An election takes less than a second.
 pub const MAJORITY_WITHIN: Duration = Duration::from_secs(3);
@@ -87,6 +87,9 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
         findings.push(Finding::ClockOff { ahead_ms });
     }
     findings.extend(node.troubles.iter().cloned().filter_map(judge_trouble));
+    if let count @ 1.. = KeptMessages::led_by(&[node]).failed {
+        findings.push(Finding::MessagesFailed { count });
+    }
     if node.rot_found > 0 {
         findings.push(Finding::Rot { times: node.rot_found });
     }
@@ -104,6 +107,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
         TroubleKind::LacksRules => Some(Finding::ServicesLackRules { groups: trouble.detail }),
         TroubleKind::Discovery => Some(Finding::Discovery { reason: trouble.detail }),
+        TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),
         TroubleKind::Unspecified => None,
     }
 }

@@ -12,6 +12,7 @@
 pub mod facts;
 mod finding;
 mod judge;
+mod kept;
 mod lineage;
 mod placed;
 mod rejection;
@@ -23,6 +24,7 @@ pub use judge::{
     CERTIFICATE_SOON, CLOCK_OFF, LAG_MAX_ENTRIES, MAJORITY_WITHIN, REACHED_WITHIN, TICK_WITHIN, UNSERVED_WITHIN,
     is_served, judge_node,
 };
+pub use kept::KeptMessages;
 pub use lineage::{Lineages, Refusal};
 pub use rejection::Rejection;
 pub use world::{NodeWord, Told, WorldHealth, judge_world};

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::facts::{NodeFacts, ReplicaState};
 use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
 use super::placed::Quorums;
-use super::{Finding, Groups, Level, Lineages, Rejection, is_served, judge_node};
+use super::{Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
 
 /// One node's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,8 +58,10 @@ pub struct WorldHealth {
     pub backup_ms_ago: Option<u64>,
     /// Everything that is wrong, the worst first.
     pub findings: Vec<Told>,
-    /// Strangers that were refused. They need an operator's attention, but the world is unaffected.
+    /// Refused strangers, and an upgrade that is due. They need attention, but the world is unaffected.
     pub notices: Vec<Told>,
+    /// Only the failed ones are a finding.
+    pub kept_messages: KeptMessages,
 }
 
 /// What is wrong with a cluster.
@@ -102,6 +104,10 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
         for refusal in node.refusals.iter().filter(|refusal| !refusal.dialled && !is_mixed) {
             tell(&mut notices, Some(node.node), Finding::Stranger(refusal.clone()));
         }
+        let oldest = node.groups.iter().filter_map(|replica| replica.behaviour).min();
+        if let Some((behaviour, available)) = oldest.zip(node.behaviour).filter(|(oldest, build)| oldest < build) {
+            tell(&mut notices, Some(node.node), Finding::UpgradeDue { behaviour, available });
+        }
         findings.into_iter().for_each(|finding| tell(&mut told, Some(node.node), finding));
     }
     for word in words {
@@ -139,6 +145,7 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
         backup_ms_ago: backup_ms_ago(&facts),
         findings: told,
         notices,
+        kept_messages: KeptMessages::led_by(&facts),
     };
     health.line = line(&health);
     health

@@ -25,7 +25,7 @@ use crate::operations::{OperateError, PAUSE};
 use crate::operator::Operator;
 
 /// Ends before the page's own deadline, which could not report what is known about each region.
-const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
+pub(super) const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
 
 impl Output for (StatusCode, Json<Report>) {
     fn describe(document: &mut Document) {
@@ -79,7 +79,7 @@ pub(super) async fn call(
 }
 
 /// Asks this node until it has a definite answer.
-async fn ask(
+pub(super) async fn ask(
     backend: &Arc<dyn AdminBackend>,
     audit: &Audit,
     operator: &Operator,

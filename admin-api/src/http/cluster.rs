@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use super::Backend;
 use super::api::{Answer, Problem, malformed, unavailable};
 use crate::client::{AdminCluster, CallError, ask_each};
-use crate::health::{Finding, Level, Told};
+use crate::health::{Finding, KeptMessages, Level, Told};
 use crate::operations::Membership;
 use crate::operator::Operator;
 use crate::status::{NodeView, ReplicaView};
@@ -52,6 +52,7 @@ pub(super) struct Cluster {
     /// Regions that tick, including instances.
     awake: usize,
     backup_ms_ago: Option<u64>,
+    kept_messages: KeptMessages,
     /// One replica of each service group: its leader, if it has one.
     services: Vec<ReplicaView>,
     /// The same for up to 100 regions in which handlers have panicked.
@@ -174,6 +175,7 @@ async fn collect(backend: &Arc<dyn AdminBackend>) -> Result<Cluster, Problem> {
         players: of_kind(GroupKind::Region).map(|region| region.sessions).sum(),
         awake: of_kind(GroupKind::Region).filter(|region| region.owner && !region.asleep).count(),
         backup_ms_ago: health.backup_ms_ago,
+        kept_messages: health.kept_messages,
         services: of_kind(GroupKind::Service).map(Into::into).collect(),
         failing_regions: failing.take(FAILING_REGIONS_MAX).map(Into::into).collect(),
     })

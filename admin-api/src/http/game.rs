@@ -117,8 +117,7 @@ pub(super) async fn call(
     let arguments = arguments.map(|json| json.to_string()).unwrap_or_default();
     let on = if target.is_empty() { String::new() } else { format!(" on {target}") };
     let command = recordable(&format!("{name}{on} {arguments}"));
-    // Repeats share one record.
-    let id = u64::from_le_bytes(crate::token::digest(&format!("{} {key}", operator.name())).as_chunks().0[0]);
+    let id = operator.call_id(&key);
     let is_query = matches!(kind, CallKind::CharacterQuery);
     let target = Some(if matches!(kind, CallKind::ServiceCommand) { Target::Key } else { Target::Character }(target));
     let call = OutsideCall { idempotency_key: key, name, target, arguments, is_query, ..OutsideCall::default() };

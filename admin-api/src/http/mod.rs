@@ -10,6 +10,7 @@ mod calls;
 mod cluster;
 mod game;
 mod journal;
+mod messages;
 mod openapi;
 mod pages;
 mod regions;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Extension, Router};
 
 use super::openapi::Routes;
-use super::{api, calls, cluster, game, journal, website};
+use super::{api, calls, cluster, game, journal, messages, website};
 use crate::AdminBackend;
 use crate::audit::Audit;
 
@@ -35,6 +35,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .get("/operations/{id}", "showOperation", api::show, "One operation with its progress.")
         .post("/moderation", "moderate", api::moderate, "A game master's action. Each request is a new one.")
         .get("/game/instances", "listInstances", game::instances, "A page of the open instances.")
+        .get("/game/messages", "listKeptMessages", messages::list, "A page of the kept messages. Only for admins.")
         .get("/game/events", "tailEvents", game::events, "The newest page of the event log, or an earlier one.")
         .get("/game/calls", "listServiceCalls", game::list, "The service commands, character commands and queries.")
         .limit(ORDER_MAX_BYTES)

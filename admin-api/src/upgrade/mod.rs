@@ -7,8 +7,9 @@
 //! change  region after region waits for the new rules, and goes on with them      or with its own, if nobody takes it over
 //! ```
 //!
-//! The order may be given again: regions that have the rules already are left alone.
+//! The order may be given again: regions that already have the rules and the build's behaviour are left alone.
 
+mod behaviour;
 mod coverage;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,6 +76,8 @@ pub struct Upgraded {
     pub kept: Vec<Kept>,
     /// Regions that a partial upgrade left out, because none of their hosts has the new build.
     pub remaining: u64,
+    /// The new behaviour of the changed regions, if they were running an older one.
+    pub raised_behaviour: Option<u32>,
 }
 
 /// A region that did not get the new rules.
@@ -139,6 +142,29 @@ pub enum UpgradeError {
          with --partial, now and after each further node"
     )]
     NeedsSteps(Rules),
+    /// These nodes could not run the upgraded regions.
+    #[error(
+        "behaviour {behaviour} needs the new build on every node, but these run an older one or do not respond: {}. \
+         Update, start or remove them first",
+        .nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
+    )]
+    LacksBehaviour {
+        /// The version that the regions would get.
+        behaviour: u32,
+        /// Their numbers.
+        nodes: BTreeSet<u32>,
+    },
+    /// A world's behaviour never falls.
+    #[error(
+        "the world runs behaviour {in_force}, and the target build has only {build}: rebuild those rules with the \
+         current release of Marchland"
+    )]
+    OlderBehaviour {
+        /// The newest version among the regions.
+        in_force: u32,
+        /// The target build's version.
+        build: u32,
+    },
     /// The services did not get the new rules, so no region was changed.
     #[error("the services cannot switch to rules {0}: {1}")]
     Services(Rules, String),
@@ -203,6 +229,7 @@ impl Look {
             |rules: &Rules| rules.version >= newest.version && regions.values().flatten().any(|had| had != rules);
         let new: BTreeSet<Rules> = builds.filter(is_new).collect();
         match (new.first(), new.len()) {
+            (None, _) if !self.outdated(newest).is_empty() => Ok(newest),
             (None, _) => Err(UpgradeError::NothingNew(newest)),
             (Some(new), 1) => Ok(*new),
             _ => {
@@ -266,8 +293,10 @@ pub(crate) async fn upgrade_regions(
         return Err(UpgradeError::NoRegions);
     }
     let rules = look.wanted(&regions, like)?;
-    let old: Vec<GroupId> =
-        regions.iter().filter(|(_, had)| had.is_some_and(|had| had != rules)).map(|(group, _)| *group).collect();
+    look.check_behaviour(rules)?;
+    let (behaviour, outdated) = (look.behaviour_of(rules), look.outdated(rules));
+    let is_old = |group: &GroupId| regions[group] != Some(rules) || outdated.contains(group);
+    let old: Vec<GroupId> = regions.keys().copied().filter(is_old).collect();
     if scope == Scope::All {
         look.check_covered(&old, rules)?;
     }
@@ -277,12 +306,23 @@ pub(crate) async fn upgrade_regions(
     look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
     switch_services(cluster, &look, &regions, rules).await?;
     let (regions, remaining) = (regions.len() as u64, remaining.len() as u64);
-    let mut upgraded = Upgraded { rules, regions, changed: 0, longest_still_ms: 0, kept: Vec::new(), remaining };
+    let mut upgraded = Upgraded {
+        rules,
+        regions,
+        changed: 0,
+        longest_still_ms: 0,
+        kept: Vec::new(),
+        remaining,
+        raised_behaviour: None,
+    };
     for (done, group) in (0..).zip(&old) {
         progress(done, old.len() as u64);
-        match change(cluster, *group, rules).await {
+        match change(cluster, *group, rules, behaviour).await {
             Ok(still) => {
                 upgraded.changed += 1;
+                if outdated.contains(group) {
+                    upgraded.raised_behaviour = Some(behaviour);
+                }
                 upgraded.longest_still_ms = upgraded.longest_still_ms.max(still.as_millis() as u64);
             }
             Err(reason) => upgraded.kept.push(Kept { group: group.to_string(), reason }),
@@ -293,7 +333,7 @@ pub(crate) async fn upgrade_regions(
 
 fn request(group: GroupId, rules: Rules, only_tries: bool) -> ChangeRulesRequest {
     let rules = cluster::RulesId { rules_version: rules.version, content_hash: rules.content };
-    ChangeRulesRequest { group: group.0, rules: Some(rules), only_tries }
+    ChangeRulesRequest { group: group.0, rules: Some(rules), only_tries, behaviour: 0 }
 }
 
 /// Has the new build try every region on a copy.
@@ -352,11 +392,12 @@ impl From<NoLeader> for NotOrdered {
 }
 
 /// Has a region wait for the rules, and waits until it goes on. Returns for how long it stood still, or why it has its old rules.
-async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules) -> Result<Duration, String> {
+async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules, behaviour: u32) -> Result<Duration, String> {
     let mut began = Instant::now();
     let ordered = give_leader(cluster, RegionId(group.serial()), async |node, _, group| {
         began = Instant::now();
-        let reply = node.change_rules(request(group, rules, false)).await.map_err(|error| match error {
+        let request = ChangeRulesRequest { behaviour, ..request(group, rules, false) };
+        let reply = node.change_rules(request).await.map_err(|error| match error {
             CallError::Refused { reason, .. } => NotOrdered::Refused(reason),
             CallError::NoAnswer { .. } => NotOrdered::Refused(format!("outcome unknown: {error}")),
         })?;
@@ -374,7 +415,7 @@ async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules) -> Result<
     while began.elapsed() < CHANGED_WITHIN {
         let look = Look::at(cluster).await;
         if let Some(leader) = look.leader(group).filter(|leader| leader.owner && leader.awaited_rules.is_none()) {
-            if leader.rules.as_ref().map(Rules::from) == Some(rules) {
+            if leader.rules.as_ref().map(Rules::from) == Some(rules) && leader.behaviour.max(1) >= behaviour {
                 return Ok(began.elapsed());
             }
             let reason =
@@ -441,6 +482,31 @@ mod tests {
         let second = GroupId::region(WorldId(1), RegionId(2));
         assert_eq!(wanted(vec![restarted.clone()], Some(1)), Err(UpgradeError::NotStarted(second)));
         assert_eq!(Look(vec![restarted, node(2, 2, &[2, 1])]).regions()[&second], Some(rules(1)));
+    }
+
+    #[test]
+    fn a_behaviour_is_raised_only_if_no_replica_would_stop() {
+        use marchland_types::{Incarnation, ReplicaId};
+        // The region has rules 1. Each build is its rules and its behaviour.
+        let plan = |in_force: u32, builds: &[(u64, u32)]| {
+            let status = |(number, &(build, behaviour))| {
+                let mut status = StatusReply { behaviour, ..node(number, build, &[1])? };
+                status.groups[0].behaviour = in_force.min(behaviour);
+                status.groups[0].voters = (1..=3).map(|it| ReplicaId::new(NodeId(it), Incarnation(1)).0).collect();
+                Some(status)
+            };
+            let look = Look((1..).zip(builds).map(status).collect());
+            let rules = look.wanted(&look.regions(), None)?;
+            look.check_behaviour(rules).map(|()| look.outdated(rules).len())
+        };
+        let third_lacks_it = Err(UpgradeError::LacksBehaviour { behaviour: 2, nodes: [3].into() });
+        assert_eq!(plan(1, &[(1, 2); 3]), Ok(1));
+        assert_eq!(plan(2, &[(1, 2); 3]), Err(UpgradeError::NothingNew(rules(1))));
+        assert_eq!(plan(1, &[(1, 2), (1, 2), (1, 0)]), third_lacks_it);
+        assert_eq!(plan(1, &[(1, 2), (1, 2)]), third_lacks_it);
+        assert_eq!(plan(1, &[(1, 0), (2, 2)]), Ok(1), "builds with the old rules wait");
+        assert_eq!(plan(1, &[(1, 0), (2, 2), (2, 0)]), third_lacks_it);
+        assert_eq!(plan(2, &[(1, 2), (2, 0)]), Err(UpgradeError::OlderBehaviour { in_force: 2, build: 1 }));
     }
 
     #[test]

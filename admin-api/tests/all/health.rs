@@ -408,3 +408,20 @@ fn a_replica_that_is_behind_serves_nobody_when_nothing_is_committed() {
     };
     assert_eq!([ago(0), ago(20)].map(serves), [true, false]);
 }
+
+#[test]
+fn only_failed_messages_make_a_world_unwell_and_a_due_upgrade_does_not() {
+    let health = |failed| {
+        judge_world(&[1, 2, 3].map(|number| {
+            let mut node = NodeFacts { behaviour: Some(2), ..well(number) };
+            let replica = region(&mut node);
+            (replica.leads, replica.behaviour) = (number == 1, Some(1));
+            (replica.kept.refused, replica.kept.retrying, replica.kept.failed) = (5, 1, failed);
+            word(Ok(node), 0)
+        }))
+    };
+    assert!(health(0).well && health(0).kept_messages.refused == 5);
+    assert_eq!(health(0).notices[0].finding, Finding::UpgradeDue { behaviour: 1, available: 2 });
+    let told = &health(2).findings[0];
+    assert_eq!((told.level, &told.finding), (Level::AtRisk, &Finding::MessagesFailed { count: 2 }));
+}

@@ -10,10 +10,10 @@ import { promisify } from 'node:util';
 
 export const binary = resolve(process.env.MARCHLAND_BIN);
 
-export async function up(options, basePort = 5400) {
+export async function up(options, basePort = 5400, { program = binary, env } = {}) {
   const cwd = mkdtempSync(join(tmpdir(), 'marchland-console-'));
   const line = `up --data data --ready-file ready.json --no-restart --base-port ${basePort} ${options}`;
-  const child = spawn(binary, line.split(' '), { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(program, line.split(' '), { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit').then(() => rmSync(cwd, { recursive: true }));
   process.on('exit', () => child.kill());
   const link = await new Promise((found, failed) => {

@@ -1,13 +1,16 @@
 // Operators use the console of a real cluster in Chromium. It needs MARCHLAND_BIN, and axe-core in NODE_PATH.
+// It also runs marchland-broken-services from the same folder.
 // With MARCHLAND_PICTURES, there are 200 bots, and that folder gets a picture of every page in each size and theme.
 
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { schema } from '../../../clients/web/demo-schema.js';
 import { Accounts, Client } from '../../../clients/web/index.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
-import { up } from './cluster.mjs';
+import { binary, up } from './cluster.mjs';
 
 const pictures = process.env.MARCHLAND_PICTURES;
 const NAME = '<img src=x onerror=alert(1)>';
@@ -69,6 +72,54 @@ async function signInAs(role) {
   await page.goto(pages[0]);
   await shows('footer', `a-${role}`);
   return ticket;
+}
+
+/** Plays a game whose rules panic on gifts, and repairs it. */
+async function settleGifts(game) {
+  const [program, env] = [join(binary, '../marchland-broken-services'), { ...process.env, TEST_GAME: game }];
+  const world = await up('--nodes 3', 5450, { program, env });
+  const command = async (body) => (await (await world.api('calls', body)).json()).results[0].result;
+  const players = [];
+  let fixed;
+  try {
+    for (const name of [NAME, 'Bo']) {
+      const account = new Accounts({ edges: [world.nodes[0].ws] });
+      await account.guest(`the device of a player called ${name}`);
+      await account.createCharacter(name);
+      players.push(new Client({ name, signIn: () => account.credentials() }));
+      await players.at(-1).enter();
+    }
+    for (const gold of [5, 70, 0]) {
+      await command({ command: 'give', character: NAME, arguments: { to: 'Bo', gold, note: NAME } });
+    }
+    await page.goto(world.link);
+    await shows('.problem', /2 messages are kept.*message retry/);
+    await page.click('.tiles a[href$=messages]');
+    await shows('tbody', `${NAME} is worth nothing`);
+    await inspect(game);
+
+    process.kill(world.nodes[2].pid, 'SIGKILL');
+    await page.goto(`${world.origin}/#/nodes`);
+    await shows('tr', /Node.3Down/);
+    fixed = spawn(program, ['node', '--config', 'data/node-3/node.toml', '--await-rules'],
+      { cwd: world.cwd, env: { ...env, TEST_FIXED: '1' }, stdio: 'ignore' });
+    await page.goto(`${world.origin}/#/overview`);
+    await shows('.problem', 'The node waits for other rules');
+    await world.run('admin world upgrade');
+
+    await page.goto(`${world.origin}/#/game/messages`);
+    await page.getByLabel('State').selectOption('Failed');
+    for (const [verb, gold] of [['Retry', 5], ['Discard', 70]]) {
+      await page.locator('tr', { hasText: `"gold":${gold}` }).getByRole('button', { name: verb }).click();
+      await confirm(verb, 'the rule is fixed');
+    }
+    await shows('main', /0 failed, 0 retrying, 1 refused.*No kept messages/);
+    assert.deepEqual(await command({ command: 'balance', character: 'Bo' }), { gold: 5 });
+  } finally {
+    players.forEach((it) => it.leave());
+    if (fixed?.kill('SIGKILL')) await once(fixed, 'exit');
+    await world.stop();
+  }
 }
 
 const steps = {
@@ -190,6 +241,9 @@ const steps = {
       await open(path);
       offered.push(...await buttons());
     }
+    await open('game/messages');
+    await shows('main', 'Only admins can read them');
+    assert.equal((await api('game/messages', undefined, ticket)).status, 403);
     assert.deepEqual(offered, ['+', '−', 'Fit', 'Filter']);
     const changes = {
       '/operations': { change: { kind: 'split', region: 1 } },
@@ -219,7 +273,7 @@ const steps = {
   },
 
   async 'every page is accessible and fits'() {
-    const tabs = ['instances', 'commands', 'services', 'failures', 'events'].map((tab) => `game/${tab}`);
+    const tabs = ['instances', 'commands', 'services', 'messages', 'failures', 'events'].map((tab) => `game/${tab}`);
     for (const path of ['map?region=1', 'nodes', 'nodes/2', ...tabs, 'operations', 'backups', 'overview']) {
       await open(path);
       assert.equal(await page.locator('.banner.bad').count(), 0, path);
@@ -288,6 +342,11 @@ const steps = {
     await inspect('stale');
     await press('Continue on node 2');
     await shows('.verdict', 'Unhealthy');
+  },
+
+  async 'kept messages are retried after a fix, and discarded'() {
+    await cluster.stop();
+    for (const game of ['gifts', 'gifts-without-services']) await settleGifts(game);
   },
 };
 

@@ -95,6 +95,8 @@ export class DescribedWorld extends MockWorld {
         return [Code.Ok, codec.encode('Purse', own.Purse)];
       case 202:
         delete own.Purse;
+        // How a server reports dropped events. It must change nothing.
+        this.reply(session, 0, 1_000_000, encode({}, [8, 0]));
         this.reply(session, 0, 1_000_000, encode({}, [8, 101]));
         return [Code.Ok];
       case 203: {

@@ -12,11 +12,12 @@
 use bytes::BytesMut;
 use marchland_proto::records::{MotionRun, OwnState, put_i24};
 use marchland_types::limits::{
-    KEPT_REPLIES_MAX_BYTES, LOOK_MAX_BYTES, NAME_MAX_BYTES, QUANTA_PER_M, SERVER_MESSAGE_MAX_BYTES, VISIBLE_MAX,
+    EVENTS_DROPPED, KEPT_REPLIES_MAX_BYTES, LOOK_MAX_BYTES, NAME_MAX_BYTES, QUANTA_PER_M, SERVER_MESSAGE_MAX_BYTES,
+    VISIBLE_MAX,
 };
 
 use crate::interest::{Changes, InterestConfig, PickScratch, Seen, Standing, Viewer};
-use crate::pushes::PUSH_BYTES_PER_FRAME;
+use crate::pushes::{PUSH_BYTES_PER_FRAME, Pushes};
 use crate::replies::Replies;
 use crate::view::{Hot, NO_DELTA, RegionView};
 use crate::views::{ViewId, Views};
@@ -143,7 +144,7 @@ impl FrameWriter {
                     });
                 }
             }
-            put_replies(body, replies, own.state.applied_seq);
+            put_replies(body, replies, own.state.applied_seq, &mut viewer.pushes);
             put_uint(body, 12, u64::from(full));
             put_events(body, views, viewer, config, at);
             put_uint(body, 14, u64::from(frame_seq));
@@ -276,7 +277,7 @@ fn put_runs(out: &mut Vec<u8>, runs: &[Vec<u8>; 4]) {
 const _: () = assert!(VISIBLE_MAX <= u8::MAX as usize, "a run counts its records in one byte");
 
 /// Answers to inputs wait for the own state that covers these: it may come later when the region changes.
-fn put_replies(out: &mut Vec<u8>, replies: &mut Replies, applied_seq: u64) {
+fn put_replies(out: &mut Vec<u8>, replies: &mut Replies, applied_seq: u64, pushes: &mut Pushes) {
     let (mut room, mut first) = (REPLY_BYTES_PER_FRAME, true);
     while replies.next_answers() <= applied_seq
         && let Some(reply) = replies.take(room, first)
@@ -287,6 +288,9 @@ fn put_replies(out: &mut Vec<u8>, replies: &mut Replies, applied_seq: u64) {
             put_uint(out, 3, u64::from(reply.code));
             put_bytes(out, 4, &reply.body);
         });
+        if reply.command_seq == 0 && (reply.code, &reply.body[..]) == EVENTS_DROPPED {
+            pushes.resync();
+        }
         // What a reply costs beside its body.
         room = room.saturating_sub(reply.body.len() + 16);
         first = false;

@@ -7,6 +7,7 @@
 mod accounts;
 mod admin_calls;
 mod backups;
+mod behaviour;
 mod busy;
 mod certificates;
 mod clocks;
@@ -21,6 +22,7 @@ mod full_disk;
 mod game_commands;
 mod health;
 mod instances;
+mod kept;
 mod kill_all;
 mod launcher;
 mod lost_folder;
@@ -225,6 +227,14 @@ const TESTS: &[Test] = &[
     shared("rules_endless: a rule that does not return halts one region", |scene| Box::pin(rules::endless(scene))),
     shared("rules_log: the rules' messages and panics are printed once", |scene| Box::pin(rules_log::once_each(scene))),
     shared("rules_in_dev: `dev` reports rules that are not deterministic", |scene| Box::pin(rules_log::in_dev(scene))),
+    shared("kept_in_services: a failed message is retried after a fix", |scene| Box::pin(kept::run(scene, "gifts"))),
+    shared("kept_in_regions: the same in a game without services", |scene| {
+        Box::pin(kept::run(scene, "gifts-without-services"))
+    }),
+    shared("stored_app: a released App's world replays, continues and is upgraded", |scene| {
+        Box::pin(behaviour::running(scene))
+    }),
+    shared("stored_app_stopped: `up --upgrade` raises its behaviour", |scene| Box::pin(behaviour::stopped(scene))),
     shared("other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
     shared("upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
     shared("upgrade_stopped: a world that was stopped gets other rules", |scene| Box::pin(upgrade::stopped(scene))),

@@ -30,6 +30,12 @@ impl Scene {
         Ok(Self { binary: Binary::find(built)?, folder })
     }
 
+    /// The same folder, with one of the games in `broken-services/main.rs`.
+    pub fn with_game(&self, game: &'static str) -> anyhow::Result<Self> {
+        let binary = Binary::at(env!("CARGO_BIN_EXE_marchland-broken-services"))?.with_game(game);
+        Ok(Self { binary, folder: self.folder.clone() })
+    }
+
     pub fn cluster(&self, options: &[&str]) -> anyhow::Result<Cluster> {
         Cluster::new(&self.binary, &self.folder, options)
     }

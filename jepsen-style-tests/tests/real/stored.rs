@@ -312,6 +312,17 @@ const MAINTENANCE: Stored = Stored {
     operations: 3,
 };
 
+/// Made by commit `2e1813f`: the game in `games/released-app`, killed while it was being played.
+pub const APP: Stored = Stored {
+    file: "cluster-app.tar.zst",
+    cluster: "dev-4e1ddb45",
+    nodes: 3,
+    regions: 2,
+    characters: 6,
+    items: 0,
+    operations: 0,
+};
+
 impl Stored {
     /// Unpacks it into `data`, which must not exist, and makes its certificates.
     pub async fn unpack(&self, binary: &Binary, data: &Path) -> anyhow::Result<()> {

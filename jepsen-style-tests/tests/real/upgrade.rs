@@ -159,7 +159,8 @@ async fn order(cluster: &Cluster, rules_version: u64) -> anyhow::Result<u32> {
     let rules = Some(RulesId { rules_version, content_hash });
     let admin = cluster.admin()?;
     let node = &admin.nodes[owner as usize - 1];
-    let reply = node.change_rules(ChangeRulesRequest { group: REGION.0, rules, only_tries: false }).await?;
+    let reply =
+        node.change_rules(ChangeRulesRequest { group: REGION.0, rules, only_tries: false, behaviour: 0 }).await?;
     ensure!(Code::from_u32(reply.code) == Some(Code::Ok), "{reply:?}");
     Ok(owner)
 }

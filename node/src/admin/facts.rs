@@ -1,6 +1,10 @@
 //! Collects this node's facts for the health checks.
 
+use std::collections::BTreeSet;
+
+use marchland_admin::health;
 use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
+use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_raft::{Group, Role, Standing};
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, LogIndex};
@@ -51,7 +55,8 @@ impl<C: Clock> NodeAdmin<C> {
             placement: self.members.registry.placement(),
             lineage: self.members.lineage(),
             refusals: self.members.refusals.all(),
-            troubles: self.services.troubles(),
+            troubles: self.services.troubles().into_iter().chain(groups.and_then(stuck_queues)).collect(),
+            behaviour: self.groups.get().map(|groups| groups.behaviour),
         }
     }
 
@@ -94,4 +99,13 @@ impl<C: Clock> NodeAdmin<C> {
             ..facts
         }
     }
+}
+
+fn stuck_queues(groups: &Groups) -> Option<Trouble> {
+    let leads = |id| groups.raft.group(id).is_some_and(|group| matches!(group.status().role, Role::Leader(_)));
+    let stuck = groups.stalls.stuck().into_iter().filter(|(from, _)| leads(*from));
+    let (senders, receivers): (BTreeSet<_>, BTreeSet<_>) = stuck.unzip();
+    let [from, to] = [senders, receivers].map(|all| health::Groups(Vec::from_iter(all)));
+    let kind = TroubleKind::QueueStuck.into();
+    (!to.0.is_empty()).then(|| Trouble { kind, name: to.to_string(), detail: from.to_string() })
 }

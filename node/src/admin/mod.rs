@@ -91,6 +91,9 @@ pub(crate) struct Groups {
     pub(crate) rules: RulesId,
     /// What they need of the world's services.
     pub(crate) services: ServiceSetup,
+    /// The newest that this build has.
+    pub(crate) behaviour: u32,
+    pub(crate) stalls: marchland_router::Stalls,
 }
 
 /// A node's own view of itself. It is there before the node has started, and says what that waits for.

@@ -4,11 +4,11 @@
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest, OperateRequest};
 use marchland_proto::codes::Code;
-use marchland_raft::{Fit, Group, ProposeError};
-use marchland_region::RulesFacts;
+use marchland_raft::{Applied, Fit, Group, ProposeError, Snapshot};
+use marchland_region::{MemoryBody, RulesFacts};
 use marchland_region_core::{RulesId, order_rules};
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, ReplicaId, point};
+use marchland_types::{CutNumber, GroupId, ReplicaId, point};
 
 use crate::admin::NodeAdmin;
 
@@ -35,7 +35,7 @@ impl<C: Clock> NodeAdmin<C> {
         };
         let rules = region.rules().borrow().clone();
         if !request.only_tries {
-            return order(&raft, &rules, wanted).await;
+            return order(&raft, &rules, wanted, request.behaviour).await;
         }
         if rules.build != wanted {
             return refuse(Code::Refused, format!("node {} has {}, not {wanted}", self.node, rules.build));
@@ -44,7 +44,14 @@ impl<C: Clock> NodeAdmin<C> {
         let mut peers = status.voters;
         peers.sort_by_key(|peer| Some(*peer) != status.leader);
         let Some(groups) = self.groups.get() else { return refuse(Code::Unavailable, "the node has not started yet") };
-        let state = match groups.raft.state_of_peer(group, &peers).await {
+        let state = if rules.state == Some(wanted) && !rules.waits {
+            // Only the behaviour changes, and the world may have no other node.
+            let own = region.clone().state_at(CutNumber(0)).await.map_err(|fault| fault.reason);
+            own.map(|(bytes, _)| Snapshot { applied: Applied::default(), body: Box::new(MemoryBody(bytes)) })
+        } else {
+            groups.raft.state_of_peer(group, &peers).await.map_err(|error| error.to_string())
+        };
+        let state = match state {
             Ok(state) => Some(state),
             // Nobody runs the region: it is as it was left.
             Err(_) if region.rules().borrow().complete => None,
@@ -77,7 +84,7 @@ impl<C: Clock> NodeAdmin<C> {
 }
 
 /// Has a region that is led here wait for rules that another replica has.
-async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRulesReply {
+async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId, behaviour: u32) -> ChangeRulesReply {
     let not_leader = |leader: Option<ReplicaId>| ChangeRulesReply {
         leader: leader.map_or(0, |leader| leader.0),
         ..refuse(Code::NotLeader, "another node leads the region")
@@ -86,7 +93,8 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
     if !matches!(status.role, marchland_raft::Role::Leader(_)) {
         return not_leader(status.leader);
     }
-    if rules.state == Some(wanted) && rules.awaited.is_none() {
+    let has_rules = rules.state == Some(wanted);
+    if has_rules && rules.awaited.is_none() && (rules.waits || rules.behaviour >= behaviour) {
         return ChangeRulesReply::default();
     }
     if rules.awaited.is_some() {
@@ -101,7 +109,7 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId) -> ChangeRules
         }
         return refuse(Code::Refused, UNFINISHED);
     }
-    if !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
+    if !has_rules && !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
         return refuse(
             Code::Unavailable,
             "as far as the region's owner knows, no replica is waiting for different rules",

@@ -31,6 +31,7 @@ impl<C: Clock> NodeAdmin<C> {
             lineage_of: facts.lineage.map_or(0, |(world, _)| world.0),
             refusals: facts.refusals.into_iter().map(Into::into).collect(),
             troubles: facts.troubles,
+            behaviour: facts.behaviour.unwrap_or(0),
             service_groups: Some(self.services.setup.borrow().groups),
             built_in_accounts: Some(self.has_built_in_accounts),
             world_name: self.world_name.clone(),

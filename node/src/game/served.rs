@@ -58,6 +58,10 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     fn rules_version(&self) -> u64;
     /// See [`Game::content_hash`].
     fn content_hash(&self) -> u64;
+    /// See [`Game::behaviour`].
+    fn behaviour(&self) -> u32 {
+        1
+    }
     /// See [`Game::schema`].
     fn schema(&self) -> Option<String> {
         None
@@ -133,6 +137,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn content_hash(&self) -> u64 {
         self.0.content_hash()
+    }
+
+    fn behaviour(&self) -> u32 {
+        self.0.behaviour()
     }
 
     fn schema(&self) -> Option<String> {

@@ -76,6 +76,7 @@ impl<S: Seams> Context<S> {
             map: first_map.told_to(region, None),
             map_epoch: first_map.epoch().0,
             vaults: settings.vaults,
+            behaviour: served.game.behaviour(),
             ..Genesis::default()
         }
     }

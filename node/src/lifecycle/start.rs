@@ -245,7 +245,9 @@ impl<'a, S: Seams> Start<'a, S> {
         self.tasks.spawn(host::start(context.clone()).await?);
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
         let (rules, services) = (context.rules(), context.service_setup());
-        source.set_groups(Groups { raft: raft.clone(), log: storage.log.clone(), template, rules, services });
+        let (log, behaviour, stalls) =
+            (storage.log.clone(), context.served.game.behaviour(), context.delivery.stalls());
+        source.set_groups(Groups { raft: raft.clone(), log, template, rules, services, behaviour, stalls });
         Ok(())
     }
 

@@ -11,7 +11,7 @@ pub(crate) mod system;
 
 use marchland_admin::MetricNames;
 use marchland_admin::health::facts::{NodeFacts, ReplicaState, Seen};
-use marchland_admin::health::{Certificate, is_served, judge_node};
+use marchland_admin::health::{Certificate, KeptMessages, is_served, judge_node};
 use marchland_proto::codes::Code;
 use marchland_types::{GroupId, GroupKind};
 use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
@@ -128,6 +128,7 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_replica_halted", Unit::Count, "1 while the replica cannot apply an entry."),
     ("marchland_replica_failed", Unit::Count, "1 when the replica has stopped permanently."),
     ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs from the majority's."),
+    ("marchland_kept_messages", Unit::Count, "Undelivered messages in the groups that this node leads, by state."),
     ("marchland_ready", Unit::Count, "1 while the node is serving its players, as reported by /readyz."),
     ("marchland_findings", Unit::Count, "Number of health findings for the node; 0 when it is healthy."),
     (
@@ -231,6 +232,10 @@ fn set_gauges(node: &NodeFacts, host: &System) {
     gauge!("marchland_ready").set(flag(is_served(&findings)));
     gauge!("marchland_findings").set(findings.len() as f64);
     gauge!("marchland_backup_age_seconds").set(node.backup_age.map_or(f64::INFINITY, |age| age.as_secs_f64()));
+    let KeptMessages { refused, retrying, failed } = KeptMessages::led_by(&[node]);
+    for (state, count) in [("refused", refused), ("retrying", retrying), ("failed", failed)] {
+        gauge!("marchland_kept_messages", "state" => state).set(count as f64);
+    }
     for replica in &node.groups {
         let group = replica.group.to_string();
         let age = |name: &'static str, seen: Seen| match seen {

@@ -8,9 +8,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use marchland_admin::health::MAJORITY_WITHIN;
-use marchland_proto::cluster::{DeliverAnswer, ListenRequest, RulesId};
+use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest, RulesId};
 use marchland_proto::storage::{ServiceProgress, ServiceSetup, Subscriptions};
 use marchland_raft::{ProposeError, Role};
 use marchland_region::ExecutorError;
@@ -62,6 +63,8 @@ pub(crate) struct Leader<S: Seams> {
     /// The rules of this build.
     pub(crate) rules: RulesId,
     pub(crate) hub: ServiceHub,
+    /// As of the last batch that this replica has led.
+    pub(crate) kept: watch::Sender<KeptStatus>,
     pub(crate) executor: S::Executor,
     pub(crate) clock: NodeClock<S::Clock>,
     pub(crate) directory: DirectoryView<S::Keyed>,
@@ -78,6 +81,8 @@ struct Term {
     listeners: Listeners,
     /// When the earliest timer is due, or an earlier time.
     due_ms: u64,
+    /// The record that counts kept messages.
+    kept_key: Option<Bytes>,
 }
 
 /// Keeps the background tasks running until it is dropped.
@@ -136,7 +141,11 @@ impl<S: Seams> Leader<S> {
         let conditions =
             Conditions { world: raft.id().world(), now_ms: records.counters().await?.now_ms, ..Conditions::default() };
         let progress = ServiceProgress { rules_epoch: setup.rules_epoch, ..last };
-        let mut term = Term { progress, conditions, ..Term::default() };
+        let kept_key = self.game.as_ref().and_then(|game| game.services()?.kept_key());
+        if let Some(key) = &kept_key {
+            self.count_kept(self.group.get(key).await?);
+        }
+        let mut term = Term { progress, conditions, kept_key, ..Term::default() };
         let _tasks = (raft.id().serial() == 1).then(|| RunsTasks::start(&self.hub.runs_tasks));
         let (mut heartbeat_at, mut congestion_until) = (Instant::now() + HEARTBEAT_EVERY, Instant::now());
         loop {
@@ -189,6 +198,7 @@ impl<S: Seams> Leader<S> {
         let started = batch.writes.0.range(timers).find(|(_, mail)| mail.is_some());
         term.due_ms = term.due_ms.min(started.map_or(u64::MAX, |(key, _)| due_ms(key)));
         let notices = std::mem::take(&mut batch.notices);
+        let kept = term.kept_key.as_ref().and_then(|key| batch.writes.0.get(key).cloned());
         let next = ServiceProgress { batch: term.progress.batch + 1, ..term.progress };
         let cut = match batch.finish(next) {
             Some(entry) => {
@@ -201,6 +211,7 @@ impl<S: Seams> Leader<S> {
             None if delivered.is_empty() => 0,
             None => self.group.records().counters().await?.cut,
         };
+        kept.into_iter().for_each(|record| self.count_kept(record));
         term.listeners.notify(&notices);
         point!("service.pushed");
         // A caller may have given up.
@@ -212,6 +223,11 @@ impl<S: Seams> Leader<S> {
             term.listeners.change(stream, remove, added.await?);
         }
         Ok(())
+    }
+
+    fn count_kept(&self, record: Option<Bytes>) {
+        let counts = self.game.as_ref().and_then(|game| Some(game.services()?.kept_counts(&record?)));
+        self.kept.send_replace(counts.unwrap_or_default().into());
     }
 
     async fn subscriptions(&self, character: u64) -> Result<Subscriptions, ReadError> {

@@ -5,7 +5,36 @@
 
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
+use crate::game::Game;
+use crate::region::ENTRY_FORMAT;
+use crate::view::RegionView;
 use crate::world::World;
+use crate::world::state::State;
+
+/// Encoded like [`ENTRY_FORMAT`]. It stops the builds that know nothing of behaviours, and would run the wrong one.
+pub(crate) const VERSIONED_ENTRY_FORMAT: u32 = 2;
+
+/// The format of the genesis and the ticks of a region with this behaviour. Barriers keep [`ENTRY_FORMAT`], because the
+/// old build must read them during a rolling upgrade.
+#[must_use]
+pub fn entry_format(behaviour: u32) -> u32 {
+    if behaviour > 1 { VERSIONED_ENTRY_FORMAT } else { ENTRY_FORMAT }
+}
+
+/// A state or an entry needs a later release of the framework.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("it has behaviour {found}, and this build has only up to {supported}")]
+pub struct NewerBehaviour {
+    found: u32,
+    supported: u32,
+}
+
+impl NewerBehaviour {
+    pub(crate) fn check(game: &impl Game, found: u32) -> Result<(), Self> {
+        let supported = game.behaviour();
+        if found > supported { Err(Self { found, supported }) } else { Ok(()) }
+    }
+}
 
 /// A resource, because builds that do not know a resource keep it and hash it. Version 1 is not stored.
 #[derive(Clone)]
@@ -24,11 +53,25 @@ impl Component for Behaviour {
     }
 }
 
+impl State {
+    pub(crate) fn behaviour(&self) -> u32 {
+        self.components.resource::<Behaviour>().map_or(1, |version| version.0)
+    }
+}
+
+impl<G: Game> RegionView<G> {
+    /// See [`World::behaviour`].
+    #[must_use]
+    pub fn behaviour(&self) -> u32 {
+        self.state.behaviour()
+    }
+}
+
 impl World {
     /// The version of the framework's behaviour that is in force in this region. It starts at 1 and never falls.
     #[must_use]
     pub fn behaviour(&self) -> u32 {
-        self.resource::<Behaviour>().map_or(1, |version| version.0)
+        self.state.behaviour()
     }
 
     /// Returns whether the version has changed.

@@ -15,6 +15,7 @@ use marchland_proto::storage::{EntityHandoff, Genesis, LocationUpdate, Neighbour
 use marchland_types::CharacterId;
 use prost::Message;
 
+use crate::behaviour::NewerBehaviour;
 use crate::channel::Channels;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::{Component, RESOURCE_SLOT, Registry};
@@ -98,6 +99,9 @@ pub enum DecodeError {
         /// Rules version and content hash of the build.
         found: (u64, u64),
     },
+    /// The state has a behaviour that this build lacks.
+    #[error(transparent)]
+    Behaviour(#[from] NewerBehaviour),
     /// The region's parameters are not the game's.
     #[error(transparent)]
     Parameters(BadParameters),
@@ -295,6 +299,7 @@ impl<G: Game> Region<G> {
             if wanted != found && state.core.barrier != Some(found) && !any_rules {
                 return Err(DecodeError::Rules { wanted: wanted.into(), found: found.into() });
             }
+            NewerBehaviour::check(&*game, state.behaviour())?;
             ground = Some(Arc::new(crate::step::ground_of(&*game, genesis).map_err(DecodeError::Parameters)?));
         }
         invariants::check_rows(&state).map_err(DecodeError::Inconsistent)?;

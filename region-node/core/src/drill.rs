@@ -1,5 +1,6 @@
 //! What a game contributes to a drill: bots that play it, and a check of the whole world.
 
+use std::collections::BTreeMap;
 use std::f32::consts::TAU;
 
 use bytes::Bytes;
@@ -30,12 +31,20 @@ pub struct Sighted {
 /// What a bot sees, and what it decides. One value serves all turns of a bot.
 #[derive(Clone, Debug)]
 pub struct Turn {
+    /// Its character's name.
+    pub name: String,
+    /// Its character's entity.
+    pub entity: EntityId,
     /// East and south, in metres.
     pub position: [f32; 2],
     /// The template of the instance that it is in, or `None` in the world.
     pub instance: Option<String>,
     /// The entities in view.
     pub others: Vec<Sighted>,
+    /// The names of those that have one.
+    pub names: BTreeMap<EntityId, String>,
+    /// The code of each action that was answered since the last turn, with its reply or the text of its refusal.
+    pub replies: Vec<(u32, Result<Bytes, String>)>,
     /// The codes and bodies of the events since the last turn.
     pub events: Vec<(u32, Bytes)>,
     /// The bot's own generator.
@@ -50,8 +59,8 @@ impl Turn {
     /// The first turn of a bot.
     #[must_use]
     pub fn new(random: Pcg) -> Self {
-        let (position, instance, others, events, heading, actions) = Default::default();
-        Self { position, instance, others, events, random, heading, actions }
+        let (name, names, replies, position, instance, others, events, heading, actions) = Default::default();
+        Self { name, entity: EntityId(0), names, replies, position, instance, others, events, random, heading, actions }
     }
 
     /// Walks on, and turns about every two seconds.

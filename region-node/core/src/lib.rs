@@ -49,6 +49,7 @@ mod world;
 pub use marchland_proto::codes::Code;
 pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, RegionId, Tick};
 
+pub use crate::behaviour::{NewerBehaviour, entry_format};
 pub use crate::census::Census;
 pub use crate::channel::PostError;
 pub use crate::checkpoint::{DecodeError, StoredState};

@@ -13,6 +13,7 @@ use marchland_proto::storage::{
 use marchland_types::{AttachNumber, CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, SessionEpoch, Tick};
 use prost::Message as _;
 
+use crate::behaviour::{NewerBehaviour, VERSIONED_ENTRY_FORMAT};
 use crate::component::Registry;
 use crate::context::Outputs;
 use crate::deed::Deed;
@@ -25,7 +26,7 @@ use crate::view::RegionView;
 use crate::world::state::State;
 use crate::world::{EntityView, World};
 
-/// The format of log entries that this build writes and reads.
+/// The format of log entries, unless [`entry_format`](crate::entry_format) applies.
 pub const ENTRY_FORMAT: u32 = 1;
 /// State hashes of past ticks that are kept to be compared with proposers'.
 const HASHES_KEPT: usize = 64;
@@ -42,7 +43,7 @@ pub enum ApplyFault {
         reason: String,
     },
     /// The entry was written by a build that knows more.
-    #[error("entry {index} has format {found}, this build reads {ENTRY_FORMAT}")]
+    #[error("entry {index} has format {found}, this build reads up to {VERSIONED_ENTRY_FORMAT}")]
     UnknownFormat {
         /// Its position in the group's log.
         index: LogIndex,
@@ -92,6 +93,9 @@ pub enum ApplyFault {
         /// Content hash of the build.
         found_content: u64,
     },
+    /// The entry gives the region a behaviour that this build lacks.
+    #[error(transparent)]
+    Behaviour(#[from] NewerBehaviour),
     /// A handler panicked that answers to nobody: there is nothing that could be refused in its place. What was written before it
     /// stays written, so the region must be restored; and the entry fails again until it is skipped.
     #[error("entry {index}: {handler} panicked")]
@@ -203,7 +207,7 @@ impl<G: Game> Region<G> {
         effects.clear();
         let entry =
             RegionEntry::decode(entry).map_err(|error| ApplyFault::Malformed { index, reason: error.to_string() })?;
-        if entry.format != ENTRY_FORMAT {
+        if !matches!(entry.format, ENTRY_FORMAT | VERSIONED_ENTRY_FORMAT) {
             return Err(ApplyFault::UnknownFormat { index, found: entry.format });
         }
         let body = entry.body.ok_or(ApplyFault::UnknownBody { index })?;

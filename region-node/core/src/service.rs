@@ -11,17 +11,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
-use marchland_proto::cluster::{Notice, OutsideCall, ServiceReply, ServiceRequest};
+use marchland_proto::cluster::{KeptStatus, Notice, OutsideCall, ServiceReply, ServiceRequest};
 use marchland_proto::storage::CharacterNews;
+pub use marchland_types::limits::EVENTS_DROPPED;
 use marchland_types::{CharacterId, GroupId, WorldId};
 
 use crate::hash::hash;
 
 /// The code of every `GameMessage` to or from a service group.
 pub const MESSAGE_CODE: u32 = 1_000_001;
-/// The code and body of the event after which an edge sets `resync`, because the region has dropped events. Clients
-/// read it as the removal of a component that does not exist.
-pub const EVENTS_DROPPED: (u32, &[u8]) = (1_000_000, &[0x08, 0]);
 /// The built-in service that remembers calls from outside.
 pub const OUTSIDE: u32 = 218_768_916;
 /// The built-in service that keeps the event log.
@@ -188,6 +186,12 @@ pub struct KeptCounts {
     pub retrying: u64,
     /// They wait for an operator.
     pub failed: u64,
+}
+
+impl From<KeptCounts> for KeptStatus {
+    fn from(KeptCounts { refused, retrying, failed }: KeptCounts) -> Self {
+        Self { refused, retrying, failed }
+    }
 }
 
 /// A game's services. [`Game::services`](crate::Game::services) returns them.

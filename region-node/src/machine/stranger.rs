@@ -12,7 +12,7 @@ use marchland_storage::disk::Disk;
 use marchland_types::point;
 use tokio::sync::oneshot;
 
-use super::{About, MemoryBody, RegionMachine, lock, write};
+use super::{About, CHECKPOINT_FORMAT, MemoryBody, RegionMachine, lock, write};
 use crate::executor::Executor;
 use crate::misfit::Misfit;
 use crate::port::RulesFacts;
@@ -65,6 +65,8 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             let outgrown = known.outgrown || known.state == Some(known.build);
             *known = RulesFacts {
                 build: known.build,
+                build_behaviour: known.build_behaviour,
+                behaviour: 0,
                 state: Some(rules),
                 awaited: None,
                 waits: true,
@@ -179,7 +181,13 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         let submitted = self.executor.submit_background(
             self.group,
             Box::new(move || {
-                let about = About { tick: facts.tick, state_hash: facts.state_hash, rules: facts.rules, build };
+                let about = About {
+                    format: CHECKPOINT_FORMAT,
+                    tick: facts.tick,
+                    state_hash: facts.state_hash,
+                    rules: facts.rules,
+                    build,
+                };
                 let written = write(&checkpoints, group, about, bytes, &applied).map(|()| applied);
                 if let Ok(applied) = &written {
                     lock(&durable).clone_from(applied);

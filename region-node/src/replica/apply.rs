@@ -95,6 +95,9 @@ impl<G: Game> Replica<G> {
                 let rules = RulesId { rules_version, content_hash };
                 return Err(NotApplied::Rules { rules, ran: self.region.genesis_entry().is_some() });
             }
+            Ok(Err(ApplyFault::Behaviour(newer))) => {
+                return Err(self.outlets.misfits(self.group, Misfit::Parts(newer.to_string())).into());
+            }
             Ok(Err(fault)) => {
                 return Err(MachineFault { group: self.group, reason: format!("entry {position}: {fault}") }.into());
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_proto::cluster::CallAnswer;
 use marchland_proto::storage::{AdminOrder, RegionEntry, Sleep, TickEntry, region_entry};
-use marchland_region_core::{ENTRY_FORMAT, Game};
+use marchland_region_core::{Game, entry_format};
 use marchland_types::{Tick, planted};
 use prost::Message;
 use tokio::sync::oneshot;
@@ -109,7 +109,9 @@ impl<G: Game> Replica<G> {
     }
 
     fn propose(&self, body: region_entry::Body, then: Duration) -> Next {
-        Next::Propose(Bytes::from(RegionEntry { format: ENTRY_FORMAT, body: Some(body) }.encode_to_vec()), then)
+        let is_new = self.region.genesis_entry().is_none();
+        let format = entry_format(if is_new { self.genesis.behaviour } else { self.region.world().behaviour() });
+        Next::Propose(Bytes::from(RegionEntry { format, body: Some(body) }.encode_to_vec()), then)
     }
 
     /// Only where there are other regions: a world that has one is never without somebody who looks at it for long.

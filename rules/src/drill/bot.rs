@@ -47,6 +47,29 @@ impl<'a> Bot<'a> {
         Self { rules, turn, memory }
     }
 
+    /// Its character's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.turn.name
+    }
+
+    /// Its character's entity.
+    #[must_use]
+    pub fn entity(&self) -> Entity {
+        self.turn.entity
+    }
+
+    /// The name of another entity, if it is in view and has one.
+    #[must_use]
+    pub fn name_of(&self, other: Entity) -> Option<&str> {
+        self.turn.names.get(&other).map(String::as_str)
+    }
+
+    /// The other entities in view that have a name, such as characters.
+    pub fn names(&self) -> impl Iterator<Item = (Entity, &str)> {
+        self.turn.names.iter().map(|(entity, name)| (*entity, name.as_str()))
+    }
+
     /// Where its character is.
     #[must_use]
     pub fn position(&self) -> Vec2 {
@@ -77,12 +100,25 @@ impl<'a> Bot<'a> {
         self.turn.events.iter().filter(|(code, _)| *code == E::CODE).filter_map(|(_, body)| E::decode(body).ok())
     }
 
+    /// The answers to its calls of a route since its last turn. An error is the text of a refusal.
+    ///
+    /// # Panics
+    /// If the game has no such route, or the route replies with another type.
+    #[must_use]
+    pub fn replies<R: Message>(&self, route: &str) -> Vec<Result<R, String>> {
+        let found = self.rules.app.routes.get(&code_of(route));
+        let found = found.unwrap_or_else(|| panic!("a bot reads the replies of {route:?}, which is not a route"));
+        assert!(found.reply.is::<R>(), "a bot reads {} from {route}, but it returns {}", R::NAME, found.reply.name);
+        let replies = self.turn.replies.iter().filter(|(code, _)| *code == code_of(route));
+        replies.map(|(_, reply)| Ok(R::decode(&reply.clone()?).expect("the server sends valid replies"))).collect()
+    }
+
     /// Its own generator, which the drill's seed determines.
     pub fn random(&mut self) -> &mut Pcg {
         &mut self.turn.random
     }
 
-    /// Calls a route.
+    /// Calls a route. A later turn has the answer in [`Bot::replies`].
     ///
     /// # Panics
     /// If the game has no such route, or the route takes another type.

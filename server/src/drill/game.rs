@@ -10,11 +10,12 @@ use marchland_admin::backup::{Shelf, back_up};
 use marchland_admin::client::AdminCluster;
 use marchland_edge::client::PlayerView;
 use marchland_proto::codes::Code;
-use marchland_region_core::{BotPlayer, EntityId, Game, Region, Sighted, Turn, WholeWorld};
+use marchland_region_core::{BotPlayer, EntityId, Game, Region, Sighted, Turn};
 use marchland_types::GroupKind;
 use serde_json::Value;
 
 use super::history::Kind;
+use super::services::ServiceStates;
 use super::session::{CallError, STEP, Session};
 
 /// A bot that calls nothing records a step after so many turns, to show that it is served.
@@ -31,6 +32,10 @@ pub trait Drilled {
     fn action_names(&self) -> BTreeMap<u32, String>;
     /// Checks the encoded states of all regions.
     fn audit(&self, states: &[Vec<u8>]) -> anyhow::Result<Audit>;
+    /// The same, with the service groups at that cut.
+    fn audit_with_services(&self, states: &[Vec<u8>], _services: ServiceStates) -> anyhow::Result<Audit> {
+        self.audit(states)
+    }
 }
 
 impl<G: Game> Drilled for Arc<G> {
@@ -44,10 +49,14 @@ impl<G: Game> Drilled for Arc<G> {
     }
 
     fn audit(&self, states: &[Vec<u8>]) -> anyhow::Result<Audit> {
+        self.audit_with_services(states, ServiceStates::default())
+    }
+
+    fn audit_with_services(&self, states: &[Vec<u8>], services: ServiceStates) -> anyhow::Result<Audit> {
         let regions = states.iter().map(|state| Region::decode(self.clone(), state)).collect::<Result<Vec<_>, _>>()?;
         let checks = regions.iter().filter_map(|region| Some(self.check(region.world(), region.ground()?)));
         let failed = checks.filter(Result::is_err).map(|result| ("Game::check", result));
-        Ok(G::audit(self, &WholeWorld::of(&regions)).into_iter().chain(failed).collect())
+        Ok(G::audit(self, &services.with_regions(&regions)).into_iter().chain(failed).collect())
     }
 }
 
@@ -61,6 +70,8 @@ fn route_names(schema: Option<String>) -> Vec<(u32, String)> {
 pub fn observe(turn: &mut Turn, view: &PlayerView) {
     turn.position = [view.own().x, view.own().z];
     turn.instance = view.instance().map(|instance| instance.template.clone());
+    let named = view.others().filter(|(_, other)| !other.name.is_empty());
+    turn.names = named.map(|(_, other)| (EntityId(other.entity), other.name.clone())).collect();
     turn.others.clear();
     turn.others.extend(view.others().map(|(_, other)| {
         let [x, _, z] = other.position();
@@ -82,7 +93,9 @@ pub(super) async fn play(
             Some(view) => {
                 observe(&mut turn, view);
                 turn.events = std::mem::take(&mut session.events);
+                (turn.name, turn.entity) = (session.character.clone(), session.entity);
                 bot(&mut turn);
+                turn.replies.clear();
                 session.heading = turn.heading;
             }
             None => session.heading = [0.0; 2],
@@ -100,17 +113,27 @@ pub(super) async fn play(
                 session.alarm(Kind::Crash, format!("{name} panicked, or uses a type that is not registered"));
             }
             session.record(&name, start_ns, Value::Null, result.as_ref().map(|_| Value::Null));
+            match result {
+                Ok(body) => turn.replies.push((code, Ok(body))),
+                Err(CallError::Refused(_, text)) => turn.replies.push((code, Err(text))),
+                Err(CallError::Unknown) => {}
+            }
         }
         session.idle(STEP).await;
     }
 }
 
-/// Checks the game's invariants on a backup, which has all regions at one cut.
+/// Checks the game's invariants on a backup, which has all groups at one cut.
 pub(super) async fn audit(game: &dyn Drilled, admin: &AdminCluster, folder: &Path) -> anyhow::Result<Audit> {
     let (made, shelf) = (back_up(admin, folder, None).await.context("cannot back up the world")?, Shelf::at(folder));
-    let mut states = Vec::new();
-    for region in shelf.manifest(made.backup)?.groups.iter().filter(|it| it.id().kind() == Some(GroupKind::Region)) {
-        states.push(region.chunks.iter().map(|name| shelf.chunk(name)).collect::<Result<Vec<_>, _>>()?.concat());
+    let (mut states, mut services) = (Vec::new(), ServiceStates::default());
+    for group in shelf.manifest(made.backup)?.groups {
+        let mut chunks = group.chunks.iter().map(|name| shelf.chunk(name));
+        if group.id().kind() == Some(GroupKind::Region) {
+            states.push(chunks.collect::<Result<Vec<_>, _>>()?.concat());
+        } else if group.id().kind() == Some(GroupKind::Service) {
+            chunks.try_for_each(|chunk| services.add_chunk(group.id(), chunk?))?;
+        }
     }
-    game.audit(&states)
+    game.audit_with_services(&states, services)
 }

@@ -5,6 +5,7 @@
 mod game;
 pub mod history;
 mod report;
+mod services;
 pub mod session;
 pub mod verdict;
 
@@ -26,6 +27,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub use self::game::{Audit, Drilled, observe};
 use self::history::{Anomaly, Fault, Kind, Line, Plan, Recorder};
+pub use self::services::ServiceStates;
 use self::session::Session;
 pub use self::session::step_towards;
 use self::verdict::{Verdict, until_served};

@@ -12,6 +12,7 @@ use marchland_proto::client::input::What;
 use marchland_proto::client::{Action, Move, Reply, Welcome};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
+use marchland_types::EntityId;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -57,6 +58,7 @@ pub struct Session {
     pub heading: [f32; 2],
     /// The codes and bodies of the newest events.
     pub events: Vec<(u32, Bytes)>,
+    pub(super) entity: EntityId,
     workload: &'static str,
     name: String,
     recorder: Recorder,
@@ -93,6 +95,7 @@ impl Session {
             character: name.clone(),
             edge: number + workload.len(),
             link: Link::SignedOut,
+            entity: EntityId(0),
             heard_at: now,
             stepped_at: now,
             pinged_at: now,
@@ -206,6 +209,7 @@ impl Session {
         self.timeouts = 0;
         let client = client?;
         let welcome = client.welcome().clone();
+        self.entity = EntityId(welcome.self_entity);
         if !is_resume {
             (self.applied_seq, self.awaited, self.reply) = (0, None, None);
         } else if welcome.next_seq <= self.applied_seq {

@@ -17,8 +17,8 @@ use marchland_storage::log::{self, History};
 use marchland_types::{GroupId, GroupKind, LogIndex};
 use prost::Message;
 
-/// The format of a region's checkpoint header that this build reads.
-const HEADER_FORMAT: u32 = 1;
+/// The newest format of a region's checkpoint header that this build reads.
+const HEADER_FORMAT: u32 = 2;
 
 const OTHER_HOSTS: &str = ". If the world is placed, use another node's folder: `region list` shows its hosts";
 
@@ -143,8 +143,8 @@ impl Source {
         let header = CheckpointHeader::decode(reader.header().meta.clone())
             .with_context(|| format!("checkpoint {} has a damaged header", info.path.display()))?;
         ensure!(
-            header.format == HEADER_FORMAT,
-            "checkpoint {} has header format {}, this build reads {HEADER_FORMAT}",
+            (1..=HEADER_FORMAT).contains(&header.format),
+            "checkpoint {} has header format {}, this build reads up to {HEADER_FORMAT}",
             info.path.display(),
             header.format
         );

@@ -45,7 +45,8 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
         bail!("upgraded {changed} of {all} regions in world {world}, but not {}: {}", kept.group, kept.reason);
     }
     if upgraded.changed > 0 {
-        println!("upgraded world {world} to rules {}", upgraded.rules);
+        let behaviour = upgraded.raised_behaviour.map_or_else(String::new, |it| format!(" and behaviour {it}"));
+        println!("upgraded world {world} to rules {}{behaviour}", upgraded.rules);
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::{GroupId, NodeId, ReplicaId};
 use tokio::time::timeout;
 
+use crate::channels::stalls::Stalls;
 use crate::keyed::view::DirectoryView;
 use crate::peers::Peers;
 
@@ -85,12 +86,18 @@ pub struct PeerDelivery<T, R> {
     routes: R,
     /// Who owned a group last, or is asked next. One entry a receiver.
     owners: Mutex<BTreeMap<GroupId, NodeId>>,
+    stalls: Stalls,
 }
 
 impl<T: Transport, R: Routes> PeerDelivery<T, R> {
     /// To members that `routes` names.
     pub fn new(peers: Peers<T>, routes: R) -> Self {
-        Self { peers, routes, owners: Mutex::default() }
+        Self { peers, routes, owners: Mutex::default(), stalls: Stalls::default() }
+    }
+
+    /// For the node's health.
+    pub fn stalls(&self) -> Stalls {
+        self.stalls.clone()
     }
 
     fn remember(&self, group: GroupId, node: NodeId) {
@@ -119,6 +126,8 @@ impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
     /// Asks each member once at most, leaders, owners and hinted ones first.
     async fn deliver(&self, request: DeliverRequest) -> Result<DeliverAnswer, DeliverError> {
         let to = GroupId(request.to_group);
+        let (from, seq) = request.messages.first().map_or((to, 0), |first| (GroupId(first.from_group), first.seq));
+        self.stalls.tried((from, to), seq);
         let mut left = self.routes.members(to).await;
         let last = self.owners.lock().unwrap_or_else(PoisonError::into_inner).get(&to).copied();
         let mut hint = self.routes.leader(to).or(last);
@@ -139,6 +148,7 @@ impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
                         continue;
                     }
                     self.remember(to, node);
+                    self.stalls.taken((from, to), answer.taken_seq);
                     return Ok(answer);
                 }
                 Ok(Err(status)) => reason = format!("node {node}: {status}"),

@@ -4,3 +4,4 @@ pub(crate) mod delivery;
 pub(crate) mod due;
 pub(crate) mod outbox;
 pub(crate) mod pump;
+pub(crate) mod stalls;

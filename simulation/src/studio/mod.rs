@@ -90,6 +90,9 @@ pub trait Player: 'static {
     /// It has connected: in a new session, or in the same one again.
     fn joined(&mut self, _session_epoch: u64) {}
 
+    /// Its character's name and entity, whenever it has connected.
+    fn identified(&mut self, _name: &str, _entity: marchland_types::EntityId) {}
+
     /// Asked after [`Player::act`], for a player that matches replies to its calls. `send` returns the number of the
     /// command, or `None` if too many are unacknowledged.
     fn call(&mut self, _send: &mut dyn FnMut(Action) -> Option<u64>) {}

@@ -55,6 +55,14 @@ impl<G: Game> Game for Watched<G> {
         self.game.rules_version()
     }
 
+    fn behaviour(&self) -> u32 {
+        self.game.behaviour()
+    }
+
+    fn kept(&self, world: &World) -> marchland_region_core::service::KeptCounts {
+        self.game.kept(world)
+    }
+
     fn content_hash(&self) -> u64 {
         self.game.content_hash()
     }

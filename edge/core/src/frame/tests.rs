@@ -260,6 +260,16 @@ fn replies_are_in_the_frame_and_bounded_by_bytes() {
 }
 
 #[test]
+fn the_frame_that_reports_dropped_events_asks_for_a_resync() {
+    let (mut scene, (code, dropped)) = (Scene::new(), marchland_types::limits::EVENTS_DROPPED);
+    for (reply_seq, body, resync) in [(1, dropped, true), (2, &[0x08, 1], false)] {
+        scene.replies.offer(&StoredReply { reply_seq, command_seq: 0, code, body: body.into() });
+        let frame = scene.tick(true, false).unwrap();
+        assert_eq!((frame.replies.len(), frame.resync), (1, resync));
+    }
+}
+
+#[test]
 fn an_answer_comes_with_the_word_that_its_input_is_applied() {
     let mut scene = Scene::new();
     let reply = |reply_seq, command_seq| StoredReply { reply_seq, command_seq, ..StoredReply::default() };

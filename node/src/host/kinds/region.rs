@@ -175,6 +175,8 @@ impl Hosted for Replica {
             awaited_rules: rules.awaited.map(wire_rules),
             awaits_rules: rules.waits,
             outgrown: rules.outgrown,
+            behaviour: rules.behaviour,
+            kept: Some(facts.kept.into()),
             refused_rules: rules.refused.unwrap_or_default(),
             ..GroupStatus::default()
         }
@@ -183,7 +185,9 @@ impl Hosted for Replica {
     fn facts(&self, facts: ReplicaFacts, now: Duration) -> ReplicaFacts {
         let region = self.region.facts();
         let tick = region.ticked_at.map_or(Seen::Never, |at| Seen::Ago(now.saturating_sub(at)));
-        ReplicaFacts { is_diverged: region.diverged, is_asleep: region.asleep, tick, ..facts }
+        let behaviour = Some(self.region.rules().borrow().behaviour).filter(|version| *version > 0);
+        let kept = region.kept.into();
+        ReplicaFacts { is_diverged: region.diverged, is_asleep: region.asleep, tick, behaviour, kept, ..facts }
     }
 
     fn is_starting(&self) -> bool {

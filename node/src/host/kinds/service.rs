@@ -1,14 +1,17 @@
 //! Service groups. They exist once the directory has recorded them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use marchland_admin::Pieces;
-use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
+use marchland_admin::health::facts::ReplicaFacts;
+use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, GroupStatus, KeptStatus};
 use marchland_proto::net::PeerIdentity;
 use marchland_raft::OpenError;
 use marchland_router::{AtCut, Audited, DirectoryView, OpenDirectoryError, ServiceGroup};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CutNumber, GroupId};
+use tokio::sync::watch;
 
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
@@ -25,6 +28,7 @@ struct Replica<S: Seams> {
     group: Arc<ServiceGroup<S::Keyed, NodeClock<S::Clock>>>,
     inbox: Inbox,
     hub: ServiceHub,
+    kept: watch::Receiver<KeptStatus>,
 }
 
 #[tonic::async_trait]
@@ -47,6 +51,7 @@ impl<S: Seams> Kind for Services<S> {
             game: served.game.with_services(),
             rules: self.0.rules(),
             hub: services.clone(),
+            kept: watch::Sender::default(),
             executor: seams.executor(),
             clock: clock.clone(),
             directory: DirectoryView::new(keyed.namespace(directory)),
@@ -61,8 +66,9 @@ impl<S: Seams> Kind for Services<S> {
         };
         let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica(), None);
         let (inbox, work) = services.open(group.group());
+        let kept = leader.kept.subscribe();
         let (run, pump) = (self.0.until_stop(leader.run(work)), group.clone().pump(delivery.clone()));
-        Ok(Some(Opened::new(Replica::<S> { group, inbox, hub: services.clone() }, |tasks| {
+        Ok(Some(Opened::new(Replica::<S> { group, inbox, hub: services.clone(), kept }, |tasks| {
             tasks.spawn(founding);
             tasks.spawn(run);
             tasks.spawn(pump);
@@ -79,6 +85,14 @@ impl<S: Seams> Hosted for Replica<S> {
     async fn close(&self) {
         self.hub.close(self.group.group().id());
         self.group.group().close().await;
+    }
+
+    fn status(&self) -> GroupStatus {
+        GroupStatus { kept: Some(*self.kept.borrow()), ..GroupStatus::default() }
+    }
+
+    fn facts(&self, facts: ReplicaFacts, _: Duration) -> ReplicaFacts {
+        ReplicaFacts { kept: *self.kept.borrow(), ..facts }
     }
 
     fn read_cut(&self, cut: CutNumber) -> Option<Pieces> {

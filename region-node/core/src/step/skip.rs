@@ -14,6 +14,7 @@ use marchland_types::limits::INPUTS_PER_TICK_MAX;
 use marchland_types::{GroupId, LogIndex};
 use prost::Message as _;
 
+use crate::behaviour::VERSIONED_ENTRY_FORMAT;
 use crate::channel::Body;
 use crate::dead_letters::{CAUSE_SKIPPED, What};
 use crate::effects::{Applied, Effects};
@@ -70,8 +71,10 @@ impl<G: Game> Region<G> {
             effects.tick = Some(core.tick);
         }
         let mut skipped = SkippedEntry { index: index.0, tick: self.world.tick().0, ..SkippedEntry::default() };
-        let body =
-            RegionEntry::decode(entry).ok().filter(|entry| entry.format == ENTRY_FORMAT).and_then(|entry| entry.body);
+        let body = RegionEntry::decode(entry)
+            .ok()
+            .filter(|entry| matches!(entry.format, ENTRY_FORMAT | VERSIONED_ENTRY_FORMAT))
+            .and_then(|entry| entry.body);
         if let (Some(region_entry::Body::Tick(tick)), true, None) =
             (body, self.ground.is_some(), self.world.state.core.barrier)
         {

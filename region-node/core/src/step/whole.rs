@@ -6,6 +6,7 @@ use marchland_proto::storage::{Barrier, Genesis, Sleep};
 use marchland_types::{CutNumber, LogIndex, MapEpoch};
 
 use super::Failure;
+use crate::behaviour::NewerBehaviour;
 use crate::doing::Handler;
 use crate::effects::{Applied, Awake, Effects, TakenCut};
 use crate::game::Game;
@@ -37,6 +38,7 @@ impl<G: Game> Region<G> {
             return Err(ApplyFault::SecondGenesis { index });
         }
         self.check_rules(index, genesis.rules_version, genesis.content_hash)?;
+        NewerBehaviour::check(&*self.game, genesis.behaviour)?;
         let ground =
             self.game.ground(&genesis.parameters).map_err(|reason| ApplyFault::Parameters { index, reason })?;
         self.ground = Some(Arc::new(ground));
@@ -102,6 +104,7 @@ impl<G: Game> Region<G> {
         let to = RulesId { rules_version: barrier.rules_version, content_hash: barrier.content_hash };
         if barrier.activate {
             self.check_rules(index, to.rules_version, to.content_hash)?;
+            NewerBehaviour::check(&*self.game, barrier.behaviour)?;
             return self.activate(index, to, barrier.behaviour, effects);
         }
         self.world.state.core.barrier = Some(to);

@@ -8,7 +8,7 @@ use marchland_region_core::testing::{BEGIN_MS, Script, WORLD};
 use marchland_region_core::{
     Action, Applied, ApplyFault, BadParameters, CharacterId, CodecError, Component, Context, DecodeError, EntityId,
     Entrance, Game, Ground, GroupId, LogIndex, Reader, Refusal, Region, Registry, RulesId, Spawn, TileGround, World,
-    Writer, asks_for_rules, order_rules, state_facts, try_rules,
+    Writer, activate_rules, asks_for_rules, order_rules, state_facts, try_rules,
 };
 use prost::Message as _;
 
@@ -75,6 +75,10 @@ impl<const VERSION: u64> Game for Town<VERSION> {
 
     fn rules_version(&self) -> u64 {
         VERSION
+    }
+
+    fn behaviour(&self) -> u32 {
+        VERSION as u32
     }
 
     fn content_hash(&self) -> u64 {
@@ -240,4 +244,18 @@ fn an_order_for_rules_is_told_from_every_other_entry() {
     assert!(!asks_for_rules(&tick()) && !asks_for_rules(b""));
     assert_eq!(RulesId::from_bytes(&rules(3).to_bytes()), Some(rules(3)));
     assert_eq!(RulesId::from_bytes(b"short"), None);
+}
+
+#[test]
+fn a_build_refuses_an_entry_or_a_state_with_a_newer_behaviour() {
+    let mut old = town();
+    let fault = next(&mut old, &activate_rules(rules(1), 2)).unwrap_err();
+    assert_eq!(fault.to_string(), "it has behaviour 2, and this build has only up to 1");
+    let upgrade = activate_rules(rules(2), 2);
+    assert!(matches!(next(&mut old, &upgrade), Err(ApplyFault::Rules { .. })), "it only waits for other rules");
+
+    let mut new = Region::decode_to_upgrade(Arc::new(Town::<3>(Mistake::None)), &old.view().encode()).unwrap();
+    next(&mut new, &activate_rules(rules(3), 3)).unwrap();
+    let refused = Region::decode_to_upgrade(Arc::new(Town::<2>(Mistake::None)), &new.view().encode());
+    assert!(matches!(refused, Err(DecodeError::Behaviour(_))));
 }

@@ -13,7 +13,7 @@ use marchland_proto::codes::Code;
 use marchland_router_core::SignInToken;
 use marchland_types::limits::LINGER_MS;
 use marchland_types::seam::Clock;
-use marchland_types::{CharacterId, CommandSeq, RegionId, ReplySeq, Tick};
+use marchland_types::{CharacterId, CommandSeq, EntityId, RegionId, ReplySeq, Tick};
 use prost::Message;
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
@@ -291,6 +291,7 @@ impl<P: Mind> Player<P> {
         let who = ClientId::of(self.person, epoch);
         trace_line!("{who} is at e{edge}, next command {}", client.next_seq());
         self.mind.borrow_mut().joined(epoch);
+        self.mind.borrow_mut().identified(&name_of(self.person), EntityId(client.welcome().self_entity));
         let before = self.notes.client.replace(Some(who));
         tell(&Fact::Joined { client: who, resumed: before == Some(who), attach });
         tell(&Fact::Connected { client: who, node: self.habits.doors.node(edge) });
