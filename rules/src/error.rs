@@ -52,6 +52,8 @@ pub enum Error {
     Unreadable { name: &'static str, error: DecodeError },
     #[error("the handler runs again once the data is loaded")]
     NotLoaded,
+    #[error("an operator skipped the tick in which it arrived")]
+    Skipped,
     #[error("{0}")]
     Undeliverable(&'static str),
     #[error("the character has too many unread messages")]

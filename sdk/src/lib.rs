@@ -46,6 +46,7 @@ pub use simulation::studio;
 struct Manual;
 
 #[cfg(doctest)]
+#[doc = include_str!("../../docs/messages.md")]
 #[doc = include_str!("../../docs/services.md")]
 #[doc = include_str!("../../docs/social.md")]
 #[doc = include_str!("../../docs/website.md")]

@@ -21,5 +21,5 @@ fn say(ctx: &mut Ctx, who: Entity, Say { words }: Say) -> Result {
     if words.is_empty() || words.len() > 200 || words.contains(char::is_control) {
         return refuse("say something, in at most 200 bytes");
     }
-    ctx.announce(who, Said { who: ctx.name(who)?.to_owned(), words })
+    ctx.tell(To::near(who), Said { who: ctx.name(who)?.to_owned(), words })
 }

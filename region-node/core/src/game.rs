@@ -179,6 +179,9 @@ pub trait Game: Send + Sync + Sized + 'static {
         1
     }
 
+    /// From behaviour 2 on, gets each message of an entry that an operator has skipped. It must not run the rules.
+    fn skipped(&self, _ctx: &mut Context<'_, Self>, _code: u32, _body: &[u8]) {}
+
     /// Counts the undelivered messages that a region keeps for operators.
     fn kept(&self, _world: &World) -> crate::service::KeptCounts {
         crate::service::KeptCounts::default()

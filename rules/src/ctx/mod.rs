@@ -51,6 +51,8 @@ pub struct Ctx<'a> {
     /// See [`Ctx::or_undo`].
     refunds: Vec<Refund>,
     pub(crate) is_in_route: bool,
+    /// An operator has skipped this entry, so the handlers of messages fail without running.
+    pub(crate) is_skipping: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
     sent: usize,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
@@ -76,6 +78,7 @@ impl<'a> Ctx<'a> {
             kept,
             refunds,
             is_in_route: false,
+            is_skipping: false,
             sent: 0,
             removals: 0,
             needed,

@@ -82,11 +82,14 @@ impl Ctx<'_> {
     /// [`Ctx::attempt_as`], where a panic fails only `work`.
     pub(crate) fn attempt_guarded<T>(
         &mut self,
-        subject: Entity,
+        subject: impl Into<Option<Entity>>,
         work: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
+        if self.is_skipping {
+            return Err(Error::Skipped);
+        }
         let guarded = |ctx: &mut Self| catch_unwind(AssertUnwindSafe(|| work(ctx))).unwrap_or(Err(Error::Panicked));
-        self.attempt_as(Some(subject), guarded)
+        self.attempt_as(subject.into(), guarded)
     }
 
     /// Runs a handler that has no caller, and logs its failure.

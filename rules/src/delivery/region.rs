@@ -15,7 +15,7 @@ use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
 use crate::service::decode;
-use crate::{App, Ctx, Error, Message, Result, Rules, Time};
+use crate::{App, Ctx, Entity, Error, Message, Result, Rules, Time};
 
 /// Wakes a sleeping region when a held or kept message is due.
 pub(crate) const ALARM: Timer = Timer { entity: None, code: FRAMEWORK_CODE, argument: 1 };
@@ -35,6 +35,10 @@ pub(crate) struct Store {
 impl Store {
     pub(crate) fn of(world: &World) -> Option<&Self> {
         world.resource::<Stored<Self>>().map(|store| &store.0)
+    }
+
+    fn retrying(&self) -> impl Iterator<Item = Kept> {
+        self.iter(KeptState::Retrying).take_while(|kept| kept.state == KeptState::Retrying)
     }
 
     pub(crate) fn iter(&self, from: KeptState) -> impl Iterator<Item = Kept> {
@@ -157,6 +161,19 @@ impl Ctx<'_> {
         self.retry_held();
     }
 
+    /// Sends waiting refunds after their receiver. A search would not find a character that signs out there.
+    pub(crate) fn follow_with_kept(&mut self, who: Entity, region: u32) {
+        for mut kept in Vec::from_iter(Store::of(&self.raw).into_iter().flat_map(Store::retrying)) {
+            if let Parcel::Envelope(envelope) = &mut kept.parcel
+                && envelope.to.entity == who
+            {
+                (envelope.search, kept.due) = (Some(Search::from(region)), self.now());
+                self.set_alarm(Some(kept.due));
+                self.store_mut().slots.insert(kept.slot(), kept.encode().into());
+            }
+        }
+    }
+
     /// Moves kept messages to the service's store, or without services retries those that are due.
     fn tend_kept(&mut self) {
         let Some(store) = Store::of(&self.raw).filter(|store| !store.slots.is_empty()) else { return };
@@ -171,9 +188,8 @@ impl Ctx<'_> {
                 gone.push(kept);
             }
         } else {
-            let retrying = store.iter(KeptState::Retrying).take_while(|kept| kept.state == KeptState::Retrying);
             let later: Vec<_>;
-            (gone, later) = retrying.partition(|kept| kept.due <= now);
+            (gone, later) = store.retrying().partition(|kept| kept.due <= now);
             gone.iter().for_each(|kept| drop(kept.clone().retry(self)));
             self.set_alarm(later.iter().map(|kept| kept.due).min());
         }

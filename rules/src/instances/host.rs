@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use bytes::Bytes;
 use marchland_region_core::Timer;
@@ -149,7 +148,9 @@ impl<'a> Ctx<'a> {
         let Ok(order) = decode(&body) else { return };
         match order {
             Order::Open { info, .. }
-                if self.raw.instance().is_none() && self.rules.app.templates.named(&info.template).is_ok() =>
+                if !self.is_skipping
+                    && self.raw.instance().is_none()
+                    && self.rules.app.templates.named(&info.template).is_ok() =>
             {
                 self.raw.open_instance(info.serial, &info.template, body);
             }
@@ -157,6 +158,7 @@ impl<'a> Ctx<'a> {
             Order::Open { info, requests, .. } => {
                 self.pass(News::Closed { info }.mail());
                 let error = Error::Refused("the instance cannot be opened during an upgrade; try again".into());
+                let error = if self.is_skipping { Error::Skipped } else { error };
                 requests.iter().for_each(|request| request.refuse(self, &error));
                 if self.raw.instance().is_none() {
                     self.pass(News::Standby { region: self.raw.region().0 }.mail());
@@ -184,8 +186,7 @@ impl<'a> Ctx<'a> {
     }
 
     fn receive_guarded(&mut self, receiver: &Receiver, body: &[u8]) -> Result {
-        let run = |ctx: &mut Self| catch_unwind(AssertUnwindSafe(|| (receiver.run)(ctx, body)));
-        let result = self.attempt(|ctx| run(ctx).unwrap_or(Err(Error::Panicked)));
+        let result = self.attempt_guarded(None, |ctx| (receiver.run)(ctx, body));
         result.inspect_err(|error| self.log_failure(receiver.name, error))
     }
 

@@ -298,6 +298,7 @@ impl Game for Rules {
 
     fn departing(&self, raw: &mut Context<'_, Self>, who: Entity, to: GroupId) {
         self.wrapped().inspect(|game| game.departing(raw, who, to));
+        self.with_ctx(raw, |ctx| ctx.follow_with_kept(who, to.serial()));
     }
 
     fn arrived(&self, raw: &mut Context<'_, Self>, who: Entity, from: GroupId) {
@@ -318,6 +319,17 @@ impl Game for Rules {
             MESSAGE_CODE => self.with_ctx(raw, |ctx| ctx.take_letter(letter.body)),
             _ => _ = self.wrapped().inspect(|game| game.letter(raw, letter)),
         }
+    }
+
+    fn skipped(&self, raw: &mut Context<'_, Self>, code: u32, body: &[u8]) {
+        self.with_ctx(raw, |ctx| {
+            ctx.is_skipping = true;
+            match code {
+                FRAMEWORK_CODE => ctx.receive(body, false),
+                MESSAGE_CODE => ctx.take_letter(body),
+                _ => {}
+            }
+        });
     }
 
     fn order(&self, raw: &mut Context<'_, Self>, order: Order<'_>) -> Result<Bytes, Refusal> {

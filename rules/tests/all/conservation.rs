@@ -81,7 +81,7 @@ fn judge(luck: u32, bug: &HasBug) -> Result {
         // Unlike `panic!`, it prints nothing.
         std::panic::resume_unwind(Box::new("planted"));
     }
-    (luck % 7 != 2).or_refuse("no, thank you")
+    (luck % 3 != 2).or_refuse("no, thank you")
 }
 
 fn credit(balance: &mut u32, gold: u32) -> Result {
@@ -150,6 +150,10 @@ fn spend(ctx: &mut Ctx, who: Entity, spend: Spend) -> Result<Forward<()>> {
     }
     let Spend { path, coins, entity, name } = spend;
     debit(&mut ctx.get_mut::<Purse>(who)?.gold, coins.gold)?;
+    if coins.luck % 11 < 2 {
+        // There will be no room for the refund.
+        mint(ctx, who, FULL)?;
+    }
     let refund = Refund { gold: coins.gold };
     match path {
         0 => ctx.send(entity, coins.or_undo(refund))?,
@@ -176,7 +180,7 @@ fn add_services(app: &mut App) {
     app.serve(|_: &mut ServiceCtx, broker: &mut Broker, _: Waive| debit(&mut broker.fees, 1));
     app.serve(|_: &mut ServiceCtx, bank: &mut Bank, Refund { gold }| credit(&mut bank.gold, gold));
     app.serve_returned(|_: &mut ServiceCtx, bank: &mut Bank, Gift { coins }| credit(&mut bank.gold, coins.gold));
-    app.template(Template::<House>::new("house").lifetime(8 * SECOND).on(collect));
+    app.template(Template::<House>::new("house").lifetime(20 * SECOND).on(collect));
     let crypt = Template::new("crypt").check(|crypt: &Crypt| (crypt.fee.luck % 7 != 3).or_refuse("sealed"));
     app.template(crypt.lifetime(SECOND).admit(|ctx, _| ctx.parameters().and_then(|Crypt { fee }| collect(ctx, fee))));
     app.character_command("grant", |ctx, who, Order { luck }| {
@@ -300,6 +304,10 @@ impl Run {
             }
             38..48 if !is_online => {
                 if flip && self.has_services {
+                    let (payer, name) = (self.stalls[stall], self.players[player].name.clone());
+                    let letter = Spend { path: 4 + spend.path % 3, name, ..spend };
+                    let _ = world
+                        .run(payer, move |ctx| mint(ctx, payer, 30).and(ctx.send(payer, letter.clone().or_drop())));
                     world.change_character(who, None);
                     self.players[player].name = format!("Heir {step}");
                 }

@@ -1,8 +1,11 @@
 //! What becomes of a message that fails, and what cannot make one fail.
 
+use marchland::engine::testing::Country;
+use marchland::engine::{Game, Region};
 use marchland::limits::{BACKLOG_MAX_BYTES, LETTERS_MAX, REGION_KEPT_MAX, RETRY_EVERY_MAX};
 use marchland::prelude::*;
 use marchland::{KeptState, json};
+use marchland_proto::storage::{RegionEntry, TickEntry, region_entry};
 
 use crate::{Gold, Purse, SECOND, assert_contains, base};
 
@@ -314,4 +317,24 @@ fn an_old_world_keeps_its_faults_until_an_upgrade_which_also_frees_what_was_stuc
     world.upgrade(game).unwrap();
     world.act(ada, "free", Gold { gold: 7 }).unwrap_err();
     assert_eq!((gold(&mut world, ada), numbers(&mut world, ada).len()), (7, 200));
+}
+
+#[test]
+fn a_message_in_a_skipped_entry_is_kept_without_running_its_handler() {
+    let mut app = App::new("game");
+    app.plugin(regions_only).on_world_created(|ctx| ctx.spawn(Vec2::new(145.0, 160.0), Purse::default()).map(drop));
+    app.route("tip", |ctx, who, (): ()| ctx.send(ctx.nearest_with::<Purse>(who, 30.0).unwrap(), Gold { gold: 1 }));
+    let rules = std::sync::Arc::new(app.build().unwrap());
+    let mut country = Country::with_behaviour(rules.clone(), &[], [2, 1], [[0.0; 2], [160.0, 320.0]], 2);
+    country.enter(2, 1, "Ada");
+    country.ticks(60);
+    country.act(1, marchland::code_of("tip"), vec![]);
+    country.tick();
+    let mut region = Region::decode(rules.clone(), &country.region(1).view().encode()).unwrap();
+    let outbox = country.region(2).outbox().filter(|(to, _)| *to == region.world().group());
+    let messages = outbox.flat_map(|(_, messages)| messages).map(|message| (**message).clone()).collect();
+    let tick = TickEntry { now_ms: country.now_ms() + 50, messages, ..TickEntry::default() };
+    let entry = RegionEntry { format: 1, body: Some(region_entry::Body::Tick(tick)) };
+    region.skip(region.applied().next(), &prost::Message::encode_to_vec(&entry)).unwrap();
+    assert_eq!(rules.kept(region.world()).failed, 1);
 }

@@ -19,7 +19,8 @@ pub fn plugin(app: &mut App) {
 }
 
 fn wait_for_evening(ctx: &mut Ctx, lair: Entity) -> Result {
-    ctx.at(ctx.now().next_utc(20, 0), lair, Evening)
+    let daily = Schedule::at(ctx.now().next_utc(20, 0)).then_every(Duration::from_hours(24));
+    ctx.start_timer(lair, "dragon", daily, Evening)
 }
 
 fn evening(ctx: &mut Ctx, lair: Entity, _: Evening) -> Result {
@@ -27,7 +28,7 @@ fn evening(ctx: &mut Ctx, lair: Entity, _: Evening) -> Result {
         let dragon = ctx.spawn(ctx.position(lair)?, (Dragon, Health::default()))?;
         info!("dragon {dragon} has woken");
     }
-    wait_for_evening(ctx, lair)
+    Ok(())
 }
 
 #[test]

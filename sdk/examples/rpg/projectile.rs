@@ -37,7 +37,7 @@ fn fly(ctx: &mut Ctx, fireball: Entity) -> Result {
     let (from, step) = (ctx.position(fireball)?, direction * SPEED * ctx.delta().as_secs_f32());
     let in_the_way = ctx.raycast(from, from + step, 0.5);
     if let Some(target) = in_the_way.into_iter().find(|&near| near != caster && ctx.has::<Health>(near)) {
-        ctx.send(target, Hit { damage: 30 })?;
+        ctx.send(target, Hit { damage: 30 }.or_drop())?;
         return ctx.despawn(fireball);
     }
     if ctx.is_free(from + step) { ctx.walk(fireball, step) } else { ctx.despawn(fireball) }

@@ -59,6 +59,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.behaviour()
     }
 
+    fn skipped(&self, ctx: &mut Context<'_, Self>, code: u32, body: &[u8]) {
+        self.game.skipped(&mut ctx.lend(), code, body);
+    }
+
     fn kept(&self, world: &World) -> marchland_region_core::service::KeptCounts {
         self.game.kept(world)
     }

@@ -9,7 +9,7 @@ use marchland_social::groups::{GroupAccept, GroupInvitation, lead_party, party_i
 use marchland_social::matchmaking::MatchJoin;
 use marchland_social::{Matchmaking, Queue};
 
-const HASHES: [u64; 4] = [0, 0, 0, 0];
+const HASHES: [u64; 4] = [11214236883213907957, 551034075561507932, 5486265544104153058, 3247126101331566560];
 
 #[derive(Component, Default)]
 struct Purse {
@@ -92,7 +92,7 @@ fn play(seed: u64) -> u64 {
                 world.leave(*who);
                 *is_online = false;
             }
-            (1..3, _) => world.stall(*who, gold < 12),
+            (1 | 2, _) => world.stall(*who, gold < 12),
             (3..5, _) => drop(world.begin(*who, "party.invite", crate::named(other))),
             (5..7, _) => drop(world.begin(*who, "party.leave", ())),
             (7, _) => drop(world.begin(*who, "match.join", MatchJoin { queue: "duel".into() })),

@@ -126,7 +126,7 @@ fn a_party_whose_leader_and_members_leave_at_once_leaves_nothing_behind() {
         let calls = [ada, bo].map(|who| play.begin(who, "party.leave", ()));
         play.leave(cy);
         calls.into_iter().for_each(|call| play.outcome(call).unwrap());
-        play.wait();
+        play.restart(marchland_social::groups::PARTY_WAITS);
         assert_eq!(play.members(Party, di), roster(&[("Di", Leader)]));
         play.act(di, "party.leave", ()).unwrap();
         let cy = play.join("Cy");

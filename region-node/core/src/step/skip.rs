@@ -17,6 +17,7 @@ use prost::Message as _;
 use crate::behaviour::VERSIONED_ENTRY_FORMAT;
 use crate::channel::Body;
 use crate::dead_letters::{CAUSE_SKIPPED, What};
+use crate::doing::Handler;
 use crate::effects::{Applied, Effects};
 use crate::game::Game;
 use crate::region::{ApplyFault, ENTRY_FORMAT, Region};
@@ -126,6 +127,7 @@ impl<G: Game> Region<G> {
                 if self.receive(message, effects) {
                     skipped.messages += 1;
                     self.set_aside(index, CAUSE_SKIPPED, What::Message(message.clone()));
+                    self.report_skipped(message, effects);
                 }
             }
             Some(Body::Expel(expel)) => {
@@ -148,6 +150,16 @@ impl<G: Game> Region<G> {
             | Some(Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_)) => {
                 self.take_message(index, message, effects)
             }
+        }
+    }
+
+    fn report_skipped(&mut self, message: &ChannelMessage, effects: &mut Effects<G>) {
+        let returned = if let Some(Body::Moved(moved)) = &message.body { moved.message.as_deref() } else { None };
+        if let (2.., Some(Body::Game(letter))) = (self.world.behaviour(), &returned.unwrap_or(message).body) {
+            let _ = self.handle(effects, Handler::Letter(GroupId(message.from_group), letter.code), |game, ctx| {
+                game.skipped(ctx, letter.code, &letter.body);
+                Ok::<_, std::convert::Infallible>(())
+            });
         }
     }
 
