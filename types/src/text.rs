@@ -4,9 +4,11 @@
 //! an error that names the encoding, because a parser's error would not help. All code reads hand-edited files through
 //! this module.
 
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
+/// Far more than any configuration, key or list needs. A parser takes many times the size of its input.
+pub const FILE_MAX_MIB: u64 = 4;
 const MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Why bytes are not the text that they should be.
@@ -45,12 +47,27 @@ pub fn decode(bytes: &[u8]) -> Result<&str, NotText> {
     std::str::from_utf8(text).map_err(|error| NotText::NotUtf8 { at: bytes.len() - text.len() + error.valid_up_to() })
 }
 
-/// Reads a text file.
+/// Reads a whole file, unless it is larger than a limit. It also ends for a device or a pipe.
+///
+/// # Errors
+/// Those of the file system, and `FileTooLarge`.
+pub fn read_at_most(path: &Path, max_mib: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if std::fs::File::open(path)?.take((max_mib << 20) + 1).read_to_end(&mut bytes)? as u64 > max_mib << 20 {
+        return Err(io::Error::new(
+            io::ErrorKind::FileTooLarge,
+            format!("it is larger than the limit of {max_mib} MiB"),
+        ));
+    }
+    Ok(bytes)
+}
+
+/// Reads a text file of at most [`FILE_MAX_MIB`].
 ///
 /// # Errors
 /// Those of the file system; `InvalidData` with a [`NotText`] for a file that is no text.
 pub fn read(path: &Path) -> io::Result<String> {
-    Ok(decode(&std::fs::read(path)?)?.to_owned())
+    Ok(decode(&read_at_most(path, FILE_MAX_MIB)?)?.to_owned())
 }
 
 /// Reads a file for which [`unmarked`] is right.
@@ -58,7 +75,7 @@ pub fn read(path: &Path) -> io::Result<String> {
 /// # Errors
 /// As [`read`], but anything is text that is not UTF-16.
 pub fn read_unmarked(path: &Path) -> io::Result<Vec<u8>> {
-    Ok(unmarked(&std::fs::read(path)?)?.to_vec())
+    Ok(unmarked(&read_at_most(path, FILE_MAX_MIB)?)?.to_vec())
 }
 
 /// Makes a user's text safe for a terminal. Control characters are escaped, and further lines are indented so that they
@@ -87,6 +104,11 @@ mod tests {
     #[test]
     fn printable_text_has_no_terminal_commands_and_starts_no_line() {
         assert_eq!(printable("é\x1b[2J\r\nERROR\u{9b}"), "é\\u{1b}[2J\\r\n    ERROR\\u{9b}");
+    }
+
+    #[test]
+    fn an_endless_file_is_refused_with_the_limit() {
+        assert_eq!(read(Path::new("/dev/zero")).unwrap_err().to_string(), "it is larger than the limit of 4 MiB");
     }
 
     #[test]

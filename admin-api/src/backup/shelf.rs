@@ -27,6 +27,8 @@ pub(super) const FORMAT: u32 = 3;
 pub(super) const ACCOUNTS_FORMAT: u32 = 2;
 pub(super) const FIRST_FORMAT: u32 = 1;
 const CHUNKS: &str = "chunks";
+/// A manifest or a chunk. Those that a backup writes are far smaller.
+const FILE_MAX_MIB: u64 = 256;
 /// Among the chunks: the file that is being written.
 const PART: &str = "part";
 
@@ -241,10 +243,11 @@ impl Shelf {
             format: u32,
         }
         let path = self.manifest_path(number);
-        let text = text::read(&path).map_err(at(&path))?;
+        let bytes = text::read_at_most(&path, FILE_MAX_MIB).map_err(at(&path))?;
+        let text = text::decode(&bytes).map_err(std::io::Error::from).map_err(at(&path))?;
         let damaged = |error: serde_json::Error| ShelfError::Damaged(path.clone(), error.to_string());
-        match serde_json::from_str(&text).map_err(damaged)? {
-            Head { format: FIRST_FORMAT..=FORMAT } => serde_json::from_str(&text).map_err(damaged),
+        match serde_json::from_str(text).map_err(damaged)? {
+            Head { format: FIRST_FORMAT..=FORMAT } => serde_json::from_str(text).map_err(damaged),
             Head { format } => Err(ShelfError::Newer(path.clone(), format)),
         }
     }
@@ -255,7 +258,7 @@ impl Shelf {
             return Err(ShelfError::Damaged(self.folder.clone(), format!("{name:?} is not a valid chunk name")));
         }
         let path = self.folder.join(CHUNKS).join(name);
-        let bytes = fs::read(&path).map_err(at(&path))?;
+        let bytes = text::read_at_most(&path, FILE_MAX_MIB).map_err(at(&path))?;
         if name_of(&bytes) == name {
             Ok(bytes.into())
         } else {

@@ -20,6 +20,9 @@ pub enum BadPem {
     /// No section of the expected kind.
     #[error("none was found in PEM format")]
     Missing,
+    /// Valid PEM, but not a key that can sign.
+    #[error("its type is not supported: use ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits")]
+    Unsupported,
 }
 
 /// Every certificate of a text, in order. There may be none.
@@ -34,7 +37,8 @@ pub(super) fn first_certificate_of(pem: &[u8]) -> Result<CertificateDer<'static>
 
 /// The first private key of a text.
 pub(super) fn private_key_of(pem: &[u8]) -> Result<PrivateKeyDer<'static>, BadPem> {
-    PrivateKeyDer::from_pem_slice(pem).map_err(|error| cause(pem, &error))
+    let key = PrivateKeyDer::from_pem_slice(pem).map_err(|error| cause(pem, &error))?;
+    rustls::crypto::ring::sign::any_supported_type(&key).map(|_| key).map_err(|_| BadPem::Unsupported)
 }
 
 fn cause(pem: &[u8], error: &Error) -> BadPem {
@@ -71,6 +75,7 @@ mod tests {
             (key.replacen('\n', " ", 3), BadPem::Damaged),
             (key[..100].to_owned(), BadPem::Damaged),
             (key.replace("PRIVATE", "ENCRYPTED PRIVATE"), BadPem::Encrypted),
+            (key.replace("PRIVATE", "RSA PRIVATE"), BadPem::Unsupported),
         ] {
             let (bad, trusted) = (mangled.as_bytes(), authority.certificate_pem.as_bytes());
             assert_eq!(private_key_of(bad).unwrap_err(), cause, "{mangled}");
