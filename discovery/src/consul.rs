@@ -31,6 +31,8 @@ pub(crate) struct Consul {
     own: Option<(String, Registration)>,
     /// What the agent has accepted. Registering again would restart the timer of the health check.
     registered: Option<Value>,
+    /// The agent syncs a service with the token that registered it, so a new token needs a new registration.
+    registered_with: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -64,13 +66,25 @@ impl Consul {
         let agent = Agent::config_builder().max_redirects(0).proxy(None).timeout_global(Some(ANSWER_WITHIN)).build();
         let own = own.map(|own| (format!("marchland-{cluster}-{}", own.node), own));
         let url = url.trim_end_matches('/').to_owned();
-        Ok(Self { service, url, config: config.clone(), agent: agent.into(), own, registered: None })
+        Ok(Self {
+            service,
+            url,
+            config: config.clone(),
+            agent: agent.into(),
+            own,
+            registered: None,
+            registered_with: None,
+        })
+    }
+
+    fn token(&self) -> Result<Option<String>, DiscoveryError> {
+        let Some(file) = &self.config.consul_token_file else { return Ok(None) };
+        marchland_types::text::read(file).map(Some).map_err(|error| DiscoveryError::Token(file.clone(), error))
     }
 
     fn call(&self, method: Method, path: &str, body: &str) -> Result<String, DiscoveryError> {
         let mut request = Request::builder().method(method).uri(format!("{}/v1/{path}", self.url));
-        if let Some(file) = &self.config.consul_token_file {
-            let token = marchland_types::text::read(file).map_err(|it| DiscoveryError::Token(file.clone(), it))?;
+        if let Some(token) = self.token()? {
             request = request.header("X-Consul-Token", token.trim());
         }
         let send = || self.agent.run(request.body(body)?)?.body_mut().read_to_string();
@@ -79,9 +93,11 @@ impl Consul {
 
     /// Healthy or not, because a node becomes ready only after it has found its peers.
     pub(crate) fn addresses(&mut self) -> Result<Vec<String>, DiscoveryError> {
+        let token = self.token()?;
+        self.registered.take_if(|_| token != self.registered_with);
         if let Some(wanted) = self.registration().filter(|wanted| self.registered.as_ref() != Some(wanted)) {
             self.call(Method::PUT, "agent/service/register", &wanted.to_string())?;
-            self.registered = Some(wanted);
+            (self.registered, self.registered_with) = (Some(wanted), token);
         }
         // A stale read also works while Consul has no leader.
         let body = self.call(Method::GET, &format!("catalog/service/{}?stale", self.service), "")?;
