@@ -5,6 +5,8 @@ tests:
     input_series:
       - {series: 'marchland_node_info{instance="a", deployment="live", world="aurora"}', values: 1x80}
       - {series: 'marchland_node_info{instance="b", deployment="live", world="borealis"}', values: 1x80}
+      - {series: 'marchland_node_info{instance="c", deployment="live", world="cirrus"}', values: 1x20 stale}
+      - {series: 'marchland_peers_unreached{instance="b"}', values: 0x20 1x60}
       - {series: 'up{instance="another program"}', values: 0x80}
       - {series: 'up{instance="a"}', values: 1x20 0x60}
       - {series: 'marchland_build_info{instance="a"}', values: 1x20}
@@ -29,6 +31,8 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="NodeDown"}', value: 1}
+          - {labels: '{alertname="NodeMissing"}', value: 1}
+          - {labels: '{alertname="WorldMissing"}', value: 1}
           - {labels: '{alertname="PlayersNotServed"}', value: 1}
           - {labels: '{alertname="RegionStalled"}', value: 1}
           - {labels: '{alertname="ReplicaStopped"}', value: 1}

@@ -10,6 +10,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not respond."
+      # A target that leaves service discovery has no `up` at all, so these two do not rely on it.
+      - alert: NodeMissing
+        expr: |
+          max by (deployment, world) (
+            marchland_peers_unreached * on (job, instance) group_left (deployment, world) marchland_node_info
+          ) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A node of {{ $labels.world }} does not answer its peers. See `marchland admin health`."
+      - alert: WorldMissing
+        expr: |
+          group by (deployment, world) (last_over_time(marchland_node_info[1d]))
+          unless group by (deployment, world) (marchland_node_info)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.world }} reports. If you removed that world, silence this for a day."
       - alert: PlayersNotServed
         expr: marchland_ready == 0
         for: 1m

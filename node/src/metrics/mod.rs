@@ -11,7 +11,7 @@ pub(crate) mod system;
 
 use marchland_admin::MetricNames;
 use marchland_admin::health::facts::{NodeFacts, ReplicaState, Seen};
-use marchland_admin::health::{Certificate, KeptMessages, is_served, judge_node};
+use marchland_admin::health::{Certificate, Finding, KeptMessages, is_served, judge_node};
 use marchland_proto::codes::Code;
 use marchland_types::{GroupId, GroupKind};
 use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
@@ -130,6 +130,7 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs from the majority's."),
     ("marchland_kept_messages", Unit::Count, "Undelivered messages in the groups that this node leads, by state."),
     ("marchland_ready", Unit::Count, "1 while the node is serving its players, as reported by /readyz."),
+    ("marchland_peers_unreached", Unit::Count, "Other nodes of the world that have not answered this one for 6 s."),
     ("marchland_findings", Unit::Count, "Number of health findings for the node; 0 when it is healthy."),
     (
         "marchland_clock_offset_seconds",
@@ -219,7 +220,7 @@ pub(crate) fn begin_groups(groups: &[GroupId]) {
 /// All metrics as text, with what is so now.
 pub(crate) fn render(handle: &PrometheusHandle, node: &NodeFacts, host: &System, names: MetricNames) -> String {
     set_gauges(node, host);
-    let text = handle.render();
+    let text = of_hosted_groups(&handle.render(), node);
     match names {
         MetricNames::All => text,
         MetricNames::Current => without(&text, OLD),
@@ -231,6 +232,8 @@ fn set_gauges(node: &NodeFacts, host: &System) {
     let flag = |so: bool| f64::from(u8::from(so));
     gauge!("marchland_ready").set(flag(is_served(&findings)));
     gauge!("marchland_findings").set(findings.len() as f64);
+    let unreached = |finding: &Finding| if let Finding::Unreached { peers, .. } = finding { peers.len() } else { 0 };
+    gauge!("marchland_peers_unreached").set(findings.iter().map(unreached).sum::<usize>() as f64);
     gauge!("marchland_backup_age_seconds").set(node.backup_age.map_or(f64::INFINITY, |age| age.as_secs_f64()));
     let KeptMessages { refused, retrying, failed } = KeptMessages::led_by(&[node]);
     for (state, count) in [("refused", refused), ("retrying", retrying), ("failed", failed)] {
@@ -288,6 +291,16 @@ fn set_gauges(node: &NodeFacts, host: &System) {
         // A counter has whole numbers here.
         counter!("process_cpu_seconds_total").absolute(seconds as u64);
     }
+}
+
+/// The recorder keeps a gauge's last value for ever. That of a replica which has moved away would hide a stall.
+fn of_hosted_groups(text: &str, node: &NodeFacts) -> String {
+    let hosted: std::collections::BTreeSet<_> = node.groups.iter().map(|replica| replica.group.to_string()).collect();
+    let is_stale = |line: &str| {
+        let group = line.split_once("{group=\"").and_then(|(name, rest)| Some((name, rest.split_once('"')?.0)));
+        group.is_some_and(|(name, group)| !hosted.contains(group) && GAUGES.iter().any(|(gauge, ..)| *gauge == name))
+    };
+    text.split_inclusive('\n').filter(|line| !is_stale(line)).collect()
 }
 
 /// The text without the lines of some metrics.
@@ -351,6 +364,24 @@ mod tests {
         assert!(missing.is_empty(), "not in docs/metrics.md: {missing:?}");
         let gone: Vec<_> = docs.iter().filter(|name| !known.contains(name.as_str())).collect();
         assert!(gone.is_empty(), "in docs/metrics.md alone: {gone:?}");
+    }
+
+    #[test]
+    fn the_gauges_of_a_replica_end_when_it_moves_away() {
+        let groups =
+            [1, 2].map(|number| GroupId::region(marchland_types::WorldId(1), marchland_types::RegionId(number)));
+        let recorder = PrometheusBuilder::new().build_recorder();
+        for group in groups {
+            metrics::with_local_recorder(&recorder, || {
+                gauge!("marchland_replica_halted", "group" => group.to_string()).set(1.0)
+            });
+        }
+        let node = NodeFacts {
+            groups: vec![marchland_admin::health::facts::ReplicaFacts::of_group(groups[0])],
+            ..NodeFacts::default()
+        };
+        let text = of_hosted_groups(&recorder.handle().render(), &node);
+        assert_eq!(groups.map(|group| text.contains(&group.to_string())), [true, false]);
     }
 
     #[test]

@@ -64,11 +64,48 @@ struct Client {
 #[tonic::async_trait]
 impl HttpClient for Client {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        let sent = self.agent.run(request.map(Vec::from));
-        if let (false, Err(error)) = (self.is_failing.swap(sent.is_err(), Ordering::Relaxed), &sent) {
+        // The SDK needs the status and the headers to decide whether to retry, and when.
+        let sent =
+            self.agent.run(self.agent.configure_request(request.map(Vec::from)).http_status_as_error(false).build());
+        let error = match &sent {
+            Ok(response) => (!response.status().is_success()).then(|| format!("http status: {}", response.status())),
+            Err(error) => Some(error.to_string()),
+        };
+        if let (false, Some(error)) = (self.is_failing.swap(error.is_some(), Ordering::Relaxed), error) {
             tracing::warn!(%error, "cannot export traces to telemetry.otlp_endpoint");
         }
         let (head, mut body) = sent?.into_parts();
         Ok(Response::from_parts(head, body.read_to_vec()?.into()))
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "the client uses real sockets")]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn the_exporter_sees_every_status_and_only_success_counts_as_working() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let statuses = [429, 200, 307];
+        std::thread::spawn(move || {
+            for (status, mut stream) in statuses.into_iter().zip(listener.incoming().flatten()) {
+                BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+                write!(stream, "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: 0\r\n\r\n").unwrap();
+            }
+        });
+        let client = Client { agent: super::super::site_keys::agent(), is_failing: false.into() };
+        for status in statuses {
+            let sent = client.send_bytes(Request::post(&url).body(Bytes::new()).unwrap()).now_or_never().unwrap();
+            assert_eq!(
+                (sent.unwrap().status().as_u16(), client.is_failing.load(Ordering::Relaxed)),
+                (status, status != 200)
+            );
+        }
     }
 }
