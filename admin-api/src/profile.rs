@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -88,15 +89,22 @@ impl Profile {
             Some(path) => return Ok(path),
             None => {}
         }
-        let running = Vec::from_iter(running_here().unwrap_or_default());
-        if running.len() > 1 {
-            return Err(EndpointError::WhichProfile(running));
+        let here = std::env::current_dir().unwrap_or_default();
+        // Another user could have put a profile into a folder such as /tmp.
+        let is_private = |folder: &Path| folder.metadata().is_ok_and(|it| it.permissions().mode() & 0o002 == 0);
+        for folder in here.ancestors().filter(|folder| *folder == here || is_private(folder)) {
+            let running = Vec::from_iter(running_in(folder).unwrap_or_default());
+            if running.len() > 1 && !folder.join(FILE).exists() {
+                return Err(EndpointError::WhichProfile(running));
+            }
+            // A command that was meant for a stopped development cluster must not reach production.
+            let stopped = ["marchland-data", "target/marchland-dev"].map(|data| folder.join(data).join(FILE));
+            if let Some(path) = [folder.join(FILE)].into_iter().chain(running).chain(stopped).find(|it| it.exists()) {
+                return Ok(path);
+            }
         }
         let home = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
-        // A command that was meant for a stopped development cluster must not reach production.
-        let folders = ["marchland-data".into(), "target/marchland-dev".into()].into_iter();
-        let others = folders.chain(home.map(|home| home.join("marchland"))).map(|folder| folder.join(FILE));
-        running.into_iter().chain(others).find(|path| path.exists()).ok_or(EndpointError::NoProfile)
+        home.map(|home| home.join("marchland").join(FILE)).filter(|path| path.exists()).ok_or(EndpointError::NoProfile)
     }
 
     /// The file's contents.
@@ -168,17 +176,16 @@ impl Profile {
     }
 }
 
-/// The profiles of the clusters that `up` runs from the current folder, wherever their data is. Unlike a marker file,
+/// The profiles of the clusters that `up` runs from a folder, wherever their data is. Unlike a marker file,
 /// the process table is never out of date.
-fn running_here() -> io::Result<BTreeSet<PathBuf>> {
-    let here = std::env::current_dir()?;
+fn running_in(here: &Path) -> io::Result<BTreeSet<PathBuf>> {
     let profile = |process: PathBuf| {
         fs::read_link(process.join("cwd")).ok().filter(|folder| *folder == here)?;
         let line = fs::read(process.join("cmdline")).ok()?;
         let [_, b"node", b"--config", config, ..] = Vec::from_iter(line.split(|byte| *byte == 0))[..] else {
             return None;
         };
-        let data = Path::new(OsStr::from_bytes(config)).parent()?.parent()?;
+        let data = here.join(Path::new(OsStr::from_bytes(config)).parent()?.parent()?);
         data.join("cluster.toml").exists().then(|| data.join(FILE))
     };
     Ok(fs::read_dir("/proc")?.flatten().filter_map(|entry| profile(entry.path())).collect())

@@ -120,7 +120,8 @@ impl Binary {
         let output =
             timeout(within, output).await.with_context(|| format!("{arguments:?} did not end within {within:?}"))??;
         let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-        Ok((output.status, text))
+        // Callers parse the text as JSON.
+        Ok((output.status, text.split_inclusive('\n').filter(|line| !line.starts_with("using cluster ")).collect()))
     }
 }
 

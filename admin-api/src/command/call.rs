@@ -17,7 +17,7 @@ use crate::operations::ask_until;
 #[derive(Clone, Debug, Args)]
 pub(super) struct CallArgs {
     /// Name of the command, or a numeric code for `Game::order`. Omit it to list the game's commands.
-    name: Option<String>,
+    pub(super) name: Option<String>,
     /// Arguments, as JSON. With a numeric code, any text, which is passed as it is.
     #[arg(value_name = "JSON", allow_negative_numbers = true)]
     arguments: Option<String>,

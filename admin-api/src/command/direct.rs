@@ -31,10 +31,10 @@ pub(super) struct MapArgs {
     /// File with the new map: the output of `map --json`, with edited edges. Rejected if the map has changed since that
     /// output was printed.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["border", "by"])]
-    change: Option<PathBuf>,
+    pub(super) change: Option<PathBuf>,
     /// Two regions that share a whole edge. The edge moves again each time you run the command.
     #[arg(long, value_name = "REGION,REGION", value_parser = two_regions, requires = "by")]
-    border: Option<[RegionId; 2]>,
+    pub(super) border: Option<[RegionId; 2]>,
     /// Distance in metres: positive moves east or south, negative moves west or north.
     #[arg(long, value_name = "METRES", requires = "border", allow_negative_numbers = true)]
     by: Option<f32>,

@@ -14,7 +14,7 @@ use crate::profile::Profile;
 #[command(group = ArgGroup::new("credentials").args(["profile", "ready_file", "authority"]))]
 pub(super) struct EndpointArgs {
     /// Operator profile, or the folder that has admin.toml. [default: $MARCHLAND_PROFILE, ./admin.toml, the cluster
-    /// that `up` runs in this folder, or ~/.config/marchland/admin.toml]
+    /// that `up` runs in this folder, the same in a parent folder, or ~/.config/marchland/admin.toml]
     #[arg(long, value_name = "PATH")]
     profile: Option<PathBuf>,
     /// File written by `marchland up --ready-file`.
@@ -48,6 +48,16 @@ impl EndpointArgs {
             return Ok(None);
         }
         Profile::load(&self.profile.clone().map_or_else(Profile::find, Ok)?).map(Some)
+    }
+
+    /// Names the cluster on standard error, with the file or the addresses that chose it.
+    pub(super) fn announce(&self, cluster: &str) -> Result<(), EndpointError> {
+        let file = self.profile()?.map(|profile| profile.path).or(self.ready_file.clone());
+        let source = file
+            .filter(|_| self.endpoint.is_empty())
+            .map_or_else(|| self.endpoint.join(", "), |path| path.display().to_string());
+        marchland_types::output::error_line(format_args!("using cluster {cluster} ({source})"));
+        Ok(())
     }
 
     /// The world of `--world`, or else `unnamed`.

@@ -5,6 +5,7 @@
 
 mod backups;
 mod call;
+mod changes;
 mod dashboard;
 mod direct;
 mod endpoint;
@@ -337,6 +338,10 @@ impl AdminArgs {
             _ => return Ok(None),
         };
         let profile = self.endpoint.profile().map_err(|it| exit_if_usage(it.into()))?.ok_or(CommandError::NoFolder)?;
+        // Without credentials, the command can still renew them.
+        if let Ok(endpoint) = profile.endpoint(Vec::new()) {
+            self.endpoint.announce(&endpoint.security.identity().cluster)?;
+        }
         Ok(Some(FolderRequest { command, profile, world: self.endpoint.named_or(Worlds::Only), json: self.json }))
     }
 
@@ -369,6 +374,9 @@ impl AdminArgs {
             | AdminCommand::Node(_)
             | AdminCommand::Backup(_) => self.endpoint.world().await?,
         };
+        if self.command.may_change() {
+            self.endpoint.announce(cluster.name())?;
+        }
         let mut terminal = Terminal { cluster: &cluster, json: self.json, out };
         match &self.command {
             AdminCommand::Node(command) => terminal.node(command).await,

@@ -122,3 +122,17 @@ fn the_environment_can_replace_the_file() {
     let variables = String::from_iter(settings.split(' ').map(|setting| format!("MARCHLAND_{setting} ")));
     assert!(run(&machine, &format!("{variables}node --check"), 0).contains("did you mean MARCHLAND_EDGE__THREADS?"));
 }
+
+#[test]
+fn a_change_names_its_cluster_and_a_subfolder_of_a_project_never_reaches_production() {
+    let folder = tempfile::tempdir().unwrap();
+    let (home, source) = (folder.path(), folder.path().join("game/src"));
+    fs::create_dir_all(&source).unwrap();
+    run(home, "init --out marchland --cluster production --hosts a,b,c", 0);
+    run(home, "init --out game/marchland-data --cluster trial --hosts a,b,c", 0);
+    let invite = format!("XDG_CONFIG_HOME={} admin node invite d", home.display());
+    for (from, cluster) in [(&*source, "trial"), (home, "production")] {
+        let said = run(from, &invite, 0);
+        assert!(said.contains(&format!("using cluster {cluster} (")), "{said}");
+    }
+}

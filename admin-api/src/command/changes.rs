@@ -1,0 +1,35 @@
+//! Which commands change a cluster. They name it first, so that an operator notices a wrong profile.
+
+use marchland_accounts::Action;
+
+use super::AdminCommand;
+use super::instances::InstanceCommand;
+use super::messages::MessageCommand;
+use super::nodes::NodeCommand;
+use super::operations::{BalancerCommand, OperationCommand, ShapeCommand};
+use super::services::ServiceCommand;
+use super::worlds::WorldCommand;
+
+impl AdminCommand {
+    /// It lists those that only read, so that a new subcommand counts as a change.
+    pub(super) fn may_change(&self) -> bool {
+        match self {
+            Self::Health | Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
+            Self::Character { .. } | Self::Certs(_) | Self::Dashboard(_) => true,
+            Self::Call(args) => args.name.is_some(),
+            Self::Map(args) => args.change.is_some() || args.border.is_some(),
+            Self::Service(it) => !matches!(it, ServiceCommand::List | ServiceCommand::Query { .. }),
+            Self::Instance(it) => !matches!(it, InstanceCommand::List { .. } | InstanceCommand::Show(_)),
+            Self::Message(it) => !matches!(it, MessageCommand::List(_)),
+            Self::Player(it) => !matches!(it, Action::Find { .. } | Action::Show { .. } | Action::Export { .. }),
+            Self::Region { command } => !matches!(command, super::RegionCommand::Shape(ShapeCommand::List)),
+            Self::Node(it) => !matches!(it, NodeCommand::List),
+            Self::Operation(it) => !matches!(
+                it,
+                OperationCommand::List { .. } | OperationCommand::Show { .. } | OperationCommand::Watch { .. }
+            ),
+            Self::Balancer(it) => !matches!(it, BalancerCommand::Status),
+            Self::World { command } => !matches!(command, WorldCommand::List),
+        }
+    }
+}
