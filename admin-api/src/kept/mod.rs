@@ -78,7 +78,7 @@ impl Keeper {
         id.split_once('-').and_then(|(region, _)| region.parse().ok()).map_or(Self::Services, Self::Region)
     }
 
-    /// The cursor before its first message.
+    /// The cursor before its first message. Later ones append the cursor of the rules.
     fn start(self) -> String {
         match self {
             Self::Services => String::new(),
@@ -164,11 +164,11 @@ impl Listing {
         let cursor = all.next.take().unwrap_or_default();
         let mut keepers = self.keepers.range(Keeper::of(&cursor)..);
         let Some(&keeper) = keepers.next() else { return Ok(()) };
-        let after = Some(cursor).filter(|id| Keeper::of(id) == keeper && *id != keeper.start());
+        let after = cursor.strip_prefix(&keeper.start()).filter(|after| !after.is_empty());
         let page: KeptPage = keeper.run(ask, LIST, json!({ "after": after, "state": self.state }), "").await?;
         all.messages.extend(page.messages);
         all.dropped += if after.is_none() { page.dropped } else { 0 };
-        all.next = page.next.or_else(|| keepers.next().map(|next| next.start()));
+        all.next = page.next.map(|next| keeper.start() + &next).or_else(|| keepers.next().map(|next| next.start()));
         Ok(())
     }
 }

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::desk::Desk;
 use crate::scene::{Outcome, Scene};
+use crate::stored::KEPT;
 
 #[derive(Message)]
 struct Give {
@@ -55,7 +56,32 @@ pub async fn run(scene: &Scene, game: &'static str) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("of three failed gifts, two were retried and arrived once, and one was discarded".into()))
 }
 
-pub async fn list(desk: &Desk<'_>, filter: &str) -> anyhow::Result<Vec<Value>> {
+pub async fn drilled(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut drill = scene.with_game("gifts")?.binary.command();
+    drill.args("drill --seconds 1 --bots 2 --grid 1x1 --recover-within 60 --out".split(' '));
+    let output = drill.arg(scene.folder.join("drill")).env(FIXED_VARIABLE, "1").output().await?;
+    let holds = String::from_utf8_lossy(&output.stdout).contains("invariant holds: no gold is lost");
+    ensure!(output.status.success() && holds, "{output:?}");
+    Ok(Outcome::Shown("held, waiting and kept gold add up".into()))
+}
+
+pub async fn stored(scene: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &scene.with_game("gifts")?;
+    let mut cluster = scene.cluster(&[])?;
+    KEPT.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start().await?;
+    KEPT.has_all(&cluster).await?;
+    let desk = Desk::of(scene, &cluster);
+    let kept = Value::from_iter(list(&desk, "--type Gift").await?.iter().map(|it| json!([it["state"], it["content"]])));
+    let gift = |gold| json!({ "gold": gold, "note": "hello" }).to_string();
+    ensure!(kept == json!([["Failed", gift(5)], ["Refused", gift(0)]]), "{kept}");
+    desk.refuses("health", "1 failed, 0 retrying, 1 refused").await?;
+    desk.admin("message retry --all").await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a failed gift and a refused one".into()))
+}
+
+async fn list(desk: &Desk<'_>, filter: &str) -> anyhow::Result<Vec<Value>> {
     desk.admin(&format!("message list {filter}")).await?["messages"].as_array().cloned().context("no messages")
 }
 

@@ -231,6 +231,8 @@ const TESTS: &[Test] = &[
     shared("kept_in_regions: the same in a game without services", |scene| {
         Box::pin(kept::run(scene, "gifts-without-services"))
     }),
+    shared("kept_in_drill: bots read replies, and invariants see services", |scene| Box::pin(kept::drilled(scene))),
+    shared("stored_kept: a stored world of behaviour 2 has its kept messages", |scene| Box::pin(kept::stored(scene))),
     shared("stored_app: a released App's world replays, continues and is upgraded", |scene| {
         Box::pin(behaviour::running(scene))
     }),

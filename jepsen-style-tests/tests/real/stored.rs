@@ -323,6 +323,17 @@ pub const APP: Stored = Stored {
     operations: 0,
 };
 
+/// The game of gifts at behaviour 2, with two kept messages.
+pub const KEPT: Stored = Stored {
+    file: "cluster-kept.tar.zst",
+    cluster: "KEPTNAME",
+    nodes: 3,
+    regions: 1,
+    characters: 2,
+    items: 0,
+    operations: 0,
+};
+
 impl Stored {
     /// Unpacks it into `data`, which must not exist, and makes its certificates.
     pub async fn unpack(&self, binary: &Binary, data: &Path) -> anyhow::Result<()> {

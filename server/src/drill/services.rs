@@ -27,7 +27,7 @@ impl ServiceStates {
             match Key::decode(&key)? {
                 Key::Service(key) => self.records.push((key, value)),
                 Key::Channel(from) => {
-                    drop(self.taken.insert((group, from), DirectoryChannel::decode(value)?.taken_seq))
+                    self.taken.insert((group, from), DirectoryChannel::decode(value)?.taken_seq);
                 }
                 Key::Posted(to, _) => self.posted.push((to, ChannelMessage::decode(value)?)),
                 _ => {}
