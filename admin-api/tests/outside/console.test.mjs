@@ -105,7 +105,7 @@ async function settleGifts(game) {
       { cwd: world.cwd, env: { ...env, TEST_FIXED: '1' }, stdio: 'ignore' });
     await page.goto(`${world.origin}/#/overview`);
     await shows('.problem', 'The node waits for other rules');
-    await world.run('admin world upgrade');
+    await world.run('admin --ready-file ready.json world upgrade');
 
     await page.goto(`${world.origin}/#/game/messages`);
     await page.getByLabel('State').selectOption('Failed');

@@ -326,7 +326,7 @@ pub const APP: Stored = Stored {
 /// The game of gifts at behaviour 2, with two kept messages.
 pub const KEPT: Stored = Stored {
     file: "cluster-kept.tar.zst",
-    cluster: "KEPTNAME",
+    cluster: "dev-a1808dae",
     nodes: 3,
     regions: 1,
     characters: 2,
