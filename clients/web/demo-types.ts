@@ -172,7 +172,7 @@ export interface GroupInvitation {
 
 /** A character is in at most one group of each kind. */
 export type GroupKind =
-  /** Its members stay visible to each other, and leave it when they sign out. */
+  /** Its members stay visible to each other, and leave it [a minute](PARTY_WAITS) after they sign out. */
   | 'Party'
   /** It has a name and a message of the day, and lasts until its last member leaves. */
   | 'Guild';
@@ -268,7 +268,7 @@ export interface MatchJoin {
 export type MatchState =
   /** It waits. */
   | 'Queued'
-  /** A member has cancelled it or signed out. */
+  /** A member has cancelled it, signed out or left the party. */
   | 'Cancelled'
   /** Its players are being led into their instance. */
   | 'Found';

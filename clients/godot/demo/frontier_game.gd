@@ -69,7 +69,8 @@ enum GroupChange {
 
 ## A character is in at most one group of each kind.
 enum GroupKind {
-	## Its members stay visible to each other, and leave it when they sign out.
+	## Its members stay visible to each other, and leave it [a minute](PARTY_WAITS) after they sign
+	## out.
 	PARTY = 0,
 	## It has a name and a message of the day, and lasts until its last member leaves.
 	GUILD = 1,
@@ -89,7 +90,7 @@ enum GroupRank {
 enum MatchState {
 	## It waits.
 	QUEUED = 0,
-	## A member has cancelled it or signed out.
+	## A member has cancelled it, signed out or left the party.
 	CANCELLED = 1,
 	## Its players are being led into their instance.
 	FOUND = 2,
