@@ -172,7 +172,7 @@ export interface GroupInvitation {
 
 /** A character is in at most one group of each kind. */
 export type GroupKind =
-  /** Its members stay visible to each other, and leave it [a minute](PARTY_WAITS) after they sign out. */
+  /** Its members stay visible to each other, and leave it a minute after they sign out. */
   | 'Party'
   /** It has a name and a message of the day, and lasts until its last member leaves. */
   | 'Guild';

@@ -110,11 +110,20 @@ def test_discovery(site, kind):
     site.until_well(3)
     site.run("marchland verify --profile live")
     site.admin("node invite d")
+    if kind is Consul:
+        rights = {"Policies": [{"Name": "global-management"}]}
+        first_token = json.loads(http(f"{source.url}/v1/acl/token", rights, "PUT", source.token))
+        (site.folder / "live/node-4/consul.token").write_text(first_token["SecretID"])
     fourth = site.node(4, "10.0.0.14")
     source.publish([*addresses, "10.0.0.14"])
     site.until_well(4)
     assert ada.leave()["sessions"] == 1
     if kind is Consul:
         eventually(lambda: source.registered("?passing") == {*addresses, "10.0.0.14"})
+        # The catalog still follows the node's health after its token is replaced and the first one revoked.
+        site.run("cp token live-4/new; mv live-4/new live-4/consul.token")
+        http(f"{source.url}/v1/acl/token/{first_token['AccessorID']}", {}, "DELETE", source.token)
+        site.admin("node drain 4")
+        eventually(lambda: source.registered("?passing") == set(addresses))
         stop(fourth)
         eventually(lambda: source.registered() == set(addresses))

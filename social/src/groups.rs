@@ -22,7 +22,7 @@ pub const MOTD_MAX_BYTES: usize = 512;
 /// A character is in at most one group of each kind.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupKind {
-    /// Its members stay visible to each other, and leave it [a minute](PARTY_WAITS) after they sign out.
+    /// Its members stay visible to each other, and leave it a minute after they sign out.
     Party,
     /// It has a name and a message of the day, and lasts until its last member leaves.
     Guild,

@@ -268,7 +268,7 @@ enum RegionCommand {
         order: OrderArgs,
     },
     /// Skip the log entry at which a region is halted. The entry has no effect: its commands fail with `Internal`, and
-    /// its messages become dead letters. This cannot be undone.
+    /// its messages are refunded or kept. This cannot be undone.
     #[command(after_help = "Example:\n  \
         marchland admin region skip-entry --region 1 --index 4711 --reason 'panics'\n\n\
         `cluster status` shows the entry's index.\n\

@@ -59,7 +59,7 @@ impl TestWorld {
         let ServiceGroups { records, queue, sent, channels, .. } = &self.services;
         let taken = |to, from: GroupId| channels.get(&(to, from.serial())).map_or(0, |(taken, _)| *taken);
         let mut world = WholeWorld::with_services(self.country.regions(), taken);
-        world.records.extend(records.values().cloned().flatten());
+        world.records.extend(records.values().flat_map(Records::clone));
         let message = |body| GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() };
         world.messages.extend(queue.iter().map(|(to, body)| (*to, message(body.clone()))).chain(sent.clone()));
         world

@@ -119,6 +119,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.redrawn(&mut ctx.lend(), before);
     }
 
+    fn resumes(&self, state: StoredState<'_>) -> Result<(), String> {
+        self.game.resumes(state)
+    }
+
     fn accepts(&self, state: StoredState<'_>) -> Result<(), String> {
         self.game.accepts(state)
     }
