@@ -69,8 +69,7 @@ enum GroupChange {
 
 ## A character is in at most one group of each kind.
 enum GroupKind {
-	## Its members stay visible to each other, and leave it a minute after they sign
-	## out.
+	## Its members stay visible to each other, and leave it a minute after they sign out.
 	PARTY = 0,
 	## It has a name and a message of the day, and lasts until its last member leaves.
 	GUILD = 1,
