@@ -157,8 +157,7 @@ impl Ctx<'_> {
         terms: Terms,
     ) -> Result<Option<Fallback>> {
         if !self.keeps_messages() {
-            let error = Error::Misused("`or_undo` needs behaviour 2: run `admin world upgrade` or `up --upgrade`");
-            return if terms.refunds.is_empty() { Ok(None) } else { Err(error) };
+            return terms.without_fallback();
         }
         terms.refunds.iter().try_for_each(|refund| self.check_room_to_keep(refund.code, refund.name))?;
         let address = from.and_then(|entity| self.address(entity));

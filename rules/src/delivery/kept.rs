@@ -9,7 +9,7 @@ use marchland_region_core::service::KeptCounts;
 
 use super::{Carrier, Parcel};
 use crate::limits::{MESSAGE_MAX_BYTES, RETRY_EVERY_MAX};
-use crate::service::mail::ReplyTo;
+use crate::service::mail::{Content, Letter, ReplyTo};
 use crate::{Error, Message, OrRefuse, Result, Rules, Time};
 
 /// The commands are not the game's, so lists of commands leave out the names that start with this.
@@ -130,6 +130,10 @@ impl Kept {
         (fallback.history, fallback.is_unattended) = (Some(self.history), true);
         if let Parcel::Mail(mail) = &mut self.parcel {
             mail.hops = 0;
+            // A message for an online character would be dropped if that has signed out since.
+            if let Some(letter @ Letter { content: Content::Message, .. }) = mail.letter() {
+                mail.body = Letter { is_transient: false, ..letter }.encode().into();
+            }
         }
         carrier.pass(self.parcel);
         described

@@ -91,6 +91,15 @@ impl Refund {
 }
 
 impl Fallback {
+    pub(crate) fn unattended() -> Self {
+        Self { is_unattended: true, ..Self::default() }
+    }
+
+    /// Whether a sender has used `or_undo`.
+    pub(crate) fn is_paid(&self) -> bool {
+        self.refunds.iter().any(|refund| !refund.is_by_type)
+    }
+
     /// Adds the refunds of a further hop. A hop that takes its message back by type is from then on responsible for
     /// earlier ones that did, because returning the same goods to both would double them.
     pub(crate) fn add(&mut self, refunds: Vec<Refund>) -> Result {

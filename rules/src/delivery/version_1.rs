@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use marchland_region_core::{Code, Refusal};
 
+use super::target::Terms;
 use super::{Fallback, Parcel, Refund, Sender};
 use crate::ctx::mail::{Envelope, Kind};
 use crate::ctx::services::Room;
@@ -13,6 +14,14 @@ use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo, returned};
 use crate::service::outside::Outside;
 use crate::service::run::refusal;
 use crate::{Ctx, Entity, Error, Result, Rules};
+
+impl Terms {
+    /// Behaviour 1 has no fallbacks, so it refuses a refund that it would not pay.
+    pub(crate) fn without_fallback(&self) -> Result<Option<Fallback>> {
+        let error = Error::Misused("`or_undo` needs behaviour 2: run `admin world upgrade` or `up --upgrade`");
+        if self.refunds.is_empty() { Ok(None) } else { Err(error) }
+    }
+}
 
 /// For a message that was sent before its world's upgrade.
 pub(super) fn fallback(rules: &Rules, parcel: &Parcel) -> Fallback {

@@ -29,6 +29,10 @@ impl Ctx<'_> {
             let full = format!("the instance is full: it has room for {} players", plan.players_max);
             return request.refuse(self, &Error::Refused(full.into()));
         }
+        if new == 0 && request.fallback.as_ref().is_some_and(|fallback| fallback.is_paid()) {
+            // A double click must not cost twice.
+            return self.fail(request.mail(), &Error::Refused("you already have a seat in this instance".into()));
+        }
         let has_refund = request.fallback.as_ref().is_some_and(|fallback| !fallback.refunds.is_empty());
         let stays_open = !absent.is_empty() && (has_refund || !plan.admit.is_empty());
         let (until, region) = (self.now() + SEAT_KEPT, self.raw.region().0);

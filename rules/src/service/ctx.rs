@@ -168,11 +168,11 @@ impl<'a> ServiceCtx<'a> {
 
     pub(super) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
         let mut mail = self.rules.seal(draft, Some(self.mail.to.clone()), self.behaviour)?;
-        // Services get new rules a moment before they hear of the new behaviour.
-        if self.keeps_messages() || !terms.refunds.is_empty() {
-            let from = Sender::Key { address: self.mail.to.clone() };
-            mail.fallback = Some(self.rules.fallback(Some(from), mail.payload(), terms)?);
-        }
+        let from = Sender::Key { address: self.mail.to.clone() };
+        mail.fallback = match self.keeps_messages() {
+            true => Some(self.rules.fallback(Some(from), mail.payload(), terms)?),
+            false => terms.without_fallback()?,
+        };
         Ok(mail)
     }
 

@@ -19,7 +19,7 @@ use marchland_types::{RegionId, planted};
 use super::erasure::erase;
 use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo};
 use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
-use crate::delivery::Sender;
+use crate::delivery::{Fallback, Sender};
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
 use crate::{CharacterId, Error, Message, OrRefuse, Result, code_of};
 
@@ -269,13 +269,21 @@ fn send_window(cx: &mut ServiceCtx<'_>, home: &mut Home) -> Result {
         // A letter that was handled is deleted, but the region must see its number.
         let blank = || Letter { is_transient: true, ..Letter::new(Content::Expired, 0, Bytes::new()) };
         let mut letter = letters.remove(&number).unwrap_or_else(blank);
+        if home.applied.is_none() && letter.fallback.as_ref().is_some_and(Fallback::is_paid) {
+            // The region would ignore the refund. It reports again when the upgrade reaches it.
+            break;
+        }
+        if home.applied.is_some() && matches!(letter.content, Content::Command { .. }) {
+            // It has none if it was queued before the upgrade.
+            letter.fallback.get_or_insert_with(Fallback::unattended);
+        }
         if number <= home.expired {
             letter.fallback.iter_mut().for_each(|fallback| fallback.is_unattended = true);
             // Only the character knows whether it took the letter before it left, so it is the one to return it.
             letter.content = if letter.is_transient { Content::Expired } else { letter.content };
         }
         cx.out.posts.push((region, Numbered { character, number, letter }.encode().into()));
+        home.sent = number;
     }
-    home.sent = end;
     Ok(())
 }

@@ -338,3 +338,33 @@ fn a_message_in_a_skipped_entry_is_kept_without_running_its_handler() {
     region.skip(region.applied().next(), &prost::Message::encode_to_vec(&entry)).unwrap();
     assert_eq!(rules.kept(region.world()).failed, 1);
 }
+
+#[test]
+fn a_retry_waits_for_a_character_that_was_online_at_the_first_attempt() {
+    let (mut world, ada) = start(game);
+    world.run(ada, |ctx| ctx.send(To::if_online("Ada"), Gold { gold: CURSED })).unwrap();
+    world.advance(SECOND);
+    world.leave(ada);
+    world.upgrade(fixed(game)).unwrap();
+    world.retry_kept("1").unwrap();
+    world.join("Ada");
+    assert_eq!(gold(&mut world, ada), CURSED);
+}
+
+#[test]
+fn the_services_of_an_old_world_refuse_refunds_and_its_queued_orders_are_kept_after_the_upgrade() {
+    let game = |app: &mut App| {
+        app.plugin(game).service_command("pay", |cx: &mut ServiceCtx, _: &mut Bank, (): ()| {
+            cx.send("Ada", Gold::default().or_undo(Gold::default()))
+        });
+    };
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 1);
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.leave(ada);
+    assert_contains(world.service_command("pay", "", json!({})).unwrap_err(), "world upgrade");
+    world.website_command("grant", "Ada", json!({ "gold": CURSED }), "a").unwrap();
+    world.upgrade(game).unwrap();
+    world.join("Ada");
+    assert_eq!(states(&mut world), [KeptState::Failed]);
+}

@@ -159,3 +159,12 @@ fn a_party_queues_for_no_former_or_absent_member() {
     queue(&mut play, ada, "trio");
     assert_eq!(templates(&mut play, [ada, cy]), ["", ""]);
 }
+
+#[test]
+fn a_double_click_costs_one_fee() {
+    let (mut play, [ada, bob, _]) = start();
+    let clicks = [(); 2].map(|()| play.begin(ada, "enter", ()));
+    assert_eq!(clicks.map(|click| play.outcome(click).is_ok()), [true, false]);
+    assert_eq!(templates(&mut play, [ada, bob]), ["crypt", "crypt"]);
+    assert_eq!(play.all::<Refunded>(), [ada]);
+}
