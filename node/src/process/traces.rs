@@ -80,7 +80,7 @@ impl HttpClient for Client {
 }
 
 #[cfg(test)]
-#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "the client uses real sockets")]
+#[expect(clippy::disallowed_methods, reason = "the collector needs a thread, because the client blocks")]
 mod tests {
     use std::io::{BufRead, BufReader, Write};
 
