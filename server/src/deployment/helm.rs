@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use marchland_admin::profile::{self, Profile};
+use marchland_admin::profile::{self, Profile, ProfileWorld};
 use serde_json::json;
 
 use super::machines::FIRST_PORT;
@@ -53,12 +53,33 @@ fn flatten(folder: &NodeFolder, stem: &str, secret: &mut BTreeMap<String, String
 }
 
 impl Deployment {
+    /// The profile's worlds, without the addresses of pods whose folders were deleted.
+    ///
+    /// A pod's ordinal is its node number, and a StatefulSet has no gaps. So only the folders at its ends may be
+    /// deleted, and a world that grows again must reuse their numbers.
+    pub(super) fn worlds_without_deleted_pods(&self) -> anyhow::Result<BTreeMap<String, ProfileWorld>> {
+        let mut worlds = self.profile.worlds.clone();
+        for (name, world) in &mut worlds {
+            let Some(release) = &world.kubernetes else { continue };
+            let first = self.model(name)?.config.node;
+            let shards = Vec::from_iter(self.nodes_of(name).map(|it| &it.config).filter(|it| it.is_shard()));
+            let last = shards.iter().flat_map(|it| &it.members).map(|it| it.node).max().unwrap_or(first);
+            for node in first..=last {
+                ensure!(
+                    shards.iter().any(|it| it.node == node),
+                    "pod {release}-{node} needs the folder node-{node}: copy it back, or delete the folders of the \
+                     later nodes if they are unused"
+                );
+            }
+            world.endpoints = (first..=last).map(|node| format!("{}:{FIRST_PORT}", host(release, node))).collect();
+        }
+        Ok(worlds)
+    }
+
     /// Returns the file of each world that runs in Kubernetes.
     pub(super) fn write_helm_values(&self) -> anyhow::Result<BTreeMap<String, PathBuf>> {
-        let mut written = BTreeMap::new();
-        for (world, release) in
-            self.profile.worlds.iter().filter_map(|(name, it)| Some((name, it.kubernetes.as_ref()?)))
-        {
+        let (worlds, mut written) = (self.worlds_without_deleted_pods()?, BTreeMap::new());
+        for (world, release) in worlds.iter().filter_map(|(name, it)| Some((name, it.kubernetes.as_ref()?))) {
             let (first, stem) = (self.model(world)?.config, format!("helm-{release}"));
             let (mut nodes, mut edges, mut count) = (BTreeMap::new(), BTreeMap::new(), 0);
             for folder in self.nodes_of(world) {
@@ -71,8 +92,7 @@ impl Deployment {
             // Only the pods that host the realm may act for other worlds.
             let only = first.realm.is_some().then(|| first.world_id());
             self.certify_operator(&first.cluster, &stem, only)?;
-            let mut inside =
-                Profile { world: Some(world.clone()), worlds: self.profile.worlds.clone(), ..Profile::default() };
+            let mut inside = Profile { world: Some(world.clone()), worlds: worlds.clone(), ..Profile::default() };
             inside.worlds.retain(|name, _| only.is_none() || name == world);
             nodes.insert(profile::FILE.into(), inside.to_toml()?);
             for extension in ["pem", "key"] {

@@ -56,6 +56,23 @@ fn each_folder_is_complete_and_private_and_new_ones_get_the_operators_edits() {
 }
 
 #[test]
+fn helm_values_have_only_the_pods_with_folders_and_no_gap() {
+    let folder = tempfile::tempdir().unwrap();
+    let here = folder.path();
+    let values = || fs::read_to_string(here.join("helm-aurora.json")).unwrap();
+    run(here, "init --out . --kubernetes aurora --public-url wss://play.test", 0);
+    run(here, "admin node invite", 0);
+    run(here, "admin node invite", 0);
+    fs::remove_dir_all(here.join("node-4")).unwrap();
+    assert!(run(here, "admin certs renew", 1).contains("pod aurora-4 needs the folder node-4"));
+    assert!(values().contains("node-4.toml"));
+
+    fs::remove_dir_all(here.join("node-5")).unwrap();
+    run(here, "admin certs renew", 0);
+    assert!(values().contains("\"count\": 3") && !values().contains("aurora-4"));
+}
+
+#[test]
 fn a_colleagues_certificate_is_for_the_cluster_of_the_authority() {
     let folder = tempfile::tempdir().unwrap();
     run(folder.path(), "init --out live --hosts a --cluster west", 0);
