@@ -324,6 +324,7 @@ async fn watch_role(group: Arc<GroupInner>) {
         if failed || group.raft.metrics().borrow_watched().running_state.is_err() {
             return group.ended();
         }
+        group.probe.set_voters(server.borrow_watched().membership_config.membership().get_joint_config());
         group.publish(group.status());
         tokio::select! {
             biased;

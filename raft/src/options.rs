@@ -253,7 +253,7 @@ impl NodeOptions {
     pub(crate) fn probe(&self) -> Probe {
         let t = &self.timings;
         let longest = Duration::from_millis(t.election_ms + RANKS * t.election_step_ms);
-        Probe::new(longest, longest * 2)
+        Probe::new(self.replica(), longest, longest * 2)
     }
 
     pub(crate) fn rank(&self, group: GroupId) -> u64 {

@@ -10,8 +10,11 @@
 //!
 //! The raft library does the same, but its clock cannot be told that a group was at rest. After a long rest it would
 //! begin with a pause. Here the cycle restarts when a group wakes.
+//!
+//! The majority is the one that commits entries: only current voters count, and a joint configuration needs a majority
+//! of each of its two sets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -21,6 +24,7 @@ use tokio::time::Instant;
 /// A leader's look at who answers. Shared by a group's connections.
 #[derive(Debug)]
 pub(crate) struct Probe {
+    me: ReplicaId,
     lease: Duration,
     period: Duration,
     state: Mutex<State>,
@@ -28,18 +32,26 @@ pub(crate) struct Probe {
 
 #[derive(Debug)]
 struct State {
-    /// When each follower last answered; those of this term.
+    /// One set, or two while the membership changes.
+    voters: Vec<BTreeSet<ReplicaId>>,
+    /// When each follower last answered. It also has learners and former members, which do not count.
     answered: BTreeMap<ReplicaId, Option<Instant>>,
     since: Instant,
 }
 
 impl Probe {
-    pub(crate) fn new(lease: Duration, period: Duration) -> Self {
-        Self { lease, period, state: Mutex::new(State { answered: BTreeMap::new(), since: Instant::now() }) }
+    pub(crate) fn new(me: ReplicaId, lease: Duration, period: Duration) -> Self {
+        let state = State { voters: Vec::new(), answered: BTreeMap::new(), since: Instant::now() };
+        Self { me, lease, period, state: Mutex::new(state) }
     }
 
     fn state(&self) -> std::sync::MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes the voter sets of the newest membership, whether or not it is committed.
+    pub(crate) fn set_voters(&self, sets: &[BTreeSet<u64>]) {
+        self.state().voters = sets.iter().map(|set| set.iter().copied().map(ReplicaId).collect()).collect();
     }
 
     /// Entries or heartbeats go to this follower from now on.
@@ -64,11 +76,13 @@ impl Probe {
     /// Whether heartbeats are sent now.
     pub(crate) fn may_send(&self, now: Instant) -> bool {
         let state = self.state();
-        // With the leader itself so many are a majority.
-        let others = state.answered.len().div_ceil(2);
-        let mut answers: Vec<Option<Instant>> = state.answered.values().copied().collect();
-        answers.sort_unstable_by(|a, b| b.cmp(a));
-        let heard = others.checked_sub(1).and_then(|last| answers.get(last).copied().flatten());
+        let answer = |voter: &ReplicaId| if *voter == self.me { Some(now) } else { *state.answered.get(voter)? };
+        let majority_answer = |voters: &BTreeSet<ReplicaId>| {
+            let mut answers: Vec<Option<Instant>> = voters.iter().map(answer).collect();
+            answers.sort_unstable_by(|a, b| b.cmp(a));
+            *answers.get(voters.len() / 2)?
+        };
+        let heard = state.voters.iter().map(majority_answer).min().flatten();
         let age = now.saturating_duration_since(heard.map_or(state.since, |heard| heard.max(state.since)));
         age < self.lease || !((age - self.lease).as_millis() / self.period.as_millis().max(1)).is_multiple_of(2)
     }
@@ -81,11 +95,21 @@ mod tests {
     const LEASE: Duration = Duration::from_millis(400);
     const PERIOD: Duration = Duration::from_millis(800);
 
+    /// Replica 1 leads the voters 1 to 3, and also replicates to 4, 5 and 6.
     fn probe(now: Instant) -> Probe {
-        let probe = Probe::new(LEASE, PERIOD);
-        probe.follows(ReplicaId(2), now);
-        probe.follows(ReplicaId(3), now);
+        let probe = Probe::new(ReplicaId(1), LEASE, PERIOD);
+        probe.set_voters(&[[1, 2, 3].into()]);
+        (2..=6).for_each(|follower| probe.follows(ReplicaId(follower), now));
         probe
+    }
+
+    /// Whether it still sends when its first lease expires, if only these followers answer.
+    fn sends(voters: &[BTreeSet<u64>], answering: &[u64]) -> bool {
+        let began = Instant::now();
+        let probe = probe(began);
+        probe.set_voters(voters);
+        answering.iter().for_each(|follower| probe.answered(ReplicaId(*follower), began + LEASE));
+        probe.may_send(began + LEASE)
     }
 
     #[test]
@@ -113,9 +137,22 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_alone_asks_nobody() {
-        let began = Instant::now();
-        let probe = Probe::new(LEASE, PERIOD);
-        assert!(probe.may_send(began));
+    fn a_single_voter_needs_no_answers() {
+        assert!(sends(&[[1].into()], &[]));
+    }
+
+    #[test]
+    fn only_voters_count() {
+        assert!(sends(&[[1, 2, 3].into()], &[2]));
+        assert!(!sends(&[[1, 2, 3].into()], &[4, 5, 6]));
+        assert!(!sends(&[[1, 2, 3, 4].into()], &[2]), "half is not a majority");
+        assert!(!sends(&[[2, 3, 4].into()], &[2]), "a leader that is leaving does not count itself");
+    }
+
+    #[test]
+    fn a_joint_configuration_needs_both_majorities() {
+        let joint = [[1, 2, 3].into(), [1, 2, 4].into()];
+        assert!(sends(&joint, &[2]) && sends(&joint, &[3, 4]));
+        assert!(!sends(&joint, &[3]) && !sends(&joint, &[4]));
     }
 }

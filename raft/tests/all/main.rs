@@ -4,6 +4,7 @@
 mod cluster;
 mod exits;
 mod halt;
+mod probe;
 mod refusals;
 mod rest;
 mod stall;
