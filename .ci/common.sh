@@ -67,6 +67,7 @@ browser_tests() {
 test_deployments() {
   if ! unshare --net true || ! command -v micromamba >/dev/null; then
     echo "SKIPPED: the deployment tests need root and micromamba"
+    [ -z "${MARCHLAND_CI_STRICT:-}" ]
     return
   fi
   need iproute2:ip nodejs:node openssl

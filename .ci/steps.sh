@@ -13,6 +13,8 @@ STEP_TIMEOUT=75m
 
 enter_cache() {
   local cache=${MARCHLAND_CI_CACHE:-${XDG_CACHE_HOME:-${HOME:-/nowhere}/.cache}/marchland-ci} copy
+  # The copy has no git history, so tests that need an earlier commit look here.
+  export MARCHLAND_CHECKOUT=$PWD
   # If the cache is unusable or another run holds it, this run builds in the checkout.
   if mkdir -p "$cache" 2>/dev/null && exec {lock}>"$cache/lock" && flock --nonblock "$lock" \
     && copy=$(.ci/kept "$cache"); then
