@@ -6,6 +6,7 @@ mod append;
 mod bank;
 mod client;
 mod counter;
+mod final_reads;
 mod instances;
 mod items;
 mod mail;

@@ -9,12 +9,15 @@ use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
 use super::client::each;
+use super::final_reads::{self, Kept};
 use super::{Checked, Client, Ops, Workload, at_every_site, at_site};
 
 const OPS_PER_KEY: u64 = 100;
 /// A site forgets older keys, and refuses them.
 const KEYS_KEPT: usize = 64;
 const CHECK_WITHIN: Duration = Duration::from_secs(20);
+/// The only refusal that depends on the register's value.
+const MISMATCH: &str = "it has another value";
 const REGION_ROUTES: &[&str] = &["register.read", "register.write", "register.cas"];
 const SERVICE_ROUTES: &[&str] = &["service_register.read", "service_register.write", "service_register.cas"];
 
@@ -25,7 +28,7 @@ pub const IN_REGION: Workload = Workload {
         at_every_site::<Registers>(app);
         REGION_ROUTES.iter().for_each(|route| _ = app.route(route, in_region));
     },
-    play: |clients| Box::pin(each(clients, async |client| play(client, REGION_ROUTES).await)),
+    play: |clients| Box::pin(play(clients, REGION_ROUTES, Kept::AtSites(KEYS_KEPT))),
     check,
     required: REGION_ROUTES,
 };
@@ -39,7 +42,7 @@ pub const IN_SERVICE: Workload = Workload {
             app.route(route, |_, _, access: Access| Ok(forward(in_service, access.key, access)));
         }
     },
-    play: |clients| Box::pin(each(clients, async |client| play(client, SERVICE_ROUTES).await)),
+    play: |clients| Box::pin(play(clients, SERVICE_ROUTES, Kept::InService)),
     check,
     required: SERVICE_ROUTES,
 };
@@ -64,22 +67,36 @@ struct Registers {
 }
 
 fn apply(register: &mut u64, access: &Access) -> Result<Register> {
-    access.expected.is_none_or(|expected| expected == *register).or_refuse("it has another value")?;
+    access.expected.is_none_or(|expected| expected == *register).or_refuse(MISMATCH)?;
     Ok(Register { value: std::mem::replace(register, access.value.unwrap_or(*register)) })
 }
 
 fn in_region(ctx: &mut Ctx, who: Entity, access: Access) -> Result<Register> {
     let values = &mut at_site::<Registers>(ctx, who)?.values;
-    let reply = apply(values.entry(access.key).or_default(), &access)?;
-    let forgotten = (values.len() > KEYS_KEPT).then(|| values.pop_first()).flatten();
-    forgotten.is_none_or(|(key, _)| key != access.key).or_refuse("the key is too old").map(|()| reply)
+    values.entry(access.key).or_default();
+    if values.len() > KEYS_KEPT {
+        values.pop_first();
+    }
+    // A forgotten key must not be compared, because the checker treats a mismatch as a read.
+    apply(values.get_mut(&access.key).or_refuse("the key is too old")?, &access)
 }
 
 fn in_service(_: &mut ServiceCtx<'_>, register: &mut Register, access: Access) -> Result<Register> {
     apply(&mut register.value, &access)
 }
 
-async fn play(client: &mut Client, routes: &[&str]) {
+async fn play(clients: &mut [Client], routes: &[&str], kept: Kept) {
+    each(clients, async |client| access_at_random(client, routes).await).await;
+    let newest = clients[0].ticket() / OPS_PER_KEY;
+    final_reads::run::<Register, _>(clients, routes[0], newest, kept, |key| Access {
+        key,
+        expected: None,
+        value: None,
+    })
+    .await;
+}
+
+async fn access_at_random(client: &mut Client, routes: &[&str]) {
     let mut seen = 0;
     while client.continues().await {
         let (ticket, kind) = (client.ticket(), client.random.random_range(0..3));
@@ -97,34 +114,49 @@ async fn play(client: &mut Client, routes: &[&str]) {
     }
 }
 
+/// What an access showed of the register's previous value.
+#[derive(Clone, Debug)]
+enum Observed {
+    Value(u64),
+    /// Any value but the expected one.
+    Mismatch,
+    /// The outcome is unknown.
+    Nothing,
+}
+
 #[derive(Clone)]
 struct Specification;
 
 impl Model for Specification {
     type State = u64;
-    /// With the value that it returned, unless its outcome is unknown.
-    type Op = (Access, Option<u64>);
+    type Op = (Access, Observed);
     type Metadata = ();
 
     fn init() -> u64 {
         0
     }
 
-    fn step(state: &u64, (access, returned): &Self::Op) -> (bool, u64) {
+    fn step(state: &u64, (access, observed): &Self::Op) -> (bool, u64) {
         let applies = access.expected.is_none_or(|expected| expected == *state);
-        (returned.is_none_or(|value| applies && value == *state), access.value.filter(|_| applies).unwrap_or(*state))
+        let is_legal = match observed {
+            Observed::Value(value) => applies && value == state,
+            Observed::Mismatch => !applies,
+            Observed::Nothing => true,
+        };
+        (is_legal, access.value.filter(|_| applies).unwrap_or(*state))
     }
 }
 
 fn check(ops: &Ops<'_>) -> Checked {
     let mut keys = BTreeMap::<u64, Vec<Operation<Specification>>>::new();
     for it in ops.typed::<Access, Register>(&[REGION_ROUTES, SERVICE_ROUTES].concat())? {
-        let return_time = match it.op.outcome {
-            Outcome::Ok => it.op.end_ns as i64,
-            Outcome::Info => i64::MAX,
-            Outcome::Fail => continue,
+        let (observed, return_time) = match it.output {
+            Some(Register { value }) => (Observed::Value(value), it.op.end_ns as i64),
+            None if it.op.outcome == Outcome::Info => (Observed::Nothing, i64::MAX),
+            None if it.op.output == MISMATCH => (Observed::Mismatch, it.op.end_ns as i64),
+            None => continue,
         };
-        let (history, op) = (keys.entry(it.input.key).or_default(), (it.input, it.output.map(|reply| reply.value)));
+        let (history, op) = (keys.entry(it.input.key).or_default(), (it.input, observed));
         history.push(Operation { client_id: None, call_time: it.op.start_ns as i64, return_time, op, metadata: None });
     }
     let judge = |(key, history): (u64, Vec<Operation<_>>)| {
@@ -156,5 +188,35 @@ mod tests {
         assert_eq!(history(json!({ "value": 0 }), 0), [Kind::NotLinearizable]);
         assert_eq!((history(json!("info"), 0), history(json!("info"), 7)), (vec![], vec![]));
         assert_eq!(history(json!("fail"), 7), [Kind::NotLinearizable]);
+    }
+
+    #[test]
+    fn a_refused_compare_and_set_saw_another_value() {
+        for routes in [REGION_ROUTES, SERVICE_ROUTES] {
+            let history = |start, expected: u64, reason| {
+                let write = op("a", routes[1], 0, json!({ "key": 1, "value": 7 }), json!({ "value": 0 }));
+                let mut cas = op("b", routes[2], start, json!({ "key": 1, "expected": expected, "value": 8 }), reason);
+                cas.outcome = Outcome::Fail;
+                kinds(check, &[write, cas, op("a", routes[0], 9, json!({ "key": 1 }), json!({ "value": 7 }))])
+            };
+            assert_eq!(history(5, 0, json!(MISMATCH)), []);
+            assert_eq!(history(5, 7, json!(MISMATCH)), [Kind::NotLinearizable]);
+            assert_eq!(history(0, 7, json!(MISMATCH)), [], "it may have come before the write");
+            assert_eq!(history(5, 7, json!("there is no site here")), []);
+        }
+    }
+
+    #[test]
+    fn a_final_read_finds_a_lost_or_mixed_up_key() {
+        let history = |read: u64| {
+            let write = |key: u64| {
+                op("a", "register.write", 2 * key, json!({ "key": key, "value": key }), json!({ "value": 0 }))
+            };
+            let last = op("b", "register.read", 9, json!({ "key": 1 }), json!({ "value": read }));
+            kinds(check, &[write(1), write(2), last])
+        };
+        assert_eq!(history(1), []);
+        assert_eq!(history(0), [Kind::NotLinearizable]);
+        assert_eq!(history(2), [Kind::NotLinearizable]);
     }
 }
