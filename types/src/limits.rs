@@ -1,4 +1,5 @@
-//! Every limit of the system, in one place, with the relations between them proved at compile time.
+//! The limits that crates share, with the relations between them proved at compile time. Those of the rules API are in
+//! `rules/src/limits.rs`.
 //!
 //! Units stand last in the name. A queue without a limit here has its limit, with the reason, beside it.
 

@@ -1,7 +1,7 @@
 //! The demo world: walk over a map from Tiled, gather ore, carry it, lay it down, talk; animals graze, where the world
 //! has any.
 //!
-//! It is also the template for a game of your own. What to look at, in this order:
+//! The template for a game of your own is `games/meadow`. What to look at here, in this order:
 //!
 //! - this file: [`Frontier`] and its [`Game`] implementation, the whole of what the server knows of a game;
 //! - `actions/`: one file for each thing that a player can do;
