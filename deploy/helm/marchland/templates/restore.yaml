@@ -4,7 +4,8 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Values.name }}-restore
+  # A job can be neither changed nor restarted, so each attempt has its own. `helm template` has no revisions.
+  name: {{ .Values.name }}-restore-{{ list .Release.Revision .Values | toJson | sha256sum | trunc 8 }}
   labels: {{- include "marchland.labels" $restore | nindent 4 }}
 spec:
   backoffLimit: 0
@@ -22,6 +23,9 @@ spec:
             - --config=/etc/marchland/node-{{ $first }}.toml
             {{- if ne (toString .Values.restore) "newest" }}
             - --backup={{ .Values.restore }}
+            {{- end }}
+            {{- range .Values.restoreArgs }}
+            - {{ quote . }}
             {{- end }}
           env:
             - {name: MARCHLAND_DATA, value: "/data/{{ .Values.nodes.folder }}"}
