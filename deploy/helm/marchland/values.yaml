@@ -16,6 +16,13 @@ nodes:
   files: {}
   # Such as --await-rules.
   args: []
+  # Rollouts and evictions wait until it is safe to stop a node. Ignored with fewer than three nodes.
+  safeToStop: true
+  # With OnDelete, a pod is updated only when you delete it.
+  updateStrategy: RollingUpdate
+  # How many pods, counted from the first, a rolling update leaves unchanged.
+  partition: 0
+  # To raise it later, see docs/kubernetes.md.
   storage: 10Gi
   storageClass: ""
   # The data folder on each volume. A restore needs a new one.
@@ -24,6 +31,7 @@ nodes:
   shareMachines: false
   resources:
     requests: {cpu: 500m, memory: 512Mi}
+  # These two also apply to the guard and to all jobs.
   nodeSelector: {}
   tolerations: []
 
@@ -50,5 +58,10 @@ backup:
   storage: 20Gi
   storageClass: ""
 
+# Resources of the guard, the check and the backups. Empty: small requests, and the nodes' limits.
+toolResources: {}
+
 # Stops the world, and restores a backup into nodes.folder: its number, or "newest".
 restore: ""
+# Further options of `marchland restore`, such as --accounts-of-backup=7.
+restoreArgs: []

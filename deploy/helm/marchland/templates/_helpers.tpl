@@ -7,6 +7,9 @@ app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
 {{- define "marchland.pod" -}}
+{{- $place := get (first .).Values (eq (last .) "edges" | ternary "edges" "nodes") -}}
+nodeSelector: {{ toJson $place.nodeSelector }}
+tolerations: {{ toJson $place.tolerations }}
 automountServiceAccountToken: false
 enableServiceLinks: false
 imagePullSecrets: {{ toJson (first .).Values.imagePullSecrets }}
@@ -29,6 +32,17 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- $all := (first .).Values }}
+{{- if eq (last .) "edges" }}
+resources: {{ toJson $all.edges.resources }}
+{{- else if has (last .) (list "nodes" "restore") }}
+resources: {{ toJson $all.nodes.resources }}
+{{- else }}
+{{- /* A quota may require limits, but a node's requests may not fit on a machine twice. */}}
+{{- $small := dict "requests" (dict "cpu" "50m" "memory" "64Mi") }}
+{{- $limits := pick (default dict $all.nodes.resources) "limits" }}
+resources: {{ $all.toolResources | default (merge $small $limits) | toJson }}
+{{- end }}
 {{- end }}
 
 {{- define "marchland.env" -}}
@@ -36,6 +50,42 @@ securityContext:
 - name: {{ $name }}
   value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
 {{- end }}
+{{- end }}
+
+{{/* The volume with the operator's profile, without the nodes' keys. */}}
+{{- define "marchland.profile" -}}
+name: profile
+secret:
+  secretName: {{ (first .).Values.name }}-nodes
+  defaultMode: 0440
+  items:
+    {{- range list "admin.toml" "admin.pem" "admin.key" "admin.token" "authority.pem" }}
+    - {key: {{ . }}, path: {{ . }}}
+    {{- end }}
+{{- end }}
+
+{{/* Not empty if the chart uses `safe-to-stop`. With --reuse-values, an earlier release lacks the value. */}}
+{{- define "marchland.isGuarded" -}}
+{{- $nodes := (first .).Values.nodes }}
+{{- if and (ge (int $nodes.count) 3) (ne (toString $nodes.safeToStop) "false") }}yes{{ end }}
+{{- end }}
+
+{{/*
+A checksum of the files that a server reads only at startup. Adding a node must not change it, so another node's
+configuration counts only if it differs from the first node's in more than its identity and its list of members.
+*/}}
+{{- define "marchland.checksum" -}}
+{{- $files := default dict (get (first .).Values (last .)).files }}
+{{- $first := get $files (printf "node-%d.toml" (int (first .).Values.nodes.first)) }}
+{{- $identity := `(?m)^(\[\[members\]\](\n.+)*|(node|join|invited|exists) = .*|\w+ = "node-\d+\.(pem|key)"|)\n` }}
+{{- $parts := list $first (get $files "edge.toml") (get $files "accounts.key") }}
+{{- range $name, $text := $files }}
+{{- $settings := regexReplaceAll $identity $text "" }}
+{{- if and (regexMatch `^node-\d+\.toml$` $name) (ne $settings (regexReplaceAll $identity $first "")) }}
+{{- $parts = append $parts $text }}
+{{- end }}
+{{- end }}
+{{- toJson $parts | sha256sum }}
 {{- end }}
 
 {{/* The pod template of nodes and edges. */}}
@@ -48,11 +98,10 @@ metadata:
   annotations:
     prometheus.io/scrape: "true"
     prometheus.io/port: "7201"
+    checksum/configuration: {{ include "marchland.checksum" . | quote }}
 spec:
   {{- include "marchland.pod" . | nindent 2 }}
   terminationGracePeriodSeconds: 60
-  nodeSelector: {{ toJson $own.nodeSelector }}
-  tolerations: {{ toJson $own.tolerations }}
   topologySpreadConstraints:
     # DoNotSchedule would exclude every machine of a cluster without zones.
     - topologyKey: topology.kubernetes.io/zone
@@ -94,7 +143,15 @@ spec:
         - {name: grpc, containerPort: 7101}
         - {name: http, containerPort: 7201}
         - {name: ws, containerPort: 7301}
-      # /healthz answers while a node opens its data, so there is no startup probe.
+      {{- if and $isNode (include "marchland.isGuarded" .) }}
+      # A rollout stops the next pod as soon as this one is ready. As a readiness probe, this check would make every
+      # pod unready whenever one is down. A restart would not help, so the probe never gives up.
+      startupProbe:
+        httpGet: {path: /safe-to-stop/any, port: http}
+        periodSeconds: 2
+        timeoutSeconds: 10
+        failureThreshold: 100000000
+      {{- end }}
       livenessProbe:
         httpGet: {path: /healthz, port: http}
         periodSeconds: 10
@@ -108,7 +165,6 @@ spec:
         # Load balancers must drop the pod before SIGTERM sends its players back to them.
         preStop:
           sleep: {seconds: 5}
-      resources: {{ toJson $own.resources }}
       volumeMounts:
         - {name: files, mountPath: /etc/marchland, readOnly: true}
         {{- if $isNode }}

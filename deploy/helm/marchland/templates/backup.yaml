@@ -32,17 +32,10 @@ spec:
             - {{- include "marchland.container" $backup | nindent 14 }}
               args: [admin, --profile=/etc/marchland, backup, --out=/backups/all, "--keep={{ .Values.backup.keep }}"]
               volumeMounts:
-                - {name: files, mountPath: /etc/marchland, readOnly: true}
+                - {name: profile, mountPath: /etc/marchland, readOnly: true}
                 - {name: backups, mountPath: /backups}
           volumes:
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Values.name }}-backups}
-            - name: files
-              secret:
-                secretName: {{ .Values.name }}-nodes
-                defaultMode: 0440
-                items:
-                  {{- range list "admin.toml" "admin.pem" "admin.key" "admin.token" "authority.pem" }}
-                  - {key: {{ . }}, path: {{ . }}}
-                  {{- end }}
+            - {{- include "marchland.profile" $backup | nindent 14 }}
 {{- end }}

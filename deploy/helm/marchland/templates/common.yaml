@@ -21,5 +21,11 @@ metadata:
 spec:
   maxUnavailable: 1
   selector:
+    {{- if eq $component "nodes" }}
+    matchLabels: {{ omit (fromYaml $labels) "app.kubernetes.io/component" | toJson }}
+    matchExpressions:
+      - {key: app.kubernetes.io/component, operator: In, values: [nodes, guard]}
+    {{- else }}
     matchLabels: {{- nindent 6 $labels }}
+    {{- end }}
 {{- end }}
