@@ -99,14 +99,14 @@ class Site:
         self.run(f"[ -e {home} ] || cp -r {cluster}/node-{number} {home}")
         return self.start(home.name, f"{self.machine(address)} {line}", cwd=home, env=self.env | env)
 
-    def container(self, address, words, env, mounts, resolver):
+    def container(self, address, words, env, mounts, resolver, binary=BINARY):
         """The command that runs the server as its image would: as user 65532, who can write only to its volumes."""
         root = self.folder / f"root-{time.monotonic_ns()}"
         (root / "etc").mkdir(parents=True)
         (root / "etc/resolv.conf").write_text(resolver)
         # A test build is linked dynamically.
         system = [(it, it, "ro") for it in ["/usr", "/lib", "/lib64", "/proc", "/dev"] if Path(it).exists()]
-        script = f"mkdir {root}/bin; touch {root}/bin/marchland; mount --bind {BINARY} {root}/bin/marchland\n"
+        script = f"mkdir {root}/bin; touch {root}/bin/marchland; mount --bind {binary} {root}/bin/marchland\n"
         for source, target, mode in system + mounts:
             script += f"mkdir -p {root}{target}; mount --bind -o {mode} {source} {root}{target}\n"
         words = shlex.join([f"{name}={value}" for name, value in env.items()] + words)

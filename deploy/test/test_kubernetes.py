@@ -1,120 +1,306 @@
 """Follows docs/kubernetes.md with a real API server, controllers and CoreDNS. Only the kubelet is a stand-in."""
 
-import base64
 import json
-import re
+import os
+import shlex
+import time
+import urllib.error
 
-from conftest import HERE, ROOT, commands, eventually, http, kill, stop
+import pytest
+from conftest import BINARY, HERE, PATIENCE_S, ROOT, commands, eventually
+from kubelet import SERVER, TOKEN, Image, Kubelet, api
 
-RESOLVER = f"nameserver {HERE}\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
+UPGRADE = "helm upgrade aurora deploy/helm/marchland --reuse-values"
+OLD, NEW = "example.com/mygame:1", "example.com/mygame:2"
+RELEASED = "2e1813f"
+# Longer than an unchecked rollout takes to delete its next pod.
+WAIT_S = 20
 
 
-def start_control_plane(site):
-    site.run(f"""ln -s {ROOT}/deploy .; openssl genrsa -out accounts.key 2048
-        echo only-for-this-test,admin,1,system:masters > tokens
-        kubectl config set-cluster test --server https://{HERE}:6443 --insecure-skip-tls-verify
-        kubectl config set-credentials admin --token only-for-this-test
+def manual(heading):
+    return commands("kubernetes.md", heading)
+
+
+INIT, INSTALL, HEALTH = manual("Installing")
+
+
+@pytest.fixture
+def control_plane(site):
+    site.run(f"""ln -s {ROOT}/deploy .; openssl genrsa -out accounts.key 2048; {INIT}
+        echo {TOKEN},admin,1,system:masters > tokens
+        kubectl config set-cluster test --server {SERVER} --insecure-skip-tls-verify
+        kubectl config set-credentials admin --token {TOKEN}
         kubectl config set-context test --cluster test --user admin; kubectl config use-context test""")
     site.start("etcd", "etcd")
     site.start("apiserver", f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address {HERE}
         --cert-dir certs --token-auth-file tokens --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test
         --service-account-key-file accounts.key --service-account-signing-key-file accounts.key""")
-    eventually(lambda: site.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted"))
+    levels = " ".join(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ["enforce", "warn"])
+    eventually(lambda: site.run(f"kubectl label namespace default {levels}"))
     site.start("controllers", """kube-controller-manager --kubeconfig .kube/config --leader-elect=false --secure-port 0
-        --controllers statefulset,deployment,replicaset,job,endpoint,endpointslice,serviceaccount""")
+        --controllers statefulset,deployment,replicaset,job,endpoint,endpointslice,serviceaccount
+        --controllers disruption,garbagecollector,pvc-protection""")
+
+
+class Cluster(Kubelet):
+    def do(self, *lines):
+        """Runs lines of the manual, and returns the output of the last."""
+        for line in lines:
+            if line.startswith("kubectl exec"):
+                _, _, name, _, *words = shlex.split(line)
+                line = eventually(lambda: [it for it in self.pods("nodes") if it.name == name])[0].command(words)
+            output = self.site.run(line)
+        return output
+
+    def until_well(self, count=3):
+        """Waits for the end of any rollout, and returns the nodes."""
+        def is_rolled_out():
+            nodes = get(self.site, "statefulset aurora")
+            assert nodes["status"].get("observedGeneration") == nodes["metadata"]["generation"]
+            revisions = [it.labels["controller-revision-hash"] for it in self.pods("nodes")]
+            assert revisions == [nodes["status"]["updateRevision"]] * count
+            return all(it.is_ready and it.probe("livenessProbe") for it in self.pods("nodes") + self.pods("edges"))
+
+        eventually(is_rolled_out)
+        eventually(lambda: self.do(HEALTH).startswith(f"well: {count} of {count}"))
+        return self.pods("nodes")
+
+    def node_images(self):
+        return [it.spec["image"] for it in self.pods("nodes")]
+
+    def player(self, name):
+        return self.site.player(name, *(it.address for it in self.pods("edges")))
+
+
+@pytest.fixture
+def cluster(site, control_plane):
     site.coredns(". {\nkubernetes cluster.local {\nkubeconfig .kube/config test\n}\n}")
+    # Another map gives the same binary different rules.
+    site.run(f"""cp -r {ROOT}/games/frontier/content .; chmod -R a+rX content
+        sed -i '/<object id="1" type="ore"/d' content/aurora.tmx""")
+    cluster, content = Cluster(site), (site.folder / "content", "/content", "ro")
+    cluster.images[NEW] = Image(env={"MARCHLAND_WORLD__MAP": "/content/aurora.tmx"}, mounts=[content])
+    yield cluster
+    cluster.stop()
 
 
-class Pod:
-    """Runs a pod's command with its environment and volumes, at a new address."""
-
-    def __init__(self, site, pod):
-        self.site, self.name, (self.spec,) = site, pod["metadata"]["name"], pod["spec"]["containers"]
-        self.address, self.env = f"10.0.0.{len(site.machines) + 1}", {}
-        for variable in self.spec.get("env", []):
-            label = variable.get("valueFrom") and variable["valueFrom"]["fieldRef"]["fieldPath"].split("'")[1]
-            value = pod["metadata"]["labels"].get(label, "") if label else variable["value"]
-            self.env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda name: self.env[name[1]], value)
-        volumes = {volume["name"]: self.volume(volume) for volume in pod["spec"]["volumes"]}
-        mounts = self.spec["volumeMounts"]
-        self.mounts = [(volumes[it["name"]], it["mountPath"], "ro" if it.get("readOnly") else "rw") for it in mounts]
-        self.process = site.start(self.name, self.command(self.spec["command"] + self.spec["args"]))
-        status = json.dumps({"status": {"phase": "Running", "podIP": self.address, "podIPs": [{"ip": self.address}]}})
-        site.run(f"kubectl patch pod {self.name} --subresource status --patch '{status}'")
-
-    def volume(self, volume):
-        secret = volume.get("secret")
-        folder = self.site.folder / (f"at-{self.address}" if secret else volume["persistentVolumeClaim"]["claimName"])
-        self.site.run(f"install -d -g 65532 -m 2770 {folder}")
-        if not secret:
-            self.site.run(f"kubectl get pvc {folder.name}; install -d -m 700 {folder}/lost+found")
-            return folder
-        data = json.loads(self.site.run(f"kubectl get secret {secret['secretName']} -o json"))["data"]
-        for item in secret.get("items") or [{"key": key, "path": key} for key in data]:
-            (folder / item["path"]).write_bytes(base64.b64decode(data[item["key"]]))
-            (folder / item["path"]).chmod(secret["defaultMode"])
-        return folder
-
-    def command(self, words):
-        return self.site.container(self.address, words, self.env, self.mounts, RESOLVER)
-
-    def probe(self, kind):
-        get = self.spec[kind]["httpGet"]
-        port = next(port["containerPort"] for port in self.spec["ports"] if port["name"] == get["port"])
-        return http(f"http://{self.address}:{port}{get['path']}")
+def get(site, what):
+    return json.loads(site.run(f"kubectl get {what} -o json"))
 
 
-def test_the_chart(site):
-    started = set()
+def can_evict(name):
+    try:
+        return api(f"pods/{name}/eviction?dryRun=All", {"apiVersion": "policy/v1", "kind": "Eviction",
+                                                        "metadata": {"name": name}})
+    except urllib.error.HTTPError as error:
+        assert error.code == 429
+        return False
 
-    def start(component, count):
-        """Starts the pods that the controllers have created since the last call."""
-        def new():
-            pods = json.loads(site.run(f"kubectl get pods -l app.kubernetes.io/component={component} -o json"))["items"]
-            pods = [pod for pod in pods if pod["metadata"]["uid"] not in started]
-            return len(pods) == count and pods
 
-        pods = eventually(new)
-        started.update(pod["metadata"]["uid"] for pod in pods)
-        return [Pod(site, pod) for pod in pods]
+def test_templates(site, control_plane):
+    """No pod runs, so this one is quick."""
+    def is_checked(options):
+        return "name: aurora-check" in site.run(f"{UPGRADE} --dry-run=server {options}")
 
-    def until_well():
-        eventually(lambda: all(pod.probe("livenessProbe") and pod.probe("readinessProbe") for pod in nodes + edges))
-        words = health.split(" -- ")[1].split()
-        eventually(lambda: site.run(nodes[0].command(words)).startswith(f"well: {len(nodes)} of {len(nodes)}"))
-
-    start_control_plane(site)
-    init, install, health = commands("kubernetes.md", "Installing")
-    site.run(init)
     for values in ["", "-f live/helm-aurora.json --set players.tlsSecret=tls,edges.count=null,nodes.storageClass=ssd"]:
         site.run(f"""helm lint --strict deploy/helm/marchland {values}
             helm template deploy/helm/marchland {values} | kubectl apply --dry-run=server --warnings-as-errors -f -""")
-    site.run(install)
-    nodes, edges = start("nodes", 3), start("edges", 2)
-    until_well()
-    assert f" {nodes[0].name} " in health
-    site.player("Bo", edges[1].address).leave()
-    ada = site.player("Ada", *(edge.address for edge in edges))
+    site.run(f"""{INSTALL} --set nodes.nodeSelector.pool=game,nodes.resources.limits.memory=1Gi \
+        --set 'nodes.tolerations[0].key=game'""")
+    assert is_checked(f"--set image={NEW}")
+    for values in ["nodes.count=1", "nodes.safeToStop=false", "nodes.updateStrategy=OnDelete", "restore=1"]:
+        assert not is_checked(f"--set image={NEW},{values}"), values
 
-    kill(*(pod.process for pod in nodes))
-    site.run("kubectl delete pods -l app.kubernetes.io/component=nodes --wait=false")
-    nodes = start("nodes", 3)
-    until_well()
-    stop(edges.pop(0).process)
+    rewrite, _ = manual("Changing settings")
+    site.run(f"{manual('Adding a node')[0]}; {rewrite}")
+    assert not is_checked("-f live/helm-aurora.json"), "neither a new node nor a new certificate restarts a pod"
+    for file in ["live/node-1/node.toml", "live/node-2/node.toml"]:
+        site.run(f"cp {file} saved; printf '[edge]\\nthreads = 1\\n' >> {file}; {rewrite}; cp saved {file}")
+        assert is_checked("-f live/helm-aurora.json"), file
+    assert "nodes.storage was not applied" in site.run(f"{UPGRADE} --set nodes.storage=50Gi")
 
-    site.run("\n".join(commands("kubernetes.md", "Adding a node")))
-    nodes += start("nodes", 1)
-    until_well()
+    attempts = set()
+    for backup in ["99", "newest", "newest"]:
+        site.run(f"{UPGRADE} --set restore={backup}")
+        (restore,) = get(site, "jobs")["items"]
+        attempts.add(restore["metadata"]["uid"])
+    assert len(attempts) == 3
+    for job in [restore, get(site, "cronjob aurora-backup")["spec"]["jobTemplate"]]:
+        pod = job["spec"]["template"]["spec"]
+        assert (pod["nodeSelector"], pod["tolerations"]) == ({"pool": "game"}, [{"key": "game"}])
+        assert pod["containers"][0]["resources"]["limits"] == {"memory": "1Gi"}
+    assert not is_checked(f"--set restore=,image={NEW}"), "a stopped world must be able to start"
+
+
+def test_a_world_grows_and_is_restored(site, cluster):
+    cluster.do(INSTALL)
+    nodes = cluster.until_well()
+    cluster.player("Bo").leave()
+    ada = cluster.player("Ada")
+    for pod in nodes:
+        pod.crash()
+    cluster.do("kubectl delete pods -l app.kubernetes.io/component=nodes")
+    nodes = cluster.until_well()
+    cluster.do(f"kubectl delete pod {cluster.pods('edges')[0].name}", *manual("Adding a node"))
+    assert cluster.until_well(4)[:3] == nodes
     assert ada.leave()["sessions"] == 1
 
-    backup, restore, _wait, resume = commands("kubernetes.md", "Backups")
-    site.run(backup)
-    assert start("backup", 1)[0].process.wait(120) == 0
-    site.run(restore)
-    stop(*(pod.process for pod in nodes + edges))
-    assert start("restore", 1)[0].process.wait(120) == 0
-    site.run(resume)
-    nodes, edges = start("nodes", 4), start("edges", 2)
-    eventually(lambda: site.run(nodes[0].command("marchland admin node add 4".split())))
-    until_well()
-    assert site.player("Ada", edges[0].address).entry == {"character": 2}
+    backup, restore, finished, succeeded, resume = manual("Backups")
+    cluster.do(backup, "kubectl wait --for condition=complete --timeout 100s job/aurora-backup-now")
+    cluster.do(restore.replace("newest", "99"), finished)
+    site.run(succeeded, code=1)
+    cluster.do(f"{restore} --set 'restoreArgs[0]=--accounts-of-backup=1'", finished, succeeded)
+    assert cluster.pods("restore")[0].spec["args"][-1] == "--accounts-of-backup=1"
+    cluster.do(resume)
+    cluster.until_well(4)
+    assert cluster.player("Ada").entry == ada.entry
+
+    cluster.do("helm uninstall aurora")
+    eventually(lambda: not get(site, "pods -l app.kubernetes.io/component!=backup")["items"])
+
+
+def test_a_world_grows_after_shrinking(cluster):
+    cluster.do(INSTALL)
+    nodes = cluster.until_well()
+    cluster.do(*manual("Adding a node"))
+    cluster.until_well(4)
+    cluster.do(*manual("Removing a node"))
+    cluster.until_well()
+    cluster.do(*manual("Adding a node"))
+    eventually(lambda: cluster.do("kubectl exec aurora-1 -- marchland admin node add 4"))
+    assert cluster.until_well(4)[:3] == nodes
+
+
+def test_a_rollout_waits_while_another_pod_is_down(site, cluster):
+    cluster.do(INSTALL)
+    first, second, third = cluster.until_well()
+    ada = cluster.player("Ada")
+    first.crash()
+    rewrite, apply = manual("Changing settings")
+    site.run(f"printf '[edge]\\nthreads = 1\\n' | tee -a live/node-?/node.toml; {rewrite}")
+    helm = site.start("helm", apply)
+    time.sleep(WAIT_S)
+    assert helm.poll() is None and cluster.pods("nodes") == [first, second, third]
+    assert second.is_ready and third.is_ready and not can_evict("aurora-2")
+    first.is_down = False
+    assert helm.wait(PATIENCE_S) == 0
+
+    # The same failure in the middle of the rollout.
+    third.process.wait(PATIENCE_S)
+    first.crash()
+    eventually(lambda: len(cluster.pods("nodes")) == 3 and cluster.pods("nodes")[2].probe("readinessProbe"))
+    time.sleep(WAIT_S)
+    assert cluster.pods("nodes")[:2] == [first, second]
+    cluster.player("Bo").leave()
+    first.is_down = False
+    assert not {first, second, third} & set(cluster.until_well())
+    assert ada.leave()["sessions"] == 1
+
+
+@pytest.mark.parametrize("partition", [1, 0])
+def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
+    cluster.do(INSTALL)
+    first = cluster.until_well()[0]
+    eventually(lambda: can_evict("aurora-1"))
+    begin, upgrade, finish = manual("New rules")
+    cluster.do(begin.replace("partition=1", f"partition={partition}"))
+    eventually(lambda: cluster.node_images() == [OLD, NEW, NEW] and cluster.pods("nodes")[1].probe("readinessProbe"))
+    ada = cluster.player("Ada")
+    time.sleep(WAIT_S)
+    assert cluster.pods("nodes")[0] is first and not can_evict("aurora-1")
+    cluster.player("Bo").leave()
+    assert json.loads(cluster.do(f"{upgrade} --json"))["changed"] > 0
+    if partition:
+        cluster.do(finish)
+    cluster.until_well()
+    assert cluster.node_images() == [NEW] * 3 and ada.leave()["sessions"] == 1
+
+
+def test_new_rules_can_be_withdrawn(cluster):
+    cluster.do(INSTALL)
+    cluster.until_well()
+    begin, _, finish = manual("New rules")
+    cluster.do(begin)
+    eventually(lambda: cluster.node_images() == [OLD, NEW, NEW])
+    cluster.do("kubectl delete pod aurora-1")
+    eventually(lambda: cluster.node_images() == [OLD, NEW, NEW])
+    cluster.do(f"{finish} --set image={OLD}")
+    cluster.until_well()
+    cluster.player("Ada").leave()
+
+
+def test_new_rules_on_four_nodes(cluster):
+    cluster.do(f"rm -r live; {INIT} --grid 2x2", INSTALL)
+    cluster.until_well()
+    cluster.do(*manual("Adding a node"))
+    cluster.until_well(4)
+    begin, *steps, finish = manual("New rules on more than three nodes")
+    cluster.do(begin)
+    for node in "4321":
+        check, delete, upgrade = (line.replace("4", node) for line in steps)
+        cluster.do(check, delete)
+        if node == "4":
+            eventually(lambda: can_evict("aurora-1"))
+        eventually(lambda: cluster.do(upgrade))
+        if node == "4":
+            # Only node 4 has the new rules. All nodes are ready, so only the guard can protect it.
+            eventually(lambda: all(it.is_ready for it in cluster.pods("nodes")) and not can_evict("aurora-4"))
+        cluster.player("Ada").leave()
+    cluster.do(finish)
+    cluster.until_well(4)
+    eventually(lambda: can_evict("aurora-4"))
+
+
+def test_a_broken_world_is_repaired(cluster):
+    cluster.do(INSTALL)
+    first, *others = cluster.until_well()
+    first.crash()
+    begin, delete, finish = manual("Repairing a broken world")
+    cluster.do(begin, delete)
+    assert cluster.pods("nodes")[-2:] == others
+    cluster.do(finish)
+    assert not set(others) & set(cluster.until_well())
+
+
+def test_volumes_grow_without_a_restart(site, cluster):
+    kind = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "ssd"}}
+    site.run("kubectl create -f -", input=json.dumps(kind | {"provisioner": "test", "allowVolumeExpansion": True}))
+    cluster.do(f"{INSTALL} --set nodes.storageClass=ssd")
+    nodes = cluster.until_well()
+    for pod in nodes:
+        api(f"persistentvolumeclaims/data-{pod.name}/status", {"status": {"phase": "Bound"}}, "PATCH")
+    cluster.do(*manual("Larger volumes"), *manual("Adding a node"))
+    assert cluster.until_well(4)[:3] == nodes
+    claims = get(site, "pvc -l app.kubernetes.io/component=nodes")["items"]
+    assert [it["spec"]["resources"]["requests"]["storage"] for it in claims] == ["50Gi"] * 4
+
+
+def test_a_world_of_one_node_is_updated(site, cluster):
+    site.run(r"""rm -r live/node-[23]; sed -Ezi 's/\[\[members\]\]\ngrpc = "aurora-[23][^[]*//g; s/replicas = 3//' \
+        live/node-*/node.toml""")
+    cluster.do(manual("Changing settings")[0], INSTALL)
+    before = cluster.until_well(1)
+    cluster.do(f"{UPGRADE} --set image={OLD}.1")
+    assert cluster.until_well(1) != before
+    eventually(lambda: can_evict("aurora-1"))
+
+
+@pytest.mark.parametrize("options", [
+    f"--set image={OLD}.1",
+    "--set nodes.safeToStop=false",
+    f"--set image={OLD}.1,nodes.updateStrategy=OnDelete --server-side=false",
+], ids=["new-image", "same-image", "on-delete"])
+def test_the_released_chart_is_upgraded(site, cluster, options):
+    """MARCHLAND_RELEASED_BIN names a binary of that release. Without it, only the chart is old."""
+    git = f"git -c safe.directory='*' -C {ROOT}"
+    if not site.run(f"{git} rev-parse --quiet --verify {RELEASED} || true"):
+        pytest.skip("needs the repository's history")
+    released = cluster.images[OLD] = Image(os.environ.get("MARCHLAND_RELEASED_BIN", BINARY))
+    site.run(f"""mkdir released; {git} archive {RELEASED} deploy/helm | tar -xC released
+        rm -r live; {INIT.replace("marchland", released.binary)}; {INSTALL.replace("deploy/", "released/deploy/")}""")
+    before = cluster.until_well()
+    cluster.do(f"{UPGRADE} {options}")
+    if "OnDelete" in options:
+        cluster.do(*manual("Repairing a broken world")[1:])
+    assert not set(before) & set(cluster.until_well())
+    cluster.player("Ada").leave()
