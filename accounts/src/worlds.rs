@@ -67,6 +67,12 @@ impl Api {
         self.exchange(&self.backend.world().await).await.map_err(unreached)
     }
 
+    /// The other worlds that share the accounts. This reports nothing about the own one.
+    pub async fn other_worlds(&self, own: u32) -> Result<Vec<WorldStatus>, Problem> {
+        let all = self.exchange(&WorldStatus::default()).await?;
+        Ok(all.into_iter().filter(|it| it.world != own && !it.removed).collect())
+    }
+
     async fn exchange(&self, own: &WorldStatus) -> Result<Vec<WorldStatus>, Problem> {
         Ok(self.ask(What::Worlds(own.clone()), "", ANSWER_WITHIN).await?.worlds)
     }

@@ -33,7 +33,7 @@ use self::inside::Route;
 use self::probe::{Probe, probe};
 use crate::audit::REASON_HEADER;
 use crate::health::facts::NodeFacts;
-use crate::health::{NodeWord, Rejection, WorldHealth, judge_world};
+use crate::health::{NodeWord, Rejection, StopCheck, WorldHealth, judge_stop, judge_world_as};
 use crate::status::NodeView;
 use crate::verify::pages;
 
@@ -246,7 +246,8 @@ impl AdminEndpoint {
             route: Route::Admin,
         });
         let nodes = self.addresses.iter().map(|address| connect(address)).collect();
-        Ok(AdminCluster { name: self.security.identity().cluster.clone(), nodes, connect: Some(connect) })
+        let (name, expiry) = (self.security.identity().cluster.clone(), self.security.expiry());
+        Ok(AdminCluster { name, expiry, nodes, connect: Some(connect) })
     }
 }
 
@@ -256,6 +257,8 @@ type Connect = Arc<dyn Fn(&str) -> AdminNode + Send + Sync>;
 #[derive(Clone)]
 pub struct AdminCluster {
     name: String,
+    /// Of the caller's certificate.
+    expiry: Option<Duration>,
     /// `None` inside a node, whose list of nodes is complete.
     connect: Option<Connect>,
     /// One client per address, in the order that was given.
@@ -491,7 +494,7 @@ impl ClusterView {
 
 /// What the nodes of a cluster said when they were asked, all at once: a node that is away delays the others by
 /// nothing.
-pub struct Words(Vec<Word>);
+pub struct Words(Vec<Word>, Option<Duration>);
 
 struct Word {
     address: String,
@@ -522,7 +525,7 @@ pub(crate) async fn ask_each(cluster: &AdminCluster) -> Words {
         let at_ms = (answered - asked < CLOCK_ASKED_WITHIN).then(|| ((asked + answered) / 2).as_millis() as i64);
         Word { address: node.address().to_owned(), said, at_ms }
     };
-    Words(join_all(cluster.nodes.iter().map(ask)).await)
+    Words(join_all(cluster.nodes.iter().map(ask)).await, cluster.expiry)
 }
 
 impl Words {
@@ -546,7 +549,15 @@ impl Words {
                 .filter(|said| said.wall_ms != 0)
                 .and_then(|said| Some(said.wall_ms as i64 - (*at_ms)?)),
         };
-        judge_world(&self.0.iter().map(word).collect::<Vec<_>>())
+        judge_world_as(&self.0.iter().map(word).collect::<Vec<_>>(), self.1)
+    }
+
+    /// Whether this node can stop now, or else any one node.
+    #[must_use]
+    pub fn safe_to_stop(&self, node: Option<NodeId>) -> StopCheck {
+        let facts = Vec::from_iter(self.replies().flatten().map(NodeFacts::from));
+        let listed = self.replies().flatten().flat_map(|said| said.cards.iter().map(|it| it.node).chain([said.node]));
+        judge_stop(&Vec::from_iter(&facts), &listed.map(NodeId).collect(), node)
     }
 
     /// What each of them said.

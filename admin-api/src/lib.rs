@@ -7,6 +7,7 @@ pub mod backup;
 pub mod call;
 pub mod client;
 pub mod command;
+mod events;
 pub mod health;
 pub mod http;
 mod kept;

@@ -142,7 +142,8 @@ impl<C: Clock> NodeClock<C> {
             }
         };
         loop {
-            futures::future::join_all(members.addresses(self.count(&members)).into_iter().map(&reach)).await;
+            let nodes = &self.count(&members) | &members.remembered();
+            futures::future::join_all(members.addresses(nodes).into_iter().map(&reach)).await;
             self.settle();
             sleep(AT_FIRST).await;
             if let Some(offset_ms) = self.offset_ms() {

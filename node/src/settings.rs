@@ -248,6 +248,11 @@ impl NodeSettings {
         })
     }
 
+    /// Whether all configured hosts of the realm belong to this world.
+    pub(super) fn owns_the_realm(&self) -> bool {
+        self.realm.keys().all(|host| self.members.contains_key(host))
+    }
+
     /// Members of the realm: the founding incarnation of each of its hosts.
     pub(super) fn realm_voters(&self) -> BTreeSet<ReplicaId> {
         self.realm.keys().map(|node| ReplicaId::new(*node, Incarnation::FIRST)).collect()

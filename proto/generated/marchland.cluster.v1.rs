@@ -33,6 +33,9 @@ pub struct Introduction {
     /// the caller only wants the other side's introduction
     #[prost(bool, tag = "12")]
     pub is_probe: bool,
+    /// of its roster
+    #[prost(bool, tag = "13")]
+    pub is_copy: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Admission {
@@ -1633,6 +1636,60 @@ pub struct StatusReply {
     /// the newest that this build has; 0 means 1
     #[prost(uint32, tag = "51")]
     pub behaviour: u32,
+    /// only if nodes of another world host the realm
+    #[prost(message, optional, tag = "52")]
+    pub realm: ::core::option::Option<RealmStatus>,
+    /// the names of those that use the realm on this world's nodes
+    #[prost(string, repeated, tag = "53")]
+    pub other_worlds: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// the last reports of edge-only processes
+    #[prost(message, repeated, tag = "54")]
+    pub edges: ::prost::alloc::vec::Vec<EdgeReport>,
+    /// the certificates with which operators have last called
+    #[prost(message, repeated, tag = "55")]
+    pub operators: ::prost::alloc::vec::Vec<SeenCertificate>,
+}
+/// The realm, as a node of another world finds it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RealmStatus {
+    #[prost(uint32, tag = "1")]
+    pub voters: u32,
+    /// voters that answer, and are in touch with a majority
+    #[prost(uint32, tag = "2")]
+    pub running: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RealmReply {
+    /// absent: not known here, or the hosts belong to several worlds
+    #[prost(message, optional, tag = "1")]
+    pub nodes: ::core::option::Option<super::super::storage::v1::RealmNodes>,
+    /// 0: this node has no replica
+    #[prost(uint32, tag = "2")]
+    pub voters: u32,
+    /// as in RealmStatus
+    #[prost(bool, tag = "3")]
+    pub is_running: bool,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct EdgeReport {
+    /// tells apart the processes that share a node number
+    #[prost(fixed64, tag = "1")]
+    pub run: u64,
+    #[prost(message, optional, tag = "2")]
+    pub status: ::core::option::Option<StatusReply>,
+    /// the process is stopping on request
+    #[prost(bool, tag = "3")]
+    pub is_last: bool,
+    /// set by the node that passes it on
+    #[prost(uint64, tag = "4")]
+    pub ms_ago: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SeenCertificate {
+    #[prost(string, tag = "1")]
+    pub holder: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub ends_ms: u64,
 }
 /// Something in a game's services, background tasks or discovery that needs a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2042,6 +2099,9 @@ pub struct NodeLook {
     /// open replicas of regions and vaults
     #[prost(uint32, tag = "14")]
     pub replicas: u32,
+    /// every node of the other worlds has asked this one where the realm is
+    #[prost(bool, tag = "15")]
+    pub realm_is_followed: bool,
 }
 /// The sending end of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2129,6 +2189,8 @@ pub enum Verdict {
     Copy = 5,
     /// another process has the node number
     InUse = 6,
+    /// a copy of one world calls the realm on the nodes of an original
+    OtherRealm = 7,
 }
 impl Verdict {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2144,6 +2206,7 @@ impl Verdict {
             Self::OtherFolder => "VERDICT_OTHER_FOLDER",
             Self::Copy => "VERDICT_COPY",
             Self::InUse => "VERDICT_IN_USE",
+            Self::OtherRealm => "VERDICT_OTHER_REALM",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2156,6 +2219,7 @@ impl Verdict {
             "VERDICT_OTHER_FOLDER" => Some(Self::OtherFolder),
             "VERDICT_COPY" => Some(Self::Copy),
             "VERDICT_IN_USE" => Some(Self::InUse),
+            "VERDICT_OTHER_REALM" => Some(Self::OtherRealm),
             _ => None,
         }
     }
@@ -2409,6 +2473,8 @@ pub enum TroubleKind {
     LacksRules = 3,
     Discovery = 4,
     QueueStuck = 5,
+    /// a webhook or task does not run, because the world is a copy
+    Muted = 6,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2423,6 +2489,7 @@ impl TroubleKind {
             Self::LacksRules => "TROUBLE_KIND_LACKS_RULES",
             Self::Discovery => "TROUBLE_KIND_DISCOVERY",
             Self::QueueStuck => "TROUBLE_KIND_QUEUE_STUCK",
+            Self::Muted => "TROUBLE_KIND_MUTED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2434,6 +2501,7 @@ impl TroubleKind {
             "TROUBLE_KIND_LACKS_RULES" => Some(Self::LacksRules),
             "TROUBLE_KIND_DISCOVERY" => Some(Self::Discovery),
             "TROUBLE_KIND_QUEUE_STUCK" => Some(Self::QueueStuck),
+            "TROUBLE_KIND_MUTED" => Some(Self::Muted),
             _ => None,
         }
     }
@@ -6775,6 +6843,52 @@ pub mod operations_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Where the realm is, and how this node's replica of it is. For the nodes of any world.
+        pub async fn find_realm(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::RealmReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/FindRealm",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "FindRealm"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// An edge reports its status, because operators cannot reach it.
+        pub async fn report_edge(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EdgeReport>,
+        ) -> std::result::Result<tonic::Response<super::StatusRequest>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/ReportEdge",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Operations", "ReportEdge"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6826,6 +6940,16 @@ pub mod operations_server {
             &self,
             request: tonic::Request<super::TicketRequest>,
         ) -> std::result::Result<tonic::Response<super::TicketReply>, tonic::Status>;
+        /// Where the realm is, and how this node's replica of it is. For the nodes of any world.
+        async fn find_realm(
+            &self,
+            request: tonic::Request<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::RealmReply>, tonic::Status>;
+        /// An edge reports its status, because operators cannot reach it.
+        async fn report_edge(
+            &self,
+            request: tonic::Request<super::EdgeReport>,
+        ) -> std::result::Result<tonic::Response<super::StatusRequest>, tonic::Status>;
     }
     /// Between nodes with replicas.
     #[derive(Debug)]
@@ -7154,6 +7278,92 @@ pub mod operations_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RevokeTicketSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/FindRealm" => {
+                    #[allow(non_camel_case_types)]
+                    struct FindRealmSvc<T: Operations>(pub Arc<T>);
+                    impl<T: Operations> tonic::server::UnaryService<super::StatusRequest>
+                    for FindRealmSvc<T> {
+                        type Response = super::RealmReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StatusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::find_realm(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FindRealmSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/ReportEdge" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportEdgeSvc<T: Operations>(pub Arc<T>);
+                    impl<T: Operations> tonic::server::UnaryService<super::EdgeReport>
+                    for ReportEdgeSvc<T> {
+                        type Response = super::StatusRequest;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EdgeReport>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::report_edge(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportEdgeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -6,7 +6,7 @@ pub struct RegionEntry {
     /// 1
     #[prost(uint32, tag = "1")]
     pub format: u32,
-    #[prost(oneof = "region_entry::Body", tags = "2, 3, 4, 5, 6, 7")]
+    #[prost(oneof = "region_entry::Body", tags = "2, 3, 4, 5, 6, 7, 8")]
     pub body: ::core::option::Option<region_entry::Body>,
 }
 /// Nested message and enum types in `RegionEntry`.
@@ -25,6 +25,9 @@ pub mod region_entry {
         Barrier(super::Barrier),
         #[prost(message, tag = "7")]
         Genesis(super::Genesis),
+        /// written by restore, recover and fork
+        #[prost(uint64, tag = "8")]
+        Era(u64),
     }
 }
 /// The first command of a region's life: everything that `step` may know that is not an input.
@@ -61,6 +64,9 @@ pub struct Genesis {
     /// the version of the framework's behaviour; 0 means 1
     #[prost(uint32, tag = "12")]
     pub behaviour: u32,
+    /// as in Roster. Not kept in the state
+    #[prost(uint64, tag = "13")]
+    pub era: u64,
 }
 /// One use of a pooled region.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -526,7 +532,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -570,6 +576,9 @@ pub mod directory_entry {
         Characters(super::CharacterOrder),
         #[prost(message, tag = "20")]
         Pool(super::PoolOrder),
+        /// adds the realm to the placement, on the hosts that it has
+        #[prost(bool, tag = "21")]
+        PlaceRealm(bool),
     }
 }
 /// Creates regions for instances. Needs orders of version 6.
@@ -876,6 +885,9 @@ pub struct DirectoryCounters {
     /// undo_end when the newest cut was taken
     #[prost(uint64, tag = "11")]
     pub cut_undo: u64,
+    /// ids up to last_character that a new era has skipped
+    #[prost(uint64, tag = "12")]
+    pub skipped_characters: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DirectoryCharacter {
@@ -1572,7 +1584,7 @@ pub struct RealmEntry {
     pub format: u32,
     #[prost(uint64, tag = "2")]
     pub now_ms: u64,
-    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "realm_entry::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10")]
     pub body: ::core::option::Option<realm_entry::Body>,
 }
 /// Nested message and enum types in `RealmEntry`.
@@ -1596,6 +1608,9 @@ pub mod realm_entry {
         /// by a node: it has found that all hosts of the realm know this entry
         #[prost(uint32, tag = "9")]
         RemoveWorld(u32),
+        /// written by restore, recover and fork
+        #[prost(uint64, tag = "10")]
+        Era(u64),
     }
 }
 /// A built-in account. The realm keeps its handles unique, and does not read its body.
@@ -1660,6 +1675,9 @@ pub struct Login {
 pub struct AccountCounters {
     #[prost(uint64, tag = "1")]
     pub last_number: u64,
+    /// numbers up to last_number that a new era has skipped
+    #[prost(uint64, tag = "2")]
+    pub skipped: u64,
 }
 /// A chunk of a backup.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1834,7 +1852,7 @@ pub struct RosterNode {
     pub node: u32,
     #[prost(enumeration = "NodeState", tag = "2")]
     pub state: i32,
-    /// its state holds for the realm, too
+    /// it hosts the realm. Once the placement has the realm, this follows the table
     #[prost(bool, tag = "3")]
     pub realm: bool,
 }
@@ -1858,6 +1876,12 @@ pub struct Roster {
     /// the world has a Placement: a node's state says only whether it may host replicas
     #[prost(bool, tag = "6")]
     pub placed: bool,
+    /// when the lineage began, in ms since 2025. New ids lie above a floor that follows from it
+    #[prost(uint64, tag = "7")]
+    pub era: u64,
+    /// the lineage is a copy, and must leave the original's outside systems alone
+    #[prost(bool, tag = "8")]
+    pub is_copy: bool,
 }
 /// The first entry of a directory after `marchland restore` or `marchland recover`.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1909,6 +1933,19 @@ pub struct StoredMembers {
     pub runs: ::core::option::Option<Runs>,
     #[prost(message, repeated, tag = "6")]
     pub met: ::prost::alloc::vec::Vec<MetNode>,
+    /// only in a world that does not host the realm
+    #[prost(message, optional, tag = "7")]
+    pub realm: ::core::option::Option<RealmNodes>,
+}
+/// The nodes of the world that hosts the realm, as other worlds learn them.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RealmNodes {
+    /// without its nodes. It says which of two lists is newer
+    #[prost(message, optional, tag = "1")]
+    pub roster: ::core::option::Option<Roster>,
+    /// only `node`, `grpc` and `realm`
+    #[prost(message, repeated, tag = "2")]
+    pub nodes: ::prost::alloc::vec::Vec<NodeCard>,
 }
 /// The starts of a data folder. Each has a random id.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

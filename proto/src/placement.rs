@@ -1,8 +1,8 @@
-//! Lookups in a world's placement table, shared by nodes and operators' tools.
+//! Lookups in a world's placement table and roster, shared by nodes and operators' tools.
 
 use marchland_types::{GroupId, NodeId};
 
-use crate::storage::{GroupHosts, Placement};
+use crate::storage::{GroupHosts, Placement, Roster};
 
 // It has only integers, but prost derives `Eq` for no message with nested ones.
 impl Eq for Placement {}
@@ -41,5 +41,13 @@ impl GroupHosts {
     #[must_use]
     pub fn needs(&self, node: NodeId) -> bool {
         self.nodes().any(|other| other == node)
+    }
+}
+
+impl Roster {
+    /// Of two rosters of a world, the newer one has the higher version.
+    #[must_use]
+    pub fn version(&self) -> (u64, u32, u64) {
+        (self.era, self.floor, self.epoch)
     }
 }

@@ -23,7 +23,9 @@ def copy(url: str, secret: str, database: sqlite3.Connection) -> None:
         request = Request(f"{url}/api/v1/events?after={after}&limit=256", headers={"Authorization": f"Bearer {secret}"})
         with urlopen(request, timeout=30) as response:
             page = json.load(response)
-        if page["last"] < after:
+        if gap := next((gap for gap in page.get("gaps", []) if gap["after"] < after <= gap["until"]), None):
+            print(f"the world was restored: events {gap['after'] + 1} to {after} were rolled back", file=sys.stderr)
+        elif page["last"] < after:
             sys.exit("the database is ahead of the world, which may have been restored from a backup")
         if page["missed"]:
             print(f"{page['missed']} events were deleted before they were copied", file=sys.stderr)

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::command::block_on;
 use crate::config::NodeConfig;
 use crate::node::{NodeSettings, keep_files_private, revival};
+use crate::revive::{announce, copy_warnings};
 use crate::seams::Production;
 
 /// Arguments of `marchland fork`.
@@ -22,8 +23,11 @@ pub struct ForkArgs {
 pub(crate) fn run(args: &ForkArgs) -> anyhow::Result<()> {
     keep_files_private();
     let config = NodeConfig::load_with_environment(&args.config)?;
+    config.check_for_copy()?;
+    announce(&config, &args.config);
     let lineage = block_on(async { revival::fork(Production::start()?, NodeSettings::from_config(&config)?).await })?;
     let members: Vec<_> = config.members.iter().map(|member| format!("{} at {}", member.node, member.grpc)).collect();
+    copy_warnings(&config).iter().for_each(|warning| eprintln!("warning: {warning}"));
     println!(
         "{} now holds a separate world: {:?}, lineage {lineage:016x}, nodes {}\n\
          Start this node, then start the other members with empty data folders. Then run `marchland verify`.",

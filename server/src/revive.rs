@@ -1,16 +1,20 @@
 //! `marchland restore` and `marchland recover`: both work on the data folder of a node that does not run.
 
-use std::path::PathBuf;
+mod plan;
+
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::{ArgGroup, Args};
 use marchland_admin::backup::{Manifest, Member, Shelf, Source};
-use marchland_types::NodeId;
 use serde_json::json;
 
+pub(crate) use self::plan::copy_warnings;
+use self::plan::{Choices, owns_realm};
 use crate::command::block_on;
 use crate::config::{NodeConfig, WorldConfig};
-use crate::node::{ServeAny, keep_files_private, revival};
+use crate::node::revival::AccountSource;
+use crate::node::{ServeAny, keep_files_private, note, revival};
 use crate::seams::SystemEntropy;
 use crate::up::layout::{Asked, Layout, LayoutError, OwnMap};
 
@@ -43,6 +47,8 @@ pub struct RestoreArgs {
     /// Path to the world's map, if the file has moved.
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     map: Option<PathBuf>,
+    #[command(flatten)]
+    choices: Choices,
     /// Print one JSON document and nothing else.
     #[arg(long)]
     json: bool,
@@ -62,6 +68,9 @@ pub struct RecoverArgs {
     /// Perform the recovery. Without this flag, the command only reports what would be lost.
     #[arg(long)]
     accept_loss: bool,
+    /// Proceed even if no given folder has the accounts, and other worlds share them.
+    #[arg(long, requires = "accept_loss")]
+    without_accounts: bool,
 }
 
 pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
@@ -70,14 +79,25 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     let config = args.config.as_deref().map(NodeConfig::load_with_environment).transpose()?;
     let number = args.backup.map_or_else(|| shelf.choose(config.as_ref().map(configured).as_ref()), Ok)?;
     let backup = shelf.manifest(number)?;
-    let warnings = config.as_ref().map_or_else(Vec::new, |config| differences(&backup, config));
-    let restore = |config: &NodeConfig| block_on(revival::restore(config, &serve(&config.world)?, &shelf, &backup));
-    let (name, next) = if let Some(config) = config {
+    let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
+    let mut plan = args.choices.plan(args.config.as_deref().zip(config.as_ref()), &shelf, &backup)?;
+    match args.choices.accounts(config.as_ref(), &plan, &shelf, (number, &backup)) {
+        Err(objection) if args.check => warnings.push(format!("{objection:#}")),
+        accounts => plan.accounts = accounts?,
+    }
+    let mut restore = |file: &Path, config: &NodeConfig| {
+        nodes = block_on(revival::restore_with(config, &serve(&config.world)?, (&shelf, &backup), &plan))?;
+        announce(config, file);
+        anyhow::Ok(())
+    };
+    let (name, next) = if let Some((file, config)) = args.config.as_deref().zip(config) {
         if args.check {
             revival::check(&config.world, &serve(&config.world)?, &shelf, &backup)?;
         } else {
-            restore(&config)?;
+            restore(file, &config)?;
         }
+        warnings.extend(differences(&backup, &config, &nodes));
+        warnings.extend(plan::warnings(&config, &plan, &backup));
         (config.world.name, "Start this node, then start the other members with empty data folders.".to_owned())
     } else {
         let mut world: WorldConfig =
@@ -89,7 +109,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         if let Some(data) = &args.data {
             let before = revival::FolderBefore::note(data)?;
             let layout = new_cluster(data.clone(), &world, served.game.content_hash());
-            match layout.and_then(|layout| restore(&layout.nodes[0].1)) {
+            match layout.and_then(|layout| restore(data, &layout.nodes[0].1)) {
                 Ok(()) => {}
                 // Whatever is new in the folder is the other process's.
                 Err(error) if matches!(error.downcast_ref(), Some(LayoutError::InUse { .. })) => return Err(error),
@@ -107,7 +127,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         let said = json!({
             "backup": number, "world": name, "cut": cut, "groups": groups, "characters": characters, "sound": sound,
             "restored": !args.check, "source": source, "taken_ms": backup.taken_ms, "members": backup.members,
-            "warnings": warnings, "accounts": backup.accounts.unwrap_or(0),
+            "warnings": warnings, "accounts": backup.accounts.unwrap_or(0), "nodes": nodes, "copy": plan.is_copy,
         });
         println!("{said}");
         return Ok(());
@@ -120,7 +140,11 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         false => println!("restored backup {number} as {name:?}: {groups} groups match their hashes at cut {cut}"),
     }
     println!("  source   {source}\n  taken    {}\n  members  {}", backup.taken(), Member::list(&backup.members));
-    backup.accounts.iter().for_each(|accounts| println!("  accounts {accounts}"));
+    match &plan.accounts {
+        AccountSource::Same => backup.accounts.iter().for_each(|accounts| println!("  accounts {accounts}")),
+        AccountSource::Backup(other) => println!("  accounts {}, as of {}", other.accounts.unwrap_or(0), other.taken()),
+        AccountSource::Folders { .. } => println!("  accounts kept as they are in the old data folders"),
+    }
     for warning in &warnings {
         eprintln!("warning: {warning}");
     }
@@ -128,9 +152,15 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         println!("The world was NOT SOUND when this backup was taken.");
     }
     if !args.check {
+        println!("The {} has {}.", if plan.is_copy { "copy" } else { "world" }, Member::list(&nodes));
         println!("{next}");
     }
     Ok(())
+}
+
+/// Names the cluster that a command changes, as `admin` does.
+pub(crate) fn announce(config: &NodeConfig, source: &Path) {
+    eprintln!("using cluster {} ({})", config.cluster, source.display());
 }
 
 fn configured(config: &NodeConfig) -> Source {
@@ -141,16 +171,15 @@ fn configured(config: &NodeConfig) -> Source {
 }
 
 /// Where a configuration differs from what the backup records. That is intended for a copy or for new machines.
-fn differences(backup: &Manifest, config: &NodeConfig) -> Vec<String> {
+fn differences(backup: &Manifest, config: &NodeConfig, restored: &[Member]) -> Vec<String> {
     let (source, target, mut found) = (backup.source(), configured(config), Vec::new());
     if source.is_named_otherwise(&target) {
         found.push(format!("the backup is of {source}, but the configuration is for {target}"));
     }
-    if !backup.members.is_empty() && backup.members != target.members {
+    if !backup.members.is_empty() && backup.members != target.members && backup.members != restored {
         found.push(format!("the configuration has other members than the backup: {}", Member::list(&target.members)));
     }
-    let is_member = |host: &NodeId| target.members.iter().any(|member| member.node == host.0);
-    if backup.accounts.is_some() && !config.realm_hosts().keys().all(is_member) {
+    if backup.accounts.is_some() && !owns_realm(config) {
         found.push("the backup's accounts are not restored, because other worlds' nodes host the realm".to_owned());
     }
     found
@@ -158,10 +187,10 @@ fn differences(backup: &Manifest, config: &NodeConfig) -> Vec<String> {
 
 fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow::Result<Layout> {
     ensure!(!data.join("cluster.toml").exists(), "{} already contains a cluster: choose a new folder", data.display());
-    ensure!(world.id == 1, "`up` numbers its worlds from 1, but this is world {}: restore it with --config", world.id);
     let asked = Asked {
         data,
         worlds: Some(vec![world.name.clone()]),
+        first_world: Some(world.id).filter(|id| *id != 1),
         ground: Some(world.ground),
         map: world.map.clone().map(|file| OwnMap {
             file,
@@ -184,6 +213,14 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
 pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     keep_files_private();
     let config = NodeConfig::load_with_environment(&args.config)?;
+    let others = note::last_known(&args.config, &config).unwrap_or_default().other_worlds;
+    if args.accept_loss && !args.without_accounts && !others.is_empty() {
+        ensure!(
+            !block_on(revival::recover_with(&config, &args.survivor, false))?.1.loses_accounts,
+            "nothing was changed, because no given folder has the realm, so {others:?} would lose all accounts too. \
+             Add the folder of one of its hosts with --survivor, or restore a backup. Otherwise add --without-accounts."
+        );
+    }
     let (lost, sources) = block_on(revival::recover_with(&config, &args.survivor, args.accept_loss))?;
     let lost: Vec<_> = lost.iter().map(ToString::to_string).collect();
     if !args.survivor.is_empty() {
@@ -219,6 +256,7 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
              If one of those nodes still has its data, start it instead. Otherwise, rerun with --accept-loss."
         );
     }
+    announce(&config, &args.config);
     println!(
         "The world now has only node {node}, so its data is on a single disk. Removed nodes: {lost}.\n\
          1. Start node {node}, and run `marchland verify`. If the world is not sound, restore a backup.\n\

@@ -68,11 +68,11 @@ newtype!(
     CharacterId(u64)
 );
 newtype!(
-    /// An entity, unique in its world: the region that minted it in the upper 32 bits, a counter below.
+    /// An entity, unique in its world. See [`minted_id`](crate::era::minted_id).
     EntityId(u64)
 );
 newtype!(
-    /// A unique item, unique in its world: the region that minted it in the upper 32 bits, a counter below.
+    /// A unique item, unique in its world. See [`minted_id`](crate::era::minted_id).
     ItemId(u64)
 );
 newtype!(

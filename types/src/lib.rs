@@ -4,6 +4,7 @@
 //! the relations between them proved at compile time, the two seams that need no library ([`seam::Clock`], [`point!`];
 //! [`planted!`] is for its tests), how text files are read ([`text`]), and how commands print ([`output`]).
 
+pub mod era;
 pub mod ids;
 pub mod limits;
 pub mod output;
@@ -16,6 +17,7 @@ pub mod seam;
 pub mod soak;
 pub mod text;
 
+pub use era::Era;
 pub use ids::{
     AttachNumber, CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, GroupKind, Incarnation, ItemId,
     LogIndex, MapEpoch, MoveNumber, NodeId, Position, RegionId, ReplicaId, ReplySeq, SecretTag, SessionEpoch, Term,

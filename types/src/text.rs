@@ -53,7 +53,8 @@ pub fn decode(bytes: &[u8]) -> Result<&str, NotText> {
 /// Those of the file system, and `FileTooLarge`.
 pub fn read_at_most(path: &Path, max_mib: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    if std::fs::File::open(path)?.take((max_mib << 20) + 1).read_to_end(&mut bytes)? as u64 > max_mib << 20 {
+    let (file, max_bytes) = (std::fs::File::open(path)?, max_mib << 20);
+    if file.metadata()?.len() > max_bytes || file.take(max_bytes + 1).read_to_end(&mut bytes)? as u64 > max_bytes {
         return Err(io::Error::new(
             io::ErrorKind::FileTooLarge,
             format!("it is larger than the limit of {max_mib} MiB"),

@@ -4,7 +4,8 @@
 //! ask for directory and vaults ─▶ take the cut ─▶ ask every replica for its hash ─▶ ask for the regions ─▶ manifest
 //! ```
 //!
-//! Built-in accounts are read last, so that every character in the backup has its account.
+//! Built-in accounts are read last, so that every character in the backup has its account. If the realm is down, the
+//! backup is made without them.
 //!
 //! States come from followers, which serve no edge. The hash of what was sent must be the majority's.
 
@@ -38,6 +39,8 @@ use crate::verify::{
 /// Owners change and nodes restart. No attempt begins after this time.
 const TRY_FOR: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(250);
+/// Each try uses another node, which waits for an election in the realm.
+const ACCOUNT_TRIES: usize = 3;
 /// Longer than a node waits for the cut.
 const PIECE_WITHIN: Duration = Duration::from_secs(40);
 
@@ -98,6 +101,9 @@ pub struct Made {
     /// Why older backups or unused chunks remain. The new backup is complete all the same.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_removed: Option<String>,
+    /// Why the backup has no accounts, although the world uses them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lacks_accounts: Option<String>,
 }
 
 /// Adds a backup to a folder. If the world is sound, only its `keep` newest ones stay.
@@ -108,6 +114,8 @@ pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZero
     if let Ok((made, manifest)) = &written
         && made.sound
     {
+        // The older ones may be the last that have the accounts.
+        let keep = keep.filter(|_| made.lacks_accounts.is_none());
         others = keep.map_or(Ok(0), |keep| shelf.keep(keep, &manifest.source()));
         let note = marchland_proto::cluster::BackupNote {
             taken_ms: manifest.taken_ms,
@@ -144,8 +152,9 @@ async fn write(cluster: &AdminCluster, shelf: &Shelf) -> Result<(Made, Manifest)
     let (bytes, new_bytes) = (shelf.check(&manifest)?, shelf.new_bytes(&manifest));
     let (backup, groups) = (shelf.add(&manifest)?, manifest.groups.len());
     let Manifest { cut, characters, sound, .. } = manifest;
-    let accounts = manifest.accounts.unwrap_or(0);
-    Ok((Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, ..Made::default() }, manifest))
+    let (accounts, lacks_accounts) = (manifest.accounts.unwrap_or(0), manifest.lacks_accounts.clone());
+    let made = Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, ..Made::default() };
+    Ok((Made { lacks_accounts, ..made }, manifest))
 }
 
 /// Whether a node's replica of a group can take part. One that cannot is treated as if its node were down.
@@ -176,7 +185,6 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     let mut answers = said.iter().map(|status| status.is_ok() || taken_ms.is_none());
     there.nodes.retain(|_| answers.next() == Some(true));
     let mut found = survey(&there).await?;
-    found.groups.remove(&GroupId::realm());
     let mut said: Vec<_> = said.into_iter().flatten().collect();
     let members = members(&found, &said);
     // Such a node has no state of a region, and its `[world]` section may name another map.
@@ -216,8 +224,18 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     }
     let report = judge(&answers);
     let (characters, sound) = (report.characters, report.sound());
-    let (accounts, account_chunks) = accounts(shelf, &found, &said, turn).await?;
-    let format = match said.iter().flat_map(|node| &node.groups).any(|replica| replica.behaviour > 1) {
+    let ((accounts, account_chunks), lacks_accounts) = match accounts(shelf, &found, &said).await {
+        Err(BackupError::Group(_, why)) => {
+            (Default::default(), said.iter().any(StatusReply::built_in_accounts).then_some(why))
+        }
+        read => (read?, None),
+    };
+    let is_recent = |node: &StatusReply| {
+        node.groups.iter().any(|replica| replica.behaviour > 1)
+            || node.roster.as_ref().is_some_and(|roster| roster.era != 0)
+            || node.placement.as_ref().is_some_and(|table| table.get(GroupId::realm()).is_some())
+    };
+    let format = match said.iter().any(is_recent) || lacks_accounts.is_some() {
         true => shelf::FORMAT,
         false if account_chunks.is_empty() => shelf::FIRST_FORMAT,
         false => shelf::ACCOUNTS_FORMAT,
@@ -226,6 +244,9 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
         format,
         accounts: (!account_chunks.is_empty()).then_some(accounts),
         account_chunks,
+        lacks_accounts,
+        other_worlds: said.iter().flat_map(|node| node.other_worlds.clone()).collect(),
+        is_copy: said.iter().flat_map(|node| &node.roster).any(|roster| roster.is_copy),
         taken_ms: taken_ms.unwrap_or(0),
         cut: cut.0,
         characters,
@@ -239,22 +260,19 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
 }
 
 /// The number of built-in accounts, and their chunks. Any node reads them from the realm, wherever that is hosted.
-async fn accounts(
-    shelf: &Shelf,
-    found: &Survey<'_>,
-    said: &[StatusReply],
-    turn: usize,
-) -> Result<(u64, Vec<String>), BackupError> {
+async fn accounts(shelf: &Shelf, found: &Survey<'_>, said: &[StatusReply]) -> Result<(u64, Vec<String>), BackupError> {
     let able = said.iter().filter(|node| node.built_in_accounts.is_some() && !node.groups.is_empty() && !node.outside);
-    let Some(node) = able.cycle().nth(turn).and_then(|node| found.nodes.get(&NodeId(node.node))) else {
-        return Ok(Default::default());
-    };
-    let pieces = node.read_cut(GroupId::realm(), CutNumber(0)).await.map_err(VerifyError::from)?;
-    match pieces_of(shelf, GroupId::realm(), pieces).await {
-        // A world that does not use them must not depend on the realm.
-        Err(BackupError::Group(..)) if said.iter().all(|node| !node.built_in_accounts()) => Ok(Default::default()),
-        read => read.map(|(count, chunks, _)| (count, chunks)),
+    // A world that does not use them must not wait for the realm.
+    let tries = if said.iter().any(StatusReply::built_in_accounts) { ACCOUNT_TRIES } else { 1 };
+    let mut read = Ok(Default::default());
+    for node in Vec::from_iter(able.cycle().take(tries).filter_map(|node| found.nodes.get(&NodeId(node.node)))) {
+        let pieces = node.read_cut(GroupId::realm(), CutNumber(0)).await.map_err(VerifyError::from)?;
+        read = pieces_of(shelf, GroupId::realm(), pieces).await.map(|(count, chunks, _)| (count, chunks));
+        if !matches!(read, Err(BackupError::Group(..))) {
+            break;
+        }
     }
+    read
 }
 
 /// Each attempt asks another follower.

@@ -21,7 +21,8 @@ use sha2::{Digest, Sha256};
 
 use super::{Member, Source};
 
-/// For a world with a behaviour above 1, which earlier versions would restore and then run wrongly.
+/// For a world with a behaviour above 1, an era or a placed realm, and for a backup that lacks its accounts. Earlier
+/// versions would restore it wrongly.
 pub(super) const FORMAT: u32 = 3;
 /// Adds accounts. A backup without any has the first format, so that earlier versions can restore it.
 pub(super) const ACCOUNTS_FORMAT: u32 = 2;
@@ -83,6 +84,15 @@ pub struct Manifest {
     /// The chunks that hold them, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub account_chunks: Vec<String>,
+    /// Why the world's built-in accounts could not be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacks_accounts: Option<String>,
+    /// The worlds whose accounts are stored on this world's nodes.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_worlds: BTreeSet<String>,
+    /// The world was a copy of another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_copy: bool,
 }
 
 impl Manifest {

@@ -44,7 +44,7 @@ impl AdminCluster {
         let connect = self.connect.as_ref()?;
         let mut rosters: Vec<_> =
             said.iter().filter_map(|(_, status)| Some((status.roster.as_ref()?, &status.cards))).collect();
-        rosters.sort_by_key(|(roster, _)| (roster.floor, roster.epoch));
+        rosters.sort_by_key(|(roster, _)| roster.version());
         // By node: its address, and whether it counts. One that joins does not yet.
         let mut known: BTreeMap<u32, (&str, bool)> = BTreeMap::new();
         // A world whose nodes never changed has no roster, and its nodes report the founders. An endpoint that is

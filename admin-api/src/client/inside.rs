@@ -41,7 +41,7 @@ impl AdminCluster {
                 false => Route::Peer(Box::new(OperationsClient::over(known.channel.clone()))),
             },
         };
-        Self { name: String::new(), connect: None, nodes: nodes.iter().map(client).collect() }
+        Self { name: String::new(), expiry: None, connect: None, nodes: nodes.iter().map(client).collect() }
     }
 }
 

@@ -47,7 +47,8 @@ impl<W: Write> Terminal<'_, W> {
 }
 
 fn backed_up(made: &Made) -> String {
-    let Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, other_backups, not_removed } = made;
+    let Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, other_backups, not_removed, .. } =
+        made;
     let verdict =
         if *sound { "sound" } else { "the world is NOT SOUND: see `marchland verify`. No backup was removed" };
     let accounts = if *accounts == 0 { String::new() } else { format!(" {accounts} accounts,") };
@@ -55,6 +56,9 @@ fn backed_up(made: &Made) -> String {
         "backup {backup} at cut {cut}: {groups} groups, {characters} characters,{accounts} {bytes} bytes, {new_bytes} \
          new; {verdict}\n"
     );
+    if let Some(why) = &made.lacks_accounts {
+        text += &format!("this backup LACKS THE ACCOUNTS, so no older backup was removed: {why}\n");
+    }
     if *other_backups > 0 {
         text += &format!(
             "backups of other worlds, lineages or earlier versions, which --keep does not remove: {other_backups}; see \
@@ -68,8 +72,20 @@ fn backed_up(made: &Made) -> String {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Row {
-    Read { backup: u32, source: Source, taken_ms: u64, members: Vec<Member>, cut: u64, characters: u64, sound: bool },
-    Unreadable { backup: u32, error: String },
+    Read {
+        backup: u32,
+        source: Source,
+        taken_ms: u64,
+        members: Vec<Member>,
+        cut: u64,
+        characters: u64,
+        sound: bool,
+        lacks_accounts: bool,
+    },
+    Unreadable {
+        backup: u32,
+        error: String,
+    },
 }
 
 pub(super) fn list(folder: &Path, json: bool, out: &mut impl Write) -> Ended {
@@ -82,6 +98,8 @@ pub(super) fn list(folder: &Path, json: bool, out: &mut impl Write) -> Ended {
             Ok(manifest) => {
                 let (source, taken_ms) = (manifest.source(), manifest.taken_ms);
                 let (cut, characters, sound) = (manifest.cut, manifest.characters, manifest.sound);
+                let lacks_accounts = manifest.lacks_accounts.is_some();
+                let verdict = if lacks_accounts { "sound, WITHOUT ACCOUNTS" } else { "sound" };
                 let nodes: Vec<_> = manifest.members.iter().map(|member| member.node.to_string()).collect();
                 lines.add_row([
                     backup.to_string().as_str(),
@@ -93,9 +111,18 @@ pub(super) fn list(folder: &Path, json: bool, out: &mut impl Write) -> Ended {
                     &nodes.join(","),
                     &cut.to_string(),
                     &characters.to_string(),
-                    if sound { "sound" } else { "NOT SOUND" },
+                    if sound { verdict } else { "NOT SOUND" },
                 ]);
-                Row::Read { backup, source, taken_ms, members: manifest.members, cut, characters, sound }
+                Row::Read {
+                    backup,
+                    source,
+                    taken_ms,
+                    members: manifest.members,
+                    cut,
+                    characters,
+                    sound,
+                    lacks_accounts,
+                }
             }
             Err(error) => {
                 errors += &format!("backup {backup} cannot be read: {error}\n");

@@ -23,7 +23,7 @@ impl AdminCommand {
             Self::Message(it) => !matches!(it, MessageCommand::List(_)),
             Self::Player(it) => !matches!(it, Action::Find { .. } | Action::Show { .. } | Action::Export { .. }),
             Self::Region { command } => !matches!(command, super::RegionCommand::Shape(ShapeCommand::List)),
-            Self::Node(it) => !matches!(it, NodeCommand::List),
+            Self::Node(it) => !matches!(it, NodeCommand::List | NodeCommand::SafeToStop { .. }),
             Self::Operation(it) => !matches!(
                 it,
                 OperationCommand::List { .. } | OperationCommand::Show { .. } | OperationCommand::Watch { .. }

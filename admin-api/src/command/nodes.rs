@@ -1,22 +1,38 @@
-//! The commands `node list | add | drain | remove | replace`.
+//! The commands `node list | safe-to-stop | add | drain | remove | replace`.
 
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use marchland_proto::storage::NodeChange;
 use marchland_proto::storage::operation_order::Change;
+use marchland_types::NodeId;
+use tokio::time::{Instant, sleep};
 
 use super::operations::{Ended, OrderArgs, Terminal};
 use super::output::{put, table};
 use super::{CommandError, InviteArgs, Outcome};
+use crate::client::ask_all;
 use crate::operations::{self, MemberView, Membership};
+
+const ASK_AGAIN: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum NodeCommand {
     /// List the world's nodes, and running nodes that can be added.
     List,
+    /// Check that every group keeps a majority, and a node with its rules, if a node stops now.
+    #[command(after_help = "Example:\n  marchland admin node safe-to-stop 2 --wait 120\n\n\
+        Exit code 0: safe. 1: not safe.")]
+    SafeToStop {
+        /// [default: any one node]
+        node: Option<NonZeroU32>,
+        /// Keep asking for this long until it is safe.
+        #[arg(long, value_name = "SECONDS", default_value_t = 0)]
+        wait: u32,
+    },
     /// Write the folder for one more machine. Its node adds itself to the world when it starts.
     #[command(after_help = "Example:\n  marchland admin --profile live node invite 10.0.0.4")]
     Invite(InviteArgs),
@@ -68,6 +84,7 @@ impl<W: Write> Terminal<'_, W> {
                 put(self.out, self.json, &nodes, |nodes| listed(nodes, replicas))?;
                 return Ok(Outcome::Well);
             }
+            NodeCommand::SafeToStop { node, wait } => return self.safe_to_stop(*node, *wait).await,
             NodeCommand::Invite(_) => return Err(CommandError::NoFolder),
             NodeCommand::Add { node, order } => (NodeChange { add: node.get(), ..NodeChange::default() }, order),
             NodeCommand::Drain(old) => old.change(0, false),
@@ -75,6 +92,18 @@ impl<W: Write> Terminal<'_, W> {
             NodeCommand::Replace { old, with } => old.change(with.get(), true),
         };
         self.order(Change::Nodes(change), order).await
+    }
+
+    async fn safe_to_stop(&mut self, node: Option<NonZeroU32>, wait_s: u32) -> Ended {
+        let end = Instant::now() + Duration::from_secs(wait_s.into());
+        loop {
+            let check = ask_all(self.cluster).await.safe_to_stop(node.map(|node| NodeId(node.get())));
+            if check.safe || Instant::now() >= end {
+                put(self.out, self.json, &check, |check| format!("{}\n", check.line))?;
+                return Ok(if check.safe { Outcome::Well } else { Outcome::Wrong });
+            }
+            sleep(ASK_AGAIN).await;
+        }
     }
 }
 

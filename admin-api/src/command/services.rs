@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Outcome;
 use super::operations::{Ended, Terminal, random};
+use crate::events::{EventGap, cursor_before};
 use crate::operations::{OperateError, PAUSE, ask_until};
 
 /// Several elections.
@@ -101,6 +102,8 @@ struct Page {
     next: u64,
     missed: u64,
     last: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    gaps: Vec<EventGap>,
 }
 
 impl<W: Write> Terminal<'_, W> {
@@ -158,8 +161,8 @@ impl<W: Write> Terminal<'_, W> {
 
     pub(super) async fn events(&mut self, &EventsCommand::Tail { after, count, follow }: &EventsCommand) -> Ended {
         let query = |after, limit| What::Events(EventQuery { after, limit, reader: String::new() });
-        let Page { last, .. } = self.read(query(0, 0)).await?;
-        let mut all = Page { next: after.unwrap_or(last.saturating_sub(count)), last, ..Page::default() };
+        let Page { last, gaps, .. } = self.read(query(0, 0)).await?;
+        let mut all = Page { next: after.unwrap_or(cursor_before(&gaps, last, count)), last, gaps, ..Page::default() };
         while follow || all.next < last {
             let mut page: Page = self.read(query(all.next, u32::MAX)).await?;
             if page.missed > 0 && after.is_some() {

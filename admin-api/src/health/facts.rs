@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland_proto::cluster::{GroupStatus, KeptStatus, StatusReply, Trouble};
+use marchland_proto::cluster::{
+    EdgeReport, GroupStatus, KeptStatus, RealmStatus, RulesId, SeenCertificate, StatusReply, Trouble,
+};
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::Placement;
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId, WorldId};
@@ -69,6 +71,37 @@ pub struct NodeFacts {
     pub troubles: Vec<Trouble>,
     /// The newest behaviour that its build has.
     pub behaviour: Option<u32>,
+    /// The id of its replicas.
+    pub replica: Option<ReplicaId>,
+    /// The rules of its build.
+    pub rules: Option<RulesId>,
+    /// Whether its players sign in through the realm.
+    pub has_built_in_accounts: bool,
+    /// The realm, if nodes of another world host it.
+    pub realm: Option<RealmStatus>,
+    /// The edges that report to it. Only its status has them, and the operators.
+    pub edges: Vec<ReportedEdge>,
+    /// The certificates of the operators that have called it.
+    pub operators: Vec<SeenCertificate>,
+}
+
+/// The last report of an edge-only process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedEdge {
+    /// A random id of the process.
+    pub run: u64,
+    /// The age of the report.
+    pub ago: Duration,
+    /// The process has stopped on request.
+    pub is_last: bool,
+    /// What it said of itself.
+    pub facts: NodeFacts,
+}
+
+impl ReportedEdge {
+    fn of(EdgeReport { run, status, is_last, ms_ago }: &EdgeReport) -> Option<Self> {
+        Some(Self { run: *run, ago: Duration::from_millis(*ms_ago), is_last: *is_last, facts: status.as_ref()?.into() })
+    }
 }
 
 /// One replica of one group.
@@ -231,6 +264,12 @@ impl From<&StatusReply> for NodeFacts {
             lineage: said.lineage.map(|lineage| (WorldId(said.lineage_of), lineage)),
             refusals: said.refusals.iter().map(Refusal::from).collect(),
             troubles: said.troubles.clone(),
+            replica: said.groups.first().map(|group| ReplicaId(group.replica)),
+            rules: said.rules,
+            has_built_in_accounts: said.built_in_accounts(),
+            realm: said.realm,
+            edges: said.edges.iter().filter_map(ReportedEdge::of).collect(),
+            operators: said.operators.clone(),
             behaviour: (said.behaviour > 0).then_some(said.behaviour),
         }
     }

@@ -200,8 +200,29 @@ pub enum Finding {
     },
     /// This node and another one refuse to talk to each other.
     Stranger(Refusal),
-    /// The realm has no majority. Worlds go on without it.
+    /// The realm has no majority, or cannot be reached. Players in the world are not affected.
     RealmAway,
+    /// An edge-only process no longer reports.
+    EdgeGone {
+        /// Since its last report.
+        for_ms: u64,
+        /// It has stopped on request.
+        stopped: bool,
+    },
+    /// An operator's certificate expires soon.
+    OperatorCertificateEnds {
+        /// `None` for the caller.
+        holder: Option<String>,
+        /// The time that is left.
+        in_ms: u64,
+    },
+    /// A webhook or a background task does not run, because the world is a copy.
+    Muted {
+        /// Its kind and name.
+        task: String,
+        /// The value of `copy_may_use` that turns it on.
+        setting: String,
+    },
     /// A node does not answer.
     Silent {
         /// Its cluster address.
@@ -343,6 +364,9 @@ impl Finding {
             | Self::MixedLineages { .. }
             | Self::NotReady { .. } => Level::NotServed,
             Self::RealmAway
+            | Self::EdgeGone { .. }
+            | Self::OperatorCertificateEnds { .. }
+            | Self::Muted { .. }
             | Self::Degraded { .. }
             | Self::Stranger(_)
             | Self::AwaitsRules { .. }
@@ -395,6 +419,9 @@ impl Finding {
             Self::Stranger(Refusal { peer, by_peer: true, .. }) => format!("node {peer} takes a node for a stranger"),
             Self::Stranger(Refusal { peer, .. }) => format!("a stranger answers in place of node {peer}"),
             Self::RealmAway => "the realm has no majority".into(),
+            Self::EdgeGone { .. } => "an edge no longer reports".into(),
+            Self::OperatorCertificateEnds { .. } => "an operator's certificate expires soon".into(),
+            Self::Muted { .. } => "a webhook or background task is off in this copy".into(),
             Self::Silent { .. } => "a node is not responding".into(),
             Self::Refused { .. } => "a node cannot be checked with these credentials".into(),
             Self::Unreached { peers, .. } => format!("no response from {}", numbered(peers)),
@@ -458,8 +485,17 @@ impl Finding {
             Self::MixedLineages { lineages } => lineages.to_string(),
             Self::Stranger(refusal) => refusal.cause(),
             Self::RealmAway => {
-                "the realm has no majority: worlds keep running, but lost data folders cannot be replaced".into()
+                "the realm has no majority, or cannot be reached: worlds keep running, but nobody can sign in to a \
+                 built-in account, and lost data folders cannot be replaced"
+                    .into()
             }
+            Self::EdgeGone { for_ms, stopped: true } => format!("the edge was stopped {} ago", time(*for_ms)),
+            Self::EdgeGone { for_ms, stopped: false } => format!("the edge has not reported for {}", time(*for_ms)),
+            Self::OperatorCertificateEnds { holder, in_ms } => match holder {
+                Some(holder) => format!("the certificate of operator {holder} expires in {}", time(*in_ms)),
+                None => format!("the certificate that this command uses expires in {}", time(*in_ms)),
+            },
+            Self::Muted { task, .. } => format!("{task} does not run, because this world is a copy"),
             Self::Silent { address, reason } => format!("the node at {address} is not responding: {reason}"),
             Self::Refused { address, reason, .. } => format!("the node at {address} cannot be checked: {reason}"),
             Self::Unreached { peers, for_ms } => format!("no response from {} for {}", numbered(peers), time(*for_ms)),
@@ -573,7 +609,21 @@ impl Finding {
                  [[members]]. {KEEP_ONE}"
             ),
             Self::Stranger(refusal) => refusal.remedy(),
-            Self::RealmAway => "Start the nodes listed in realm.nodes.".into(),
+            Self::RealmAway => {
+                "Start the nodes of the world that hosts it, or repair the network. If they were all replaced at once, \
+                 list the new ones in [realm]."
+                    .into()
+            }
+            Self::EdgeGone { .. } => {
+                "Start the edge, or repair its network. A retired edge is forgotten after a day.".into()
+            }
+            Self::OperatorCertificateEnds { .. } => {
+                "Run `marchland admin certs renew` in the folder of `init`, or issue a new one with `marchland certs`."
+                    .into()
+            }
+            Self::Muted { setting, .. } => {
+                format!("If it cannot reach the original's systems, add {setting:?} to copy_may_use on every node.")
+            }
             Self::Silent { .. } => {
                 "Start the node, or repair the network between it and this machine. If it has moved or was replaced, \
                  correct --endpoint or the profile instead."

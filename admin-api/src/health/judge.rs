@@ -55,9 +55,13 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
         findings.push(Finding::Outside);
     } else {
         // In a placed world the node's players are in regions all over it, so one that stops says nothing of the node.
-        let common = node.groups.iter().filter(|replica| !is_placed(node, replica));
+        let common = node.groups.iter().filter(|replica| !is_placed(node, replica) && !is_moving_realm(node, replica));
         judge_groups(common, node.edge.as_ref().is_some_and(shows_regions), &mut findings);
         findings.extend(judge_placed(node, |_| true).into_iter().filter(|finding| finding.level() == Level::AtRisk));
+        if node.realm.is_some_and(|realm| realm.running * 2 <= realm.voters) && !findings.contains(&Finding::RealmAway)
+        {
+            findings.push(Finding::RealmAway);
+        }
         if node.is_registered == Some(false) {
             // Before that nobody can sign in, and a folder that is lost would be taken for one that never was.
             findings.push(Finding::Unregistered);
@@ -108,7 +112,8 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::LacksRules => Some(Finding::ServicesLackRules { groups: trouble.detail }),
         TroubleKind::Discovery => Some(Finding::Discovery { reason: trouble.detail }),
         TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),
-        TroubleKind::Unspecified => None,
+        // It is only a notice.
+        TroubleKind::Muted | TroubleKind::Unspecified => None,
     }
 }
 
@@ -116,15 +121,21 @@ fn is_placed(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
     node.is_placed && !matches!(replica.group.kind(), Some(GroupKind::Realm | GroupKind::Directory))
 }
 
+/// A replica that is arriving or leaving is expected to lag, or to hear no leader.
+fn is_settled(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
+    let entry = node.placement.as_ref().and_then(|table| table.get(replica.group));
+    let votes = || replica.voters.iter().any(|voter| voter.node() == node.node);
+    entry.is_some_and(|entry| entry.hosts.contains(&node.node.0) && (!entry.moving || votes()))
+}
+
+fn is_moving_realm(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
+    let is_in_table = || node.placement.as_ref().is_some_and(|table| table.get(replica.group).is_some());
+    replica.group == GroupId::realm() && is_in_table() && !is_settled(node, replica)
+}
+
 /// What is wrong with some of a node's regions and vaults in a placed world.
 pub(super) fn judge_placed(node: &NodeFacts, is_meant: impl Fn(GroupId) -> bool) -> Vec<Finding> {
-    // A replica that is arriving or leaving is expected to lag, or to hear no leader.
-    let is_settled = |replica: &ReplicaFacts| {
-        let entry = node.placement.as_ref().and_then(|table| table.get(replica.group));
-        let votes = || replica.voters.iter().any(|voter| voter.node() == node.node);
-        entry.is_some_and(|entry| entry.hosts.contains(&node.node.0) && (!entry.moving || votes()))
-    };
-    let placed = node.groups.iter().filter(|own| is_placed(node, own) && is_meant(own.group) && is_settled(own));
+    let placed = node.groups.iter().filter(|own| is_placed(node, own) && is_meant(own.group) && is_settled(node, own));
     let mut findings = Vec::new();
     judge_groups(placed, false, &mut findings);
     findings
@@ -205,7 +216,7 @@ fn judge_groups<'a>(groups: impl Iterator<Item = &'a ReplicaFacts>, shown: bool,
 }
 
 /// Whether a replica sees no majority, and for how long as far as is known.
-fn without_majority(replica: &ReplicaFacts) -> Option<Option<u64>> {
+pub(super) fn without_majority(replica: &ReplicaFacts) -> Option<Option<u64>> {
     match replica.majority {
         Seen::Never => Some(None),
         Seen::Ago(ago) if ago > MAJORITY_WITHIN || (replica.leader.is_none() && ago > LED_WITHIN) => {

@@ -52,6 +52,7 @@ impl Refusal {
             Verdict::OtherFolder => format!("{its} data folder is from a world that was bootstrapped separately"),
             Verdict::Copy => format!("{its} data folder was copied, and the other copy has run in this world since"),
             Verdict::InUse => format!("{its} number is in use by another process"),
+            Verdict::OtherRealm => "a copy of a world may not use the realm and accounts of an original".to_owned(),
             Verdict::Admitted | Verdict::Later => "no reason was given".to_owned(),
         };
         format!("{what}: {why}")
@@ -68,6 +69,7 @@ impl Refusal {
                 "Otherwise give the new node an unused number. To replace the old node, stop it and then restart the \
                  new one, or start the new one with --replace."
             }
+            Verdict::OtherRealm => "Then restore it again without [realm]. Otherwise restore it with --take-over.",
             Verdict::Admitted | Verdict::Later => "Otherwise check both nodes' logs.",
         };
         format!("If one is a staging copy, remove the original's addresses from its configuration. {otherwise}")

@@ -5,17 +5,20 @@
 //!
 //! - [`judge_node`]: what one node knows of itself.
 //! - [`judge_world`]: what all nodes said, and which of them said nothing.
+//! - [`judge_stop`]: whether a node can stop now.
 //!
 //! **Invariant:** a fact that nobody knows leads to no finding. It is an `Option`, or [`facts::Seen::Unknown`], and
 //! never a zero.
 
+mod callers;
 pub mod facts;
 mod finding;
 mod judge;
 mod kept;
 mod lineage;
-mod placed;
+mod quorums;
 mod rejection;
+mod stop;
 mod world;
 
 pub(crate) use finding::time;
@@ -27,4 +30,6 @@ pub use judge::{
 pub use kept::KeptMessages;
 pub use lineage::{Lineages, Refusal};
 pub use rejection::Rejection;
+pub use stop::{Obstacle, StopCheck, judge_stop};
+pub(crate) use world::judge_world_as;
 pub use world::{NodeWord, Told, WorldHealth, judge_world};

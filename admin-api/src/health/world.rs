@@ -1,13 +1,16 @@
 //! Checks the health of a cluster, from the nodes' reports and the list of nodes that did not answer.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use marchland_proto::cluster::TroubleKind;
 use marchland_types::{GroupId, GroupKind, LogIndex, NodeId};
 use serde::Serialize;
 
+use super::callers::Callers;
 use super::facts::{NodeFacts, ReplicaState};
 use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
-use super::placed::Quorums;
+use super::quorums::Quorums;
 use super::{Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
 
 /// One node's answer.
@@ -58,7 +61,7 @@ pub struct WorldHealth {
     pub backup_ms_ago: Option<u64>,
     /// Everything that is wrong, the worst first.
     pub findings: Vec<Told>,
-    /// Refused strangers, and an upgrade that is due. They need attention, but the world is unaffected.
+    /// For example refused strangers, or an upgrade that is due. They need attention, but the world is unaffected.
     pub notices: Vec<Told>,
     /// Only the failed ones are a finding.
     pub kept_messages: KeptMessages,
@@ -67,6 +70,11 @@ pub struct WorldHealth {
 /// What is wrong with a cluster.
 #[must_use]
 pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
+    judge_world_as(words, None)
+}
+
+/// The same for a caller whose certificate expires at this time since 1970.
+pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> WorldHealth {
     let mut told: Vec<Told> = Vec::new();
     let facts: Vec<&NodeFacts> = words.iter().filter_map(|word| word.said.as_ref().ok()).collect();
     let answered: Vec<u32> = facts.iter().map(|node| node.node.0).collect();
@@ -108,6 +116,9 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
         if let Some((behaviour, available)) = oldest.zip(node.behaviour).filter(|(oldest, build)| oldest < build) {
             tell(&mut notices, Some(node.node), Finding::UpgradeDue { behaviour, available });
         }
+        for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
+            tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
+        }
         findings.into_iter().for_each(|finding| tell(&mut told, Some(node.node), finding));
     }
     for word in words {
@@ -130,6 +141,14 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
             tell(&mut told, Some(node), finding);
         }
     }
+    let mut callers = Callers::of(&facts, expiry);
+    callers.findings.retain_mut(|(_, finding)| is_news(finding));
+    callers.findings.into_iter().for_each(|(node, finding)| tell(&mut told, node, finding));
+    callers.notices.into_iter().for_each(|(node, finding)| tell(&mut notices, node, finding));
+    if facts.iter().any(|node| node.has_built_in_accounts) {
+        // The nodes stay ready, so that a load balancer keeps the players who are in the world.
+        told.iter_mut().filter(|it| it.finding == Finding::RealmAway).for_each(|it| it.level = Level::NotServed);
+    }
     if serving == 0 {
         // Nobody is left who could serve them.
         told.iter_mut().for_each(|told| told.level = Level::NotServed);
@@ -141,7 +160,7 @@ pub fn judge_world(words: &[NodeWord]) -> WorldHealth {
         nodes: words.len(),
         answered: facts.len(),
         serving,
-        may_fail: may_fail(&facts, &quorums),
+        may_fail: quorums.may_fail(),
         backup_ms_ago: backup_ms_ago(&facts),
         findings: told,
         notices,
@@ -186,29 +205,6 @@ fn line(health: &WorldHealth) -> String {
         more => format!(" (and {more} more)"),
     };
     format!("{verdict}: {}{more}; {serves}", worst.finding.summary())
-}
-
-/// How many nodes may fail before the first group of a world has no majority.
-fn may_fail(facts: &[&NodeFacts], placed: &Quorums) -> usize {
-    let mut running: BTreeMap<GroupId, (usize, usize)> = BTreeMap::new();
-    for replica in facts
-        .iter()
-        .flat_map(|node| &node.groups)
-        .filter(|r| r.group.kind() != Some(GroupKind::Realm) && !placed.has(r.group))
-    {
-        let (voters, there) = running.entry(replica.group).or_default();
-        *voters = (*voters).max(replica.voters.len());
-        *there += usize::from(matches!(
-            replica.state,
-            ReplicaState::Runs | ReplicaState::Halted { .. } | ReplicaState::AwaitsRules { .. }
-        ));
-    }
-    running
-        .values()
-        .map(|(voters, there)| there.saturating_sub(voters / 2 + 1))
-        .chain(placed.spare())
-        .min()
-        .unwrap_or(0)
 }
 
 /// A node that was down during a backup knows only an earlier one, so each world counts with its newest.

@@ -19,6 +19,7 @@ use super::services::{self, Called, Events};
 use crate::AdminBackend;
 use crate::audit::{Audit, record_of, recordable};
 use crate::command::InstancePage;
+use crate::events::cursor_before;
 use crate::operations::random_key;
 use crate::operator::Operator;
 
@@ -78,9 +79,11 @@ pub(super) async fn events(
 ) -> Answer<Events> {
     let up_to = page.map_err(malformed)?.up_to.unwrap_or(u64::MAX);
     let query = |after, limit| read(&*backend, What::Events(EventQuery { after, limit, reader: String::new() }));
-    let Json(Events { last, missed, .. }) = query(0, 0).await?;
-    let after = up_to.min(last).saturating_sub(EVENTS_PER_PAGE).max(missed);
-    query(after, up_to.min(last).saturating_sub(after) as u32).await
+    let Json(Events { last, gaps, next: deleted, .. }) = query(0, 0).await?;
+    let after = cursor_before(&gaps, up_to.min(last), EVENTS_PER_PAGE).max(deleted);
+    let Json(mut page) = query(after, EVENTS_PER_PAGE as u32).await?;
+    page.events.retain(|event| event.id <= up_to);
+    Ok(Json(Events { next: page.events.last().map_or(after, |event| event.id), ..page }))
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -1,8 +1,9 @@
 //! The pages of a node: health, metrics, console, browser client.
 //!
 //! Only `/api/v1` changes anything, and only for an operator or an API key. No page reveals a secret, except
-//! `/play/token`, which answers only in development clusters. A node asks its peers for their status only on behalf of
-//! an operator. A page of another origin can read a response only if that origin is a cluster member or is configured.
+//! `/play/token`, which answers only in development clusters. A node asks its peers for their status only for an
+//! operator, or for `/safe-to-stop`. A page of another origin can read a response only if that origin is a cluster
+//! member or is configured.
 
 mod api;
 mod caller;
@@ -17,6 +18,7 @@ mod regions;
 mod routes;
 mod serve;
 mod services;
+mod stop;
 mod website;
 
 use std::sync::Arc;
@@ -63,6 +65,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
         .merge(for_games)
+        .merge(stop::router())
         .nest("/api/v1", routes::router())
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::RESPOND_WITHIN;
 use super::api::{Problem, checked};
 use super::openapi::{Document, Encoded, Output};
+use crate::events::EventGap;
 
 /// Ends before the page's own deadline, which could not say whether the call was accepted.
 const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
@@ -51,18 +52,21 @@ impl Output for Progress {
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub(super) struct Events {
-    events: Vec<Event>,
+    pub(super) events: Vec<Event>,
     /// The next request's `after`.
-    next: u64,
+    pub(super) next: u64,
     /// Events that are no longer kept.
     pub(super) missed: u64,
     /// The id of the newest event.
     pub(super) last: u64,
+    /// One for each restore. Absent if there was none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) gaps: Vec<EventGap>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
-struct Event {
-    id: u64,
+pub(super) struct Event {
+    pub(super) id: u64,
     time_ms: u64,
     r#type: String,
     data: Value,

@@ -120,7 +120,7 @@ pub async fn verify(cluster: &AdminCluster, within: Duration) -> Result<VerifyRe
 }
 
 async fn attempt(cluster: &AdminCluster, end: Instant) -> Result<VerifyReport, VerifyError> {
-    let mut survey = survey(cluster).await?;
+    let mut survey = survey_with(cluster, |_| true).await?;
     let cut = take_one_cut(&mut survey).await?;
     let report = judge(&look_at_all(&survey, cut, end).await?);
     if !report.sound() {
@@ -155,7 +155,12 @@ pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -
     }
 }
 
+/// The world's own groups, whatever the state of the realm.
 pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyError> {
+    survey_with(cluster, |group| *group != GroupId::realm()).await
+}
+
+async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> Result<Survey<'_>, VerifyError> {
     let mut survey = Survey { nodes: BTreeMap::new(), groups: BTreeMap::new(), present: BTreeMap::new() };
     let (mut seen, mut realm_hosts) = (BTreeSet::new(), BTreeSet::new());
     let is_directory = |group: &GroupId| group.kind() == Some(GroupKind::Directory);
@@ -216,7 +221,7 @@ pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyE
         return Err(VerifyError::NoRegion);
     }
     // Its replicas may be on nodes of worlds that nobody asks for.
-    if !realm_hosts.iter().all(|host| survey.nodes.contains_key(host)) {
+    if !is_meant(&GroupId::realm()) || !realm_hosts.iter().all(|host| survey.nodes.contains_key(host)) {
         seen.remove(&GroupId::realm());
         survey.groups.remove(&GroupId::realm());
     }

@@ -14,7 +14,7 @@ use marchland_types::{GroupId, Incarnation, LogIndex, NodeId, RegionId, ReplicaI
 const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 const DIRECTORY: GroupId = GroupId::directory(WorldId(1));
 const DAY_MS: u64 = 24 * 3600 * 1000;
-const NOW_MS: u64 = 20_000 * DAY_MS;
+pub(crate) const NOW_MS: u64 = 20_000 * DAY_MS;
 
 fn replica(node: u32) -> ReplicaId {
     ReplicaId::new(NodeId(node), Incarnation(1))
@@ -29,7 +29,7 @@ fn answered(node: u32, seconds_ago: u64) -> PeerFacts {
 }
 
 /// One of three nodes, and all is well.
-fn well(node: u32) -> NodeFacts {
+pub(crate) fn well(node: u32) -> NodeFacts {
     let group = |group| ReplicaFacts {
         leader: Some(replica(1)),
         majority: ago(0),

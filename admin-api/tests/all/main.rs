@@ -6,6 +6,7 @@ mod discovery;
 mod fake;
 mod health;
 mod map;
+mod margins;
 mod pages;
 mod relocate;
 mod roles;

@@ -57,6 +57,12 @@ impl<C: Clock> NodeAdmin<C> {
             refusals: self.members.refusals.all(),
             troubles: self.services.troubles().into_iter().chain(groups.and_then(stuck_queues)).collect(),
             behaviour: self.groups.get().map(|groups| groups.behaviour),
+            replica: groups.map(|groups| groups.raft.replica()),
+            rules: self.groups.get().map(|groups| groups.rules),
+            has_built_in_accounts: self.has_built_in_accounts,
+            realm: *self.realm.borrow(),
+            edges: Vec::new(),
+            operators: Vec::new(),
         }
     }
 

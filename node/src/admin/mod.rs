@@ -1,8 +1,10 @@
 //! Answers operators: about the node itself, and about its groups by way of the [`Replicas`] registry.
 
 mod console;
+mod edge;
 mod facts;
 pub(crate) mod peers;
+mod realm;
 mod rules;
 mod status;
 
@@ -22,8 +24,8 @@ use marchland_admin::{
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply,
-    Journal, MoveOwnerReply, OperateReply, OperateRequest, RulesId, SeedCharactersReply, SeedCharactersRequest,
-    SkipEntryReply, StatusReply, TakeCutReply,
+    Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus, RulesId, SeedCharactersReply,
+    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ServiceSetup;
@@ -34,7 +36,7 @@ use marchland_router_core::{SignInToken, TokenSigner};
 use marchland_storage::log::SharedLog;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, WorldId};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tonic::Status;
 
 use crate::clocks::NodeClock;
@@ -127,6 +129,8 @@ pub struct NodeAdmin<C> {
     pub(crate) failures: Failures,
     pub(crate) http_address: Option<SocketAddr>,
     has_built_in_accounts: bool,
+    /// If nodes of another world host it.
+    realm: watch::Sender<Option<RealmStatus>>,
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -150,6 +154,7 @@ impl<C: Clock> NodeAdmin<C> {
             api_keys: OnceLock::new(),
             site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
             has_built_in_accounts: settings.built_in.is_some(),
+            realm: watch::Sender::default(),
             dial: OnceLock::new(),
             failures: Failures::default(),
             http_address: None,

@@ -7,18 +7,22 @@ use marchland_admin::verify::inspect_pages;
 use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::{
-    AuthReply, AuthRequest, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, StatusReply,
-    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    AuthReply, AuthRequest, EdgeReport, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest,
+    RealmReply, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_proto::trace::Span;
 use marchland_router_core::operation::ORDERS_VERSION;
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, WorldId};
+use prost::Message;
 use tonic::{Request, Response, Status};
 
 use super::NodeAdmin;
 use crate::operations::without_replicas;
+
+/// Several times what an edge reports of a world of 64 nodes.
+const REPORT_MAX_BYTES: usize = 8192;
 
 /// Takes what other nodes of the world pass on. They have checked the operator.
 pub(crate) struct FromPeers<C>(Arc<NodeAdmin<C>>, WorldId);
@@ -41,6 +45,26 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
         Ok(Response::new(self.for_shard(&request)?.status_reply()))
+    }
+
+    async fn find_realm(&self, request: Request<StatusRequest>) -> Result<Response<RealmReply>, Status> {
+        let peer = peer_of(&request)?;
+        if !peer.roles.contains(&PeerRole::Shard) {
+            return Err(Status::permission_denied(format!("{peer} is not a shard")));
+        }
+        self.0.members.callers.note_follower(peer.node.0);
+        Ok(Response::new(self.0.realm_reply()))
+    }
+
+    async fn report_edge(&self, request: Request<EdgeReport>) -> Result<Response<StatusRequest>, Status> {
+        let (Self(admin, world), peer, report) = (self, peer_of(&request)?, request.get_ref());
+        // Reports within reports could nest deeper than a status reply can be decoded.
+        let is_own = report.status.as_ref().is_some_and(|status| status.node == peer.node.0 && status.edges.is_empty());
+        if !peer.may(PeerRole::Edge, *world) || !is_own || report.encoded_len() > REPORT_MAX_BYTES {
+            return Err(Status::permission_denied(format!("{peer} may not send this report to world {world}")));
+        }
+        admin.members.callers.note_edge(request.into_inner());
+        Ok(Response::new(StatusRequest {}))
     }
 
     async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {

@@ -72,7 +72,11 @@ impl<C: Clock> NodeAdmin<C> {
                 .map(|c| CertificateStatus { of: c.of as u32, begins_ms: c.begins_ms, ends_ms: c.ends_ms })
                 .collect(),
             clock_ahead_ms: facts.clock_ahead_ms,
-            rules: self.groups.get().map(|groups| groups.rules),
+            rules: facts.rules,
+            realm: facts.realm,
+            other_worlds: self.members.callers.other_worlds().unwrap_or_default(),
+            edges: self.members.callers.edges(),
+            operators: self.members.callers.operators(),
             placement: facts.placement.as_deref().cloned(),
             peers: facts
                 .peers

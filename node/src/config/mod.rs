@@ -6,6 +6,7 @@
 
 mod accounts;
 mod addresses;
+mod copies;
 mod environment;
 mod flaws;
 mod grid;
@@ -28,6 +29,7 @@ use marchland_types::{NodeId, WorldId, limits, text};
 use serde::{Deserialize, Serialize};
 
 pub use self::accounts::AccountsConfig;
+pub use self::copies::{Outside, SharedSystem};
 pub use self::environment::Override;
 pub use self::flaws::flaws;
 pub(crate) use self::flaws::other_node;
@@ -104,6 +106,9 @@ pub struct NodeConfig {
     /// Nodes of one zone fail together: a rack, or a data centre.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub zone: String,
+    /// The outside systems that the world uses even if it is a copy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copy_may_use: Vec<Outside>,
     /// Where it listens.
     pub listen: ListenConfig,
     /// Its certificates.
@@ -113,7 +118,7 @@ pub struct NodeConfig {
     /// Where the nodes' current addresses are listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub discovery: Option<DiscoveryConfig>,
-    /// Where the realm lives. Without it: on the first three of `members`, or on the first one if they are fewer.
+    /// Where the realm begins. Without it: on the first three of `members`, or on the first one if they are fewer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub realm: Option<RealmConfig>,
     /// The world.

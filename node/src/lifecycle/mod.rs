@@ -105,6 +105,8 @@ impl<S: Seams> Node<S> {
             let raft = raft.insert(start.start_raft(storage, incarnation)?);
             start.open_groups(storage, raft, served).await?;
             start.start_upkeep(storage, raft);
+        } else {
+            start.start_edge_upkeep();
         }
         let (edge, edge_end) = start.start_edge(walls).await?.unzip();
         source.waits(None);

@@ -7,7 +7,7 @@ use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions, SessionConfig};
 use marchland_proto::client::Walls;
 use marchland_proto::cluster::directory_server::DirectoryServer;
-use marchland_proto::net::{ClusterSecurity, PlayersTls, Transport, serve_cluster};
+use marchland_proto::net::{ClusterSecurity, Gate, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
 use marchland_region::Executor;
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
@@ -32,6 +32,7 @@ use crate::host::neighbours::Neighbours;
 use crate::host::{self, Context};
 use crate::members::gate::NodeGate;
 use crate::members::incarnation;
+use crate::members::stored::NO_FOLDER;
 use crate::members::{LocalRoutes, Members};
 use crate::revival::UNFINISHED;
 use crate::seams::{Seams, WriterEnd};
@@ -277,6 +278,7 @@ impl<'a, S: Seams> Start<'a, S> {
             posts: ghosts.clone(),
         };
         watchers.spawn(neighbours.run());
+        watchers.spawn(Arc::clone(source).watch_realm());
         watchers.spawn(crate::leadership::handover::make_way(raft.clone()));
         watchers.spawn(crate::leadership::idle_groups::let_rest(raft.clone()));
         watchers.spawn(crate::leadership::spread::spread(raft.clone(), members.clone()));
@@ -293,6 +295,16 @@ impl<'a, S: Seams> Start<'a, S> {
             incarnation,
             fatal.clone(),
         ));
+    }
+
+    /// The same for a process without replicas.
+    pub(crate) fn start_edge_upkeep(&mut self) {
+        let Self { seams, source, peers, members, gate, tasks, watchers, stopping, .. } = self;
+        if let Err(error) = members.load(&seams.disk(), NO_FOLDER) {
+            tracing::warn!(%error, "cannot read the saved node list; using only the configured members");
+        }
+        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), NO_FOLDER));
+        tasks.spawn(Arc::clone(source).report_edge(peers.clone(), gate.introduction().run, stopping.subscribe()));
     }
 
     /// Returns the edge and its end, if this node serves players.

@@ -5,6 +5,7 @@
 //! | from another restore, recovery or fork | its lineage |
 //! | from a world that was bootstrapped separately | its data folder, which is not the one on record |
 //! | meant for another world | its world name, unless it has data and answers at the node's address |
+//! | a copy of another world, in search of its realm | the flag that `restore` or `fork` has set |
 //! | a copy of a data folder | its [runs](super::runs), or the original answering at its address |
 //! | empty, with a node number that is in use | the holder of the number answering at its address |
 
@@ -26,6 +27,12 @@ fn replica(node: NodeId, said: &Introduction) -> ReplicaId {
 
 fn has_run(said: &Introduction, run: u64) -> bool {
     said.run == run || said.runs.as_ref().is_some_and(|runs| runs.ids.contains(&run))
+}
+
+/// Whether a copy of one world calls an original of another. Worlds call each other only for the realm.
+pub(super) fn borrows_realm(Meeting { own, theirs, dialled, .. }: &Meeting) -> bool {
+    let (caller, callee) = if dialled.is_some() { (own, theirs) } else { (theirs, own) };
+    caller.is_copy && !callee.is_copy && caller.world != callee.world && callee.stage() == Stage::Settled
 }
 
 impl Members {

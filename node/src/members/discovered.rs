@@ -43,7 +43,7 @@ impl Members {
     }
 
     fn advertised(&self, node: NodeId) -> Option<String> {
-        self.card(node).map(|card| card.grpc).or_else(|| self.settings.realm.get(&node).cloned())
+        self.card(node).map(|card| card.grpc).or_else(|| self.realm_address(node))
     }
 
     /// Lets a node that starts while discovery is down find the peers that connect to it.

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
 use marchland_proto::cluster::{Introduction, Stage, Verdict};
-use marchland_proto::net::{Callee, ClusterSecurity, Gate, Meeting, Transport};
+use marchland_proto::net::{Callee, ClusterSecurity, Gate, Meeting, PeerCertificate, Transport};
+use marchland_proto::storage::Roster;
 use marchland_raft::FolderTag;
 use marchland_storage::disk::Disk;
 use marchland_storage::folder::FolderId;
@@ -14,7 +15,7 @@ use marchland_types::{Incarnation, NodeId, planted};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::{Members, runs, stored};
+use super::{Members, admission, runs, stored};
 
 /// Half of the time that the peer allows for the whole handshake.
 const PROBE_WITHIN: Duration = Duration::from_secs(1);
@@ -104,8 +105,8 @@ impl<T: Transport> NodeGate<T> {
 
 impl<T: Transport> Gate for NodeGate<T> {
     fn introduction(&self) -> Introduction {
-        let roster = self.members.registry.roster();
-        Introduction { lineage: roster.lineage, floor: roster.floor, ..self.own.borrow().clone() }
+        let Roster { lineage, floor, is_copy, .. } = *self.members.registry.roster();
+        Introduction { lineage, floor, is_copy, ..self.own.borrow().clone() }
     }
 
     fn judge<'a>(&'a self, meeting: &'a Meeting) -> BoxFuture<'a, Verdict> {
@@ -113,6 +114,9 @@ impl<T: Transport> Gate for NodeGate<T> {
             let (members, node) = (&self.members, meeting.peer.node);
             if !meeting.peer.is_node() || meeting.theirs.stage() == Stage::Tool || planted!("twin-admitted") {
                 return Verdict::Admitted;
+            }
+            if admission::borrows_realm(meeting) {
+                return Verdict::OtherRealm;
             }
             let verdict = members.examine(&meeting.own, node, &meeting.theirs);
             if verdict != Verdict::Admitted || !members.is_in_doubt(meeting) {
@@ -131,6 +135,10 @@ impl<T: Transport> Gate for NodeGate<T> {
             }
             members.contest(meeting, &answers)
         })
+    }
+
+    fn has_seen(&self, certificate: PeerCertificate) {
+        self.members.callers.note_certificate(certificate);
     }
 
     fn conclude(&self, meeting: &Meeting, own: Verdict, theirs: Verdict) {

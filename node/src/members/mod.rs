@@ -7,11 +7,13 @@
 //! All of this is believed only from peers that have passed the [`gate`].
 
 mod admission;
+mod callers;
 pub(crate) mod discovered;
 pub(crate) mod gate;
 mod greeting;
 mod hosts;
 pub(crate) mod incarnation;
+mod realm;
 mod refusals;
 mod runs;
 pub(crate) mod stored;
@@ -21,14 +23,15 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use marchland_edge::{EdgePeers, OtherEdge};
-use marchland_proto::storage::{MetNode, NodeCard, NodeState, Roster, RosterNode, Runs};
+use marchland_proto::storage::{MetNode, NodeCard, NodeState, RealmNodes, Roster, RosterNode, Runs};
 use marchland_raft::{AddressBook, FolderTag, Standing};
 use marchland_router::Registry;
 use marchland_router_core::roster::{self, is_inside};
-use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId, WorldId};
+use marchland_types::{Era, GroupId, Incarnation, NodeId, ReplicaId, WorldId};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use self::callers::Callers;
 pub(crate) use self::hosts::LocalRoutes;
 use self::refusals::Refusals;
 use crate::settings::NodeSettings;
@@ -38,6 +41,7 @@ use crate::settings::NodeSettings;
 pub(crate) struct Members {
     pub(crate) registry: Registry,
     pub(crate) refusals: Refusals,
+    pub(crate) callers: Callers,
     settings: Arc<NodeSettings>,
     learnt: Arc<watch::Sender<Learnt>>,
     /// How many hints were given for each group.
@@ -52,6 +56,8 @@ struct Learnt {
     /// From when raft starts.
     own: Option<(ReplicaId, FolderTag)>,
     has_realm: bool,
+    /// The nodes of another world that hosts the realm.
+    realm: Option<RealmNodes>,
     runs: Runs,
     met: BTreeMap<NodeId, MetNode>,
     /// Where discovery has found nodes.
@@ -92,6 +98,7 @@ impl Members {
         Self {
             registry: Registry::default(),
             refusals: Refusals::default(),
+            callers: Callers::default(),
             settings,
             learnt: Arc::default(),
             hinted: Arc::default(),
@@ -156,9 +163,14 @@ impl Members {
         self.settings.shard && !is_inside(self.state(self.own()))
     }
 
-    /// Whether no node of another world hosts the realm. Only then can the realm follow the roster.
-    pub(crate) fn own_the_realm(&self) -> bool {
-        self.settings.realm.keys().all(|host| self.settings.members.contains_key(host))
+    /// A node has its world's era before it opens a group, because it gets it with its incarnation.
+    pub(crate) fn era(&self) -> Era {
+        Era(self.registry.roster().era)
+    }
+
+    /// The nodes that an edge knew before its restart, until one of them has sent the roster.
+    pub(crate) fn remembered(&self) -> BTreeSet<NodeId> {
+        if self.settings.shard || self.have_changed() { BTreeSet::new() } else { self.anybody() }
     }
 
     fn select(&self, wanted: impl Fn(NodeState) -> bool) -> BTreeSet<NodeId> {
@@ -215,12 +227,6 @@ impl Members {
     /// Those of these nodes whose cluster address is known, with it.
     pub(crate) fn addresses(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<(NodeId, String)> {
         nodes.into_iter().filter_map(|node| Some((node, self.address(node)?))).collect()
-    }
-
-    pub(crate) fn realm_hosts(&self) -> Vec<(NodeId, String)> {
-        let mut nodes = self.inside();
-        nodes.extend(self.settings.realm.keys());
-        self.addresses(nodes.into_iter().filter(|node| self.hosts_realm(*node)))
     }
 
     pub(crate) fn for_edge(&self) -> EdgePeers {

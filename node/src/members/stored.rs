@@ -1,10 +1,12 @@
 //! The file `members` of a data folder. It holds what the node must know of its peers before raft starts.
+//!
+//! An edge has no other data. It keeps the same in the file `peers`, to find nodes that its configuration lacks.
 
 use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use marchland_proto::storage::{KnownNode, StoredMembers};
+use marchland_proto::storage::{KnownNode, NodeCard, StoredMembers};
 use marchland_region::Executor;
 use marchland_router_core::roster::ROSTER_MAX;
 use marchland_storage::disk::{Disk, read_small_file, replace_file};
@@ -17,13 +19,27 @@ use super::greeting::CARD_MAX_BYTES;
 use super::{Members, Peer};
 
 const FILE: &str = "members";
+const EDGE_FILE: &str = "peers";
+/// Stands in for the data folder that an edge does not have.
+pub(crate) const NO_FOLDER: FolderId = FolderId([0; 16]);
 const FORMAT: u32 = 1;
-const FILE_MAX_BYTES: usize = 4 * ROSTER_MAX * CARD_MAX_BYTES;
+const FILE_MAX_BYTES: usize = 5 * ROSTER_MAX * CARD_MAX_BYTES;
 const AGAIN: Duration = Duration::from_secs(5);
+
+fn file_of(folder: u64) -> &'static str {
+    if folder == NO_FOLDER.salt() { EDGE_FILE } else { FILE }
+}
 
 pub(crate) fn write(disk: &impl Disk, data: &Path, stored: &StoredMembers) -> io::Result<()> {
     let bytes = stored.encode_to_vec();
-    replace_file(disk, &data.join(FILE), &[&crc32fast::hash(&bytes).to_le_bytes(), &bytes[..]].concat())
+    if stored.folder == NO_FOLDER.salt() {
+        disk.create_dir_all(data)?;
+    }
+    replace_file(
+        disk,
+        &data.join(file_of(stored.folder)),
+        &[&crc32fast::hash(&bytes).to_le_bytes(), &bytes[..]].concat(),
+    )
 }
 
 fn decode(bytes: &[u8]) -> Option<StoredMembers> {
@@ -34,7 +50,7 @@ fn decode(bytes: &[u8]) -> Option<StoredMembers> {
 
 impl Members {
     pub(crate) fn load(&self, disk: &impl Disk, folder: FolderId) -> io::Result<()> {
-        let path = self.settings.data.join(FILE);
+        let path = self.settings.data.join(file_of(folder.salt()));
         if !disk.exists(&path)? {
             return Ok(());
         }
@@ -48,12 +64,13 @@ impl Members {
             tracing::error!(path = %path.display(), "the file is damaged; the node will rediscover its peers");
             return Ok(());
         };
-        // After `--rejoin`, only the addresses still hold.
-        let is_own = stored.folder == folder.salt();
+        // After `--rejoin`, only the addresses still hold. The same goes for an edge, whose world may be a new one.
+        let is_own = stored.folder == folder.salt() && self.settings.shard;
         if let Some(roster) = stored.roster.filter(|_| is_own) {
             self.registry.adopt(&roster);
         }
         self.learnt.send_modify(|learnt| {
+            learnt.realm = stored.realm;
             if is_own {
                 learnt.runs = stored.runs.unwrap_or_default();
                 learnt.met = stored.met.into_iter().map(|met| (NodeId(met.node), met)).collect();
@@ -63,6 +80,12 @@ impl Members {
             }
         });
         Ok(())
+    }
+
+    /// Records the address of a node that the configuration lacks.
+    pub(crate) fn remember_address(&self, node: NodeId, grpc: String) {
+        let card = NodeCard { node: node.0, grpc, ..NodeCard::default() };
+        self.learnt.send_modify(|learnt| drop(learnt.peers.insert(node, Peer { card, ..Peer::default() })));
     }
 
     pub(crate) fn stored(&self, folder: FolderId) -> StoredMembers {
@@ -78,6 +101,7 @@ impl Members {
             nodes: learnt.peers.iter().filter(is_news).map(known).collect(),
             runs: Some(learnt.runs.clone()),
             met: learnt.met.values().cloned().collect(),
+            realm: learnt.realm.clone(),
         }
     }
 
@@ -87,7 +111,8 @@ impl Members {
         let mut written = StoredMembers::default();
         loop {
             let stored = self.stored(folder);
-            if stored == written {
+            // An edge whose configuration names every node needs no disk.
+            if stored == written || !self.settings.shard && stored.nodes == written.nodes {
                 news.changed().await;
                 continue;
             }
@@ -99,7 +124,8 @@ impl Members {
                 Ok(stored) => written = stored,
                 Err(error) => {
                     tracing::warn!(%error, "cannot save the world's node list in the data folder; retrying");
-                    tokio::time::sleep(AGAIN).await;
+                    // An edge may have no writable folder at all.
+                    if self.settings.shard { tokio::time::sleep(AGAIN).await } else { news.changed().await }
                 }
             }
         }

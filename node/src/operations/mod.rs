@@ -213,6 +213,7 @@ impl<S: Seams> Operations<S> {
         if let What::Order(order) | What::DryRun(order) = &mut what
             && let Some(Change::Replica(wanted)) = &mut order.change
             && GroupId(wanted.group).world() == WorldId(0)
+            && GroupId(wanted.group) != GroupId::realm()
         {
             wanted.group = self.group_id(GroupId(wanted.group).serial()).0;
         }

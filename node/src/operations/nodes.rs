@@ -11,7 +11,7 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
 use marchland_router_core::operation::{
-    CHARACTERS_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION,
+    CHARACTERS_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION, REALM_VERSION,
     SERVICES_VERSION,
 };
 use marchland_router_core::roster::{self, Unwise, is_inside};
@@ -63,6 +63,7 @@ impl<S: Seams> Operations<S> {
             awaits_rules: regions.iter().any(|region| region.rules().borrow().waits),
             settled: self.settled().await,
             replicas: open.iter().filter(|group| !is_common(group)).count() as u32,
+            realm_is_followed: self.members.callers.all_follow_realm(),
             disk_full: groups.first().is_some_and(Group::is_short_of_room),
         })
     }
@@ -125,6 +126,7 @@ impl<S: Seams> Operations<S> {
                 || is_older(CHARACTERS_VERSION, all.version >= CHARACTERS_VERSION)
                 || is_older(POOL_VERSION, !all.pool.is_empty())
                 || is_older(MAINTENANCE_VERSION, all.version >= MAINTENANCE_VERSION)
+                || is_older(REALM_VERSION, all.version >= REALM_VERSION)
             {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }
@@ -162,7 +164,8 @@ impl<S: Seams> Operations<S> {
         Ok(known)
     }
 
-    /// Checks that enough nodes remain in a placed world, and keeps the realm on three of them.
+    /// Checks that enough nodes remain in a placed world, and names successors for hosts of the realm. Once the table
+    /// has the realm, the planner overrides that choice.
     fn fit_placed(
         &self,
         table: &Placement,

@@ -32,6 +32,6 @@ fn chain(path: &Path) -> anyhow::Result<Option<Validity>> {
 }
 
 fn read(path: &Path) -> anyhow::Result<Vec<Validity>> {
-    let pem = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let pem = marchland_types::text::read_unmarked(path).with_context(|| format!("cannot read {}", path.display()))?;
     validity_of(&pem).with_context(|| path.display().to_string())
 }

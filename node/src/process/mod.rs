@@ -118,6 +118,9 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
         map_report::printed(|| serve(&config.world))?;
         return check::run(&args.config, &config);
     }
+    if args.rejoin || args.found_anew {
+        output::error_line(format_args!("using cluster {} ({})", config.cluster, args.config.display()));
+    }
     if args.rejoin {
         return start_anew(&config);
     }
@@ -261,10 +264,11 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
             pages.stop().await;
             return Ok(ExitCode::SUCCESS);
         }
-        node = Node::start_as(admin, seams, settings, served, security) => node?,
+        node = Node::start_as(admin.clone(), seams, settings, served, security) => node?,
     };
     if config.is_shard() {
         note::leave(file, &config);
+        note::keep_current(file, &config, &admin).context("cannot start a thread")?;
     }
     tracing::info!(node = number, "node is up");
     let (kind, fault) = tokio::select! {

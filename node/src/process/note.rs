@@ -3,18 +3,29 @@
 //! An empty data folder looks like a new node's. If no node had its disk mounted, all would look new and agree that no
 //! world exists yet. So each node writes a note beside its configuration: `node.world` for `node.toml`. A node with a
 //! note never founds a world of that number, and looks for the existing one instead.
+//!
+//! The note also has the world's current nodes, and the worlds that share its accounts. `restore` needs both when the
+//! data folder is gone, and a backup may be older than either.
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
+use marchland_admin::backup::Member;
+use marchland_router_core::roster::is_inside;
 use marchland_storage::disk::{RealDisk, replace_file};
 use marchland_storage::folder::{FolderError, FolderOwner};
-use marchland_types::text;
+use marchland_types::{NodeId, text};
 use serde::{Deserialize, Serialize};
 
+use crate::admin::NodeAdmin;
 use crate::config::NodeConfig;
+use crate::revival::LastKnown;
+use crate::seams::SystemClock;
 
+const UPDATE_EVERY: Duration = Duration::from_millis(500);
 const ABOUT: &str = "\
 # Written by the node to record that it is part of this world, so that an empty data folder does not start a new one.
 # To replace the world with a new one: marchland node --config FILE --found-anew
@@ -26,6 +37,19 @@ struct Note {
     cluster: String,
     node: u32,
     world: u32,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Contents {
+    #[serde(flatten)]
+    note: Note,
+    #[serde(default)]
+    last_known: LastKnown,
+}
+
+fn write(path: &Path, note: Note, last_known: LastKnown) -> io::Result<()> {
+    let text = toml::to_string(&Contents { note, last_known }).map_err(io::Error::other)?;
+    replace_file(&RealDisk, path, format!("{ABOUT}{text}").as_bytes())
 }
 
 fn path(config: &Path) -> PathBuf {
@@ -53,15 +77,46 @@ pub(crate) fn leave(file: &Path, config: &NodeConfig) {
         return;
     }
     let path = path(file);
-    let left = toml::to_string(&of(config)).map_err(io::Error::other);
-    let left = left.and_then(|text| replace_file(&RealDisk, &path, format!("{ABOUT}{text}").as_bytes()));
-    if let Err(error) = left {
+    if let Err(error) = write(&path, of(config), LastKnown::default()) {
         tracing::warn!(
             path = %path.display(), %error,
             "cannot note that this node is part of a world: if its disk is ever missing, it will start as a new node. \
              Add `exists = true` to the [world] section of its configuration"
         );
     }
+}
+
+/// What the node knew of its world when it last ran.
+#[must_use]
+pub fn last_known(file: &Path, config: &NodeConfig) -> Option<LastKnown> {
+    let Contents { note, last_known } = toml::from_str(&text::read(&path(file)).ok()?).ok()?;
+    (note == of(config) && !last_known.members.is_empty()).then_some(last_known)
+}
+
+/// Updates the note on its own thread, for as long as the node runs.
+pub(super) fn keep_current(file: &Path, config: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> io::Result<()> {
+    let (path, note, admin) = (path(file), of(config), Arc::downgrade(admin));
+    let mut written = last_known(file, config).unwrap_or_default();
+    let current = move |before: &LastKnown| {
+        let admin = admin.upgrade()?;
+        let other_worlds = admin.members.callers.other_worlds().unwrap_or_else(|| before.other_worlds.clone());
+        let [members, left] = [true, false].map(|are_inside| {
+            let entries = admin.members.entries().into_iter().filter(|entry| is_inside(entry.state()) == are_inside);
+            let cards = admin.members.cards(entries.map(|entry| NodeId(entry.node)));
+            cards.map(|card| Member { node: card.node, grpc: card.grpc }).collect()
+        });
+        Some(LastKnown { other_worlds, left, members })
+    };
+    let run = move || {
+        while let Some(now) = current(&written) {
+            // The folder may be read-only, as in Kubernetes. `restore` then has only the backups.
+            if now != written && write(&path, note.clone(), now.clone()).is_ok() {
+                written = now;
+            }
+            std::thread::sleep(UPDATE_EVERY);
+        }
+    };
+    std::thread::Builder::new().name("note".into()).spawn(run).map(drop)
 }
 
 /// Takes the note away, so that the node may found a world in place of one that is lost for good.

@@ -84,7 +84,7 @@ impl Watched {
 }
 
 fn read(files: &[PathBuf]) -> Contents {
-    files.iter().map(|file| std::fs::read(file).ok()).collect()
+    files.iter().map(|file| text::read_at_most(file, text::FILE_MAX_MIB).ok()).collect()
 }
 
 /// Everything of a node that can be replaced.

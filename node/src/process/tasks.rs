@@ -1,5 +1,7 @@
 //! Runs the game's background tasks and the webhooks, each on its own thread, while this node leads the first service
 //! group. A task that fails is reported to `health`, and started again after a growing pause.
+//!
+//! A copy of a world runs none of them, unless its configuration says so.
 
 use std::cell::Cell;
 use std::io;
@@ -17,7 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use super::webhook;
 use crate::admin::NodeAdmin;
-use crate::config::NodeConfig;
+use crate::config::{NodeConfig, Outside};
 use crate::game::served::AnyServed;
 use crate::seams::{Production, SystemClock};
 
@@ -53,9 +55,11 @@ pub(super) fn start(
         }
         return Ok(tasks);
     };
-    let own = services.tasks().into_iter().map(|(name, body)| (format!("task {name}"), body));
-    for (name, body) in own.chain(config.website.webhooks.iter().map(|hook| webhook::task(hook, &config.world.name))) {
-        let host = Host { name, admin: admin.clone(), runtime: Handle::current(), pause: Cell::new(FIRST_PAUSE) };
+    let own = services.tasks().into_iter().map(|(name, body)| ((format!("task {name}"), body), Outside::Tasks));
+    let hooks = config.website.webhooks.iter().map(|hook| (webhook::task(hook, &config.world.name), Outside::Webhooks));
+    for ((name, body), kind) in own.chain(hooks) {
+        let (admin, muted_as) = (admin.clone(), Some(kind).filter(|kind| !config.copy_may_use.contains(kind)));
+        let host = Host { name, muted_as, admin, runtime: Handle::current(), pause: Cell::new(FIRST_PAUSE) };
         let tasks = tasks.clone();
         std::thread::Builder::new().name(host.name.clone()).spawn(move || host.run(&body, &tasks))?;
     }
@@ -64,6 +68,8 @@ pub(super) fn start(
 
 struct Host {
     name: String,
+    /// Set unless it may run in a copy.
+    muted_as: Option<Outside>,
     admin: Arc<NodeAdmin<SystemClock>>,
     runtime: Handle,
     /// Before the next start.
@@ -74,6 +80,10 @@ impl Host {
     fn run(&self, body: &TaskBody, tasks: &Tasks) {
         let mut runs = self.admin.services.runs_tasks.subscribe();
         while self.runtime.block_on(runs.wait_for(|runs| *runs)).map(drop).is_ok() {
+            if let Some(kind) = self.muted_as.filter(|_| self.admin.members.registry.roster().is_copy) {
+                tracing::warn!("{} does not run, because this world is a copy: see copy_may_use", self.name);
+                return self.admin.services.set_trouble(TroubleKind::Muted, &self.name, Some(kind.name().into()));
+            }
             tracing::debug!("{} starts", self.name);
             let running = tasks.0.blocking_read();
             let result = catch_unwind(AssertUnwindSafe(|| body(self))).unwrap_or_else(|_| Err("it panicked".into()));

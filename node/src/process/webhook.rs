@@ -75,7 +75,7 @@ impl Webhook {
     }
 
     fn post(&self, mut event: Value, secrets: &[String]) -> anyhow::Result<()> {
-        // A restored world uses ids again, but not at the same time.
+        // A world that an earlier release has restored uses ids again, but not at the same time.
         let id = format!("evt_{}_{}", event["time_ms"], event["id"]);
         event["world"] = self.world.as_str().into();
         let (timestamp, body) = (super::now().as_secs().to_string(), event.to_string());

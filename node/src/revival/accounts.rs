@@ -24,7 +24,7 @@ pub(super) async fn install(
         let (keys, values) = records.into_iter().map(|(key, value)| (key.encode(), value.into())).unzip();
         restore_records(store, RecordPage { keys, values }.encode_to_vec().into(), applied).await
     };
-    let (mut state_hash, mut last_number) = (0_u64, 0);
+    let (mut state_hash, mut last_number, mut count) = (0_u64, 0, 0);
     for page in pages {
         let mut records = Vec::new();
         for mut account in page?.accounts {
@@ -34,13 +34,14 @@ pub(super) async fn install(
                     account = StoredAccount { number: account.number, revision: 1, ..StoredAccount::default() };
                 }
             }
-            last_number = last_number.max(account.number);
+            (last_number, count) = (last_number.max(account.number), count + 1);
             records.extend(account.handles.iter().map(|it| (Key::Handle(it.clone()), account.number.encode_to_vec())));
             records.push((Key::User(account.number), account.encode_to_vec()));
         }
         state_hash = state_hash.wrapping_add(put(records).await?);
     }
-    let counters = (Key::Users, AccountCounters { last_number }.encode_to_vec());
+    let counters =
+        (Key::Users, AccountCounters { last_number, skipped: last_number.saturating_sub(count) }.encode_to_vec());
     state_hash = state_hash.wrapping_add(put(vec![counters]).await?);
     put(vec![(Key::Counters, DirectoryCounters { state_hash, ..DirectoryCounters::default() }.encode_to_vec())])
         .await?;

@@ -2,10 +2,11 @@
 //!
 //! The node is stopped meanwhile. It becomes the only voter of every group, and other nodes join it with empty folders.
 //! The world gets a new lineage and a higher floor. These keep out every other folder from before, whose log would
-//! contradict the new one.
+//! contradict the new one. It also begins an [`Era`], so that it issues no id of the history that was lost.
 
 mod accounts;
 mod check;
+mod nodes;
 mod restore;
 mod survivors;
 mod undo;
@@ -21,20 +22,23 @@ use marchland_proto::cluster::ClockRequest;
 use marchland_proto::cluster::clocks_client::ClocksClient;
 use marchland_proto::net::{ClusterClient, ClusterSecurity, TokioTransport, node_channel};
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{NodeState, Revival, Roster, RosterNode};
+use marchland_proto::storage::{NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry};
 use marchland_raft::go_on_alone;
+use marchland_region_core::ENTRY_FORMAT;
 use marchland_router::DirectoryView;
-use marchland_router_core::encode_entry;
+use marchland_router_core::{encode_entry, encode_realm_entry};
 use marchland_storage::disk::Disk;
 use marchland_storage::folder::{DataFolder, FolderOwner};
 use marchland_storage::keyed::KeyedNode;
 use marchland_storage::raft_log::{LogOp, RaftLog};
-use marchland_types::seam::Entropy;
-use marchland_types::{GroupId, NodeId, ReplicaId};
+use marchland_types::seam::{Clock, Entropy};
+use marchland_types::{Era, GroupId, GroupKind, NodeId, ReplicaId};
+use prost::Message;
 use tokio::sync::oneshot;
 
 pub use self::check::check;
-pub use self::restore::restore;
+pub use self::nodes::LastKnown;
+pub use self::restore::{AccountSource, RestorePlan, restore, restore_with};
 pub use self::survivors::Sources;
 pub use self::undo::FolderBefore;
 use crate::config::NodeConfig;
@@ -56,6 +60,17 @@ struct Stopped<S: Seams = Production> {
     storage: Storage<S>,
     keyed: S::KeyedNode,
     members: Members,
+}
+
+/// What a revived world begins with.
+struct Restart {
+    /// The only voter.
+    own: ReplicaId,
+    floor: u32,
+    /// The newest that the lost history is known to have had.
+    last_era: Era,
+    nodes: Vec<RosterNode>,
+    is_copy: bool,
 }
 
 impl Stopped {
@@ -95,17 +110,23 @@ impl<S: Seams> Stopped<S> {
         Ok((stopped, own))
     }
 
+    /// The newest that the folder has.
+    async fn roster(&self) -> anyhow::Result<Roster> {
+        let recorded = self.directory().operations().await?.roster.unwrap_or_default();
+        Ok(std::cmp::max_by_key(recorded, self.members.registry.roster().clone(), Roster::version))
+    }
+
     /// Above every incarnation that the world may have had.
     async fn floor(&self) -> anyhow::Result<u32> {
         let issued = self.directory().nodes().await?.iter().map(|node| node.incarnation).max().unwrap_or(0);
-        let floor = self
-            .directory()
-            .operations()
-            .await?
-            .roster
-            .unwrap_or_default()
-            .floor
-            .max(self.members.registry.roster().floor);
+        let floor = self.roster().await?.floor;
+        if !self.members.own_the_realm() {
+            // Another world's realm remembers the incarnations of earlier restores, which a backup cannot know.
+            let seconds = self.members.era().next(self.seams.clock().wall_ms()).0 / 1000;
+            if let Some(seconds) = u32::try_from(seconds).ok().filter(|seconds| *seconds > issued.max(floor)) {
+                return Ok(seconds);
+            }
+        }
         (issued.max(floor).checked_add(FLOOR_STEP / 2).and_then(|least| least.checked_next_multiple_of(FLOOR_STEP)))
             .context("the world has run out of incarnation numbers")
     }
@@ -116,33 +137,29 @@ impl<S: Seams> Stopped<S> {
         Ok(result.await??)
     }
 
-    /// Makes `own` the only voter, after copying some groups from other folders. The other members get this state.
+    /// Makes this node the only voter, after copying some groups from other folders. The other members get this state.
     /// Harmless to repeat, also after a crash.
-    async fn revive(
-        &self,
-        own: ReplicaId,
-        floor: u32,
-        others: NodeState,
-        copied: &[(GroupId, &Self)],
-    ) -> anyhow::Result<()> {
+    async fn revive(&self, restart: Restart, copied: &[(GroupId, &Self)]) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
-        let seat = |entry: RosterNode| match NodeId(entry.node) == own.node() {
-            true => {
-                RosterNode { state: NodeState::Active.into(), realm: entry.realm || members.own_the_realm(), ..entry }
-            }
-            false => RosterNode { state: others.into(), ..entry },
-        };
-        let mut lineage = [0; 8];
-        self.seams.entropy().fill(&mut lineage);
+        let Restart { own, floor, last_era, nodes, is_copy } = restart;
         let placed = self.directory().operations().await?.placement.is_some();
-        let nodes = members.entries().into_iter().map(seat).collect();
-        let roster =
-            Roster { epoch: 1, nodes, floor, survivor: own.0, lineage: u64::from_le_bytes(lineage).max(1), placed };
+        let seat = |RosterNode { node, realm, state }| {
+            let is_own = NodeId(node) == own.node();
+            // In a placed world, the planner chooses the realm's other hosts.
+            let realm = if members.own_the_realm() { is_own || !placed } else { realm };
+            RosterNode { node, realm, state: if is_own { NodeState::Active.into() } else { state } }
+        };
+        let (lineage, Era(era)) = (self.seams.entropy().next_u64().max(1), last_era.next(self.seams.clock().wall_ms()));
+        let nodes = nodes.into_iter().map(seat).collect();
+        let roster = Roster { epoch: 1, nodes, floor, survivor: own.0, lineage, placed, era, is_copy };
         // First, so that no start of the node has the new logs without the floor.
         members.registry.adopt(&roster);
         stored::write(storage.folder.disk(), &settings.data, &members.stored(storage.folder.id()))?;
         for (group, source) in copied {
             self.copy_group(*group, source).await?;
+        }
+        if members.own_the_realm() {
+            self.forget_retired_realm().await?;
         }
         let revival = Revival {
             roster: Some(roster),
@@ -150,13 +167,20 @@ impl<S: Seams> Stopped<S> {
             name: settings.world_name.clone(),
             token_key: Bytes::copy_from_slice(&settings.token_key),
         };
-        let entry = encode_entry(0, Body::Revival(revival));
+        let command = |group: GroupId| match group.kind()? {
+            GroupKind::Directory => Some(encode_entry(0, Body::Revival(revival.clone()))),
+            GroupKind::Realm => Some(encode_realm_entry(0, realm_entry::Body::Era(era))),
+            GroupKind::Region => Some(
+                RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Era(era)) }.encode_to_vec().into(),
+            ),
+            // The leader of a service group takes the era from the roster.
+            GroupKind::Service | GroupKind::Vault | GroupKind::Bench => None,
+        };
         let mut groups: BTreeSet<_> =
             storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
         groups.extend(members.own_the_realm().then(GroupId::realm));
         let alone = async |group: &GroupId| {
-            let command = (*group == GroupId::directory(settings.world)).then_some(&entry[..]);
-            for op in go_on_alone(&storage.log.state(*group), own, command)? {
+            for op in go_on_alone(&storage.log.state(*group), own, command(*group).as_deref())? {
                 self.log(*group, op).await?;
             }
             anyhow::Ok(())
@@ -204,7 +228,10 @@ pub async fn recover_with(
     if accept_loss {
         let folder = |node: &NodeId| others.iter().find(|other| other.settings.node == *node);
         let copied: Vec<_> = sources.copied.iter().filter_map(|(group, node)| Some((*group, folder(node)?))).collect();
-        stopped.revive(own, floor, NodeState::Removed, &copied).await?;
+        let (Roster { era, is_copy, .. }, mut nodes) = (stopped.roster().await?, members.entries());
+        nodes.iter_mut().for_each(|entry| entry.set_state(NodeState::Removed));
+        let restart = Restart { own, floor, last_era: Era(era), nodes, is_copy };
+        stopped.revive(restart, &copied).await?;
     }
     for folder in others.into_iter().chain([stopped]) {
         folder.storage.close().await;
@@ -217,10 +244,11 @@ pub async fn fork<S: Seams>(seams: S, settings: NodeSettings) -> anyhow::Result<
     let (mut stopped, own) = Stopped::open_member(seams, NodeSettings { joins: false, ..settings }).await?;
     let remedy = "A node of a placed world has only some groups. Copy such a world with `backup` and `restore`.";
     stopped.choose_sources(&[]).await?.check_whole(remedy)?;
-    let floor = stopped.floor().await?;
+    let (floor, last_era) = (stopped.floor().await?, stopped.members.era());
     // The copy must not keep the original's nodes and addresses.
     stopped.members = Members::new(&stopped.settings);
-    stopped.revive(own, floor, NodeState::Active, &[]).await?;
+    let nodes = stopped.members.entries();
+    stopped.revive(Restart { own, floor, last_era, nodes, is_copy: true }, &[]).await?;
     // The original's backups are not the copy's.
     let disk = stopped.seams.disk();
     for file in crate::storage::last_backup::FILES.map(|file| stopped.settings.data.join(file)) {

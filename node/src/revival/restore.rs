@@ -1,25 +1,62 @@
 //! Fills an empty data folder from a backup. Every group must come out with the hash that it had at the cut.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
 use anyhow::{Context, ensure};
 use bytes::Bytes;
-use marchland_admin::backup::{GroupState, Manifest, Shelf};
-use marchland_proto::storage::{Genesis, NodeState};
+use marchland_admin::backup::{GroupState, Manifest, Member, Shelf};
+use marchland_proto::storage::{Genesis, NodeState, RosterNode};
 use marchland_raft::{Applied, Snapshot};
 use marchland_region::{GhostPosts, MemoryBody, RegionMachineOptions};
 use marchland_router::restore_records;
+use marchland_router_core::roster::{self, ROSTER_MAX, is_inside};
 use marchland_storage::disk::{Disk, RealDisk, replace_file};
 use marchland_storage::folder::{FolderError, FolderOwner};
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_storage::raft_log::LogOp;
-use marchland_types::{CutNumber, GroupId, GroupKind, Incarnation, LogIndex, Position, RegionId, ReplicaId, Term};
+use marchland_types::{
+    CutNumber, Era, GroupId, GroupKind, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term,
+};
 
 use super::check::{check, same_hash, whole};
-use super::{FolderBefore, Stopped, UNFINISHED, accounts};
+use super::{FolderBefore, LastKnown, Restart, Stopped, UNFINISHED, accounts};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
 use crate::game::served::AnyServed;
+use crate::members::Members;
 use crate::seams::{Production, Seams};
 use crate::settings::NodeSettings;
+
+/// Where a restored world that hosts the realm gets the built-in accounts.
+#[derive(Clone, Debug, Default)]
+pub enum AccountSource {
+    /// The backup that is restored.
+    #[default]
+    Same,
+    /// Another backup in the same folder.
+    Backup(Box<Manifest>),
+    /// The data folders from before the restore.
+    Folders {
+        /// Those of a majority of the realm's hosts.
+        paths: Vec<PathBuf>,
+        /// Fewer are enough.
+        accept_loss: bool,
+    },
+}
+
+/// What a restore needs to know besides the configuration and the backup.
+#[derive(Clone, Debug, Default)]
+pub struct RestorePlan {
+    /// The original world goes on elsewhere.
+    pub is_copy: bool,
+    /// Ignored if another world hosts the realm.
+    pub accounts: AccountSource,
+    /// Brings the configured members up to date.
+    pub last_known: LastKnown,
+    /// The operator's choice among the configured and the known nodes. Empty: the current ones.
+    pub nodes: Vec<u32>,
+}
 
 /// Restores a backup into a node's data folder. The world gets the name and the members of this configuration.
 pub async fn restore(
@@ -28,6 +65,16 @@ pub async fn restore(
     shelf: &Shelf,
     backup: &Manifest,
 ) -> anyhow::Result<()> {
+    restore_with(config, served, (shelf, backup), &RestorePlan::default()).await.map(drop)
+}
+
+/// [`restore`] by a plan. Returns the nodes of the restored world.
+pub async fn restore_with(
+    config: &NodeConfig,
+    served: &AnyServed<Production>,
+    (shelf, backup): (&Shelf, &Manifest),
+    plan: &RestorePlan,
+) -> anyhow::Result<Vec<Member>> {
     let data = &config.data;
     ensure!(
         FolderOwner::is_new(&RealDisk, data)? && !data.join(UNFINISHED).exists(),
@@ -44,7 +91,7 @@ pub async fn restore(
     };
     // A node that was started here, and never became part of a world, has left these.
     before.overwrites(&["node", "members", "log", "checkpoints", "keyed"]);
-    let filled = fill(&mut stopped, config, served, shelf, backup).await;
+    let filled = fill(&mut stopped, config, served, (shelf, backup), plan).await;
     stopped.storage.close().await;
     drop(stopped.keyed);
     filled.map_err(|error| before.undo(error))
@@ -54,30 +101,93 @@ async fn fill(
     stopped: &mut Stopped,
     config: &NodeConfig,
     served: &AnyServed<Production>,
-    shelf: &Shelf,
-    backup: &Manifest,
-) -> anyhow::Result<()> {
+    (shelf, backup): (&Shelf, &Manifest),
+    plan: &RestorePlan,
+) -> anyhow::Result<Vec<Member>> {
     let data = &config.data;
+    stopped.members = Members::new(&stopped.settings);
     replace_file(&RealDisk, &data.join(UNFINISHED), b"")?;
     for state in &backup.groups {
         stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
     }
-    // A realm that other worlds share has its own accounts, which are newer.
-    if !backup.account_chunks.is_empty() && stopped.members.own_the_realm() {
-        let (realm, position) = (GroupId::realm(), Position { term: Term(1), index: LogIndex(1) });
-        let applied = Applied { position: Some(position), membership: Bytes::new() };
-        accounts::install(&stopped.keyed.namespace(realm), accounts::pages(shelf, backup), &applied).await?;
-        stopped.log(realm, LogOp::Purge(position)).await?;
+    let (members, former) = stopped.choose_nodes(config, plan).await?;
+    let (mut floor, mut last_era) = (stopped.floor().await?, Era(stopped.roster().await?.era));
+    // This machine's clock may be behind.
+    last_era = last_era.next(backup.taken_ms);
+    match &plan.accounts {
+        // That realm has its own accounts, which are newer.
+        _ if !stopped.members.own_the_realm() => {}
+        AccountSource::Same => stopped.install_accounts(shelf, backup).await?,
+        AccountSource::Backup(other) => stopped.install_accounts(shelf, other).await?,
+        AccountSource::Folders { paths, accept_loss } => {
+            let mut folders = Vec::new();
+            for path in paths {
+                let former =
+                    stopped.open_former(path).await.with_context(|| format!("cannot use {}", path.display()))?;
+                (floor, last_era) = (floor.max(former.floor().await?), last_era.max(former.members.era()));
+                folders.push(former);
+            }
+            stopped.copy_group(GroupId::realm(), Stopped::choose_realm(&folders, *accept_loss).await?).await?;
+            for folder in folders {
+                folder.storage.close().await;
+            }
+        }
     }
-    let own = ReplicaId::new(config.node_id(), Incarnation(stopped.floor().await?));
-    stopped.revive(own, own.incarnation().0, NodeState::Active, &[]).await?;
+    let (own, mut nodes) = (ReplicaId::new(config.node_id(), Incarnation(floor)), Vec::new());
+    let active = members.iter().cloned().map(|member| (member, NodeState::Active));
+    let removed = former.into_iter().rev().map(|member| (member, NodeState::Removed));
+    for (Member { node, grpc }, state) in active.chain(removed).take(ROSTER_MAX) {
+        stopped.members.remember_address(NodeId(node), grpc);
+        nodes.push(RosterNode { node, state: state.into(), realm: stopped.settings.realm.contains_key(&NodeId(node)) });
+    }
+    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy };
+    stopped.revive(restart, &[]).await?;
     stopped.storage.folder.set_incarnation(own.incarnation())?;
     RealDisk.remove(&data.join(UNFINISHED))?;
     RealDisk.sync_dir(data)?;
-    Ok(())
+    Ok(members)
 }
 
 impl Stopped {
+    /// The nodes of the restored world, and its former ones.
+    async fn choose_nodes(
+        &self,
+        config: &NodeConfig,
+        plan: &RestorePlan,
+    ) -> anyhow::Result<(Vec<Member>, Vec<Member>)> {
+        let configured =
+            Vec::from_iter(config.members.iter().map(|it| Member { node: it.node, grpc: it.grpc.clone() }));
+        let (mut known, nodes) = (plan.last_known.clone(), self.roster().await?);
+        let has_left = |node| roster::entry(&nodes, NodeId(node)).is_some_and(|entry| !is_inside(entry.state()));
+        let left = self.directory().nodes().await?.into_iter().filter(|it| has_left(it.node));
+        known.left.splice(..0, left.map(|it| Member { node: it.node, grpc: it.grpc }));
+        let chosen = if plan.nodes.is_empty() {
+            // The file of a node that has joined need not list the founders.
+            let first = self.directory().plan(GroupId::directory(self.settings.world)).await?.filter(|_| !config.join);
+            let founders = first.unwrap_or_default().replicas.into_iter().map(|id| ReplicaId(id).node().0);
+            known.update(&configured, config.node, &Vec::from_iter(founders))
+        } else {
+            ensure!(plan.nodes.contains(&config.node), "--nodes must include this node, {}", config.node);
+            let member = |node: &u32| {
+                let found = configured.iter().chain(&known.members).find(|member| member.node == *node);
+                found.cloned().with_context(|| format!("the address of node {node} is unknown: add it to [[members]]"))
+            };
+            BTreeSet::from_iter(&plan.nodes).into_iter().map(member).collect::<anyhow::Result<_>>()?
+        };
+        let former = known.former(&configured, &chosen);
+        Ok((chosen, former))
+    }
+
+    async fn install_accounts(&self, shelf: &Shelf, backup: &Manifest) -> anyhow::Result<()> {
+        if backup.account_chunks.is_empty() {
+            return Ok(());
+        }
+        let (realm, position) = (GroupId::realm(), Position { term: Term(1), index: LogIndex(1) });
+        let applied = Applied { position: Some(position), membership: Bytes::new() };
+        accounts::install(&self.keyed.namespace(realm), accounts::pages(shelf, backup), &applied).await?;
+        self.log(realm, LogOp::Purge(position)).await
+    }
+
     async fn install(&self, served: &AnyServed<Production>, shelf: &Shelf, state: &GroupState) -> anyhow::Result<()> {
         // A cut may lie in the middle of the entry after its index.
         let (group, position) = (state.id(), Position { term: Term(1), index: LogIndex(state.index + 1) });

@@ -34,15 +34,14 @@ pub struct Sources {
     pub loses_accounts: bool,
 }
 
+fn listed<'a>(nodes: impl IntoIterator<Item = &'a NodeId>) -> String {
+    Vec::from_iter(nodes.into_iter().map(NodeId::to_string)).join(", ")
+}
+
 impl Sources {
     /// Fails, naming every group that no folder has.
     pub(super) fn check_whole(&self, remedy: &str) -> anyhow::Result<()> {
-        let line = |(group, hosts): (&GroupId, &Vec<NodeId>)| {
-            format!(
-                "\n  {group}, hosted by nodes {}",
-                hosts.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
-            )
-        };
+        let line = |(group, hosts): (&GroupId, &Vec<NodeId>)| format!("\n  {group}, hosted by nodes {}", listed(hosts));
         let missing: String = self.missing.iter().map(line).collect();
         ensure!(missing.is_empty(), "nothing was changed, because these groups are missing:{missing}\n{remedy}");
         Ok(())
@@ -50,15 +49,68 @@ impl Sources {
 }
 
 impl<S: Seams> Stopped<S> {
-    /// Opens the data folder of another stopped node of this world.
-    pub(super) async fn open_survivor(&self, path: &Path) -> anyhow::Result<Self> {
+    async fn open_folder(&self, path: &Path, may_be_own: bool) -> anyhow::Result<Self> {
         let disk = self.seams.disk();
         // `up` keeps each node's data folder inside the node's own.
         let data = Some(path.join("data")).filter(|data| FolderOwner::read(&disk, data).is_ok());
         let data = data.unwrap_or_else(|| path.to_owned());
         let node = FolderOwner::read(&disk, &data)?.node;
-        ensure!(node != self.settings.node, "it is a folder of node {node}, which --config names already");
-        let other = Self::open_on(self.seams.clone(), NodeSettings { node, data, ..self.settings.clone() }).await?;
+        ensure!(
+            may_be_own || node != self.settings.node,
+            "it is a folder of node {node}, which --config names already"
+        );
+        Self::open_on(self.seams.clone(), NodeSettings { node, data, ..self.settings.clone() }).await
+    }
+
+    /// Opens a data folder that this world had before a restore.
+    pub(super) async fn open_former(&self, path: &Path) -> anyhow::Result<Self> {
+        let former = self.open_folder(path, true).await?;
+        let name = async |folder: &Self| anyhow::Ok(folder.directory().world().await?.map(|world| world.name));
+        let is_other = name(&former).await?.is_some_and(|name| name != self.settings.world_name)
+            && name(&former).await? != name(self).await?;
+        let has_world = former.storage.log.groups().contains(&GroupId::directory(self.settings.world));
+        ensure!(has_world && !is_other, "it belongs to another world");
+        former.directory().operations().await?.roster.iter().for_each(|roster| former.members.registry.adopt(roster));
+        Ok(former)
+    }
+
+    /// The folder with the most recent log of the realm. Only with a majority of its hosts is that certain to have
+    /// every account.
+    pub(super) async fn choose_realm(folders: &[Self], accept_loss: bool) -> anyhow::Result<&Self> {
+        let lineages = BTreeSet::from_iter(folders.iter().map(|folder| folder.members.registry.roster().lineage));
+        ensure!(lineages.len() == 1, "the folders of --keep-accounts come from different restores");
+        let newest = folders.iter().max_by_key(|folder| folder.members.registry.roster().version());
+        let hosts = BTreeSet::from_iter(newest.iter().flat_map(|it| it.members.realm_hosts()).map(|(node, _)| node));
+        let mut found = BTreeMap::new();
+        for folder in folders {
+            found.extend(folder.reach(GroupId::realm()).await?.map(|last| (folder.settings.node, (last, folder))));
+        }
+        let (given, listed) = (found.keys().filter(|node| hosts.contains(node)).count(), listed(&hosts));
+        let best = found.into_values().max_by_key(|(last, _)| *last);
+        let (_, best) =
+            best.with_context(|| format!("no given folder has the accounts: they are on nodes {listed}"))?;
+        ensure!(
+            given * 2 > hosts.len() || accept_loss,
+            "the accounts are on nodes {listed}. Repeat --keep-accounts with the old data folders of {} of them, \
+             because fewer may lack the last changes. To take that risk, add --accept-loss",
+            hosts.len() / 2 + 1
+        );
+        Ok(best)
+    }
+
+    /// A node that the realm has left keeps the end of its log, from which no realm can start.
+    pub(super) async fn forget_retired_realm(&self) -> anyhow::Result<()> {
+        let realm = GroupId::realm();
+        if self.storage.log.groups().contains(&realm) && self.reach(realm).await?.is_none() {
+            self.keyed.remove(realm).await?;
+            self.log(realm, LogOp::Forget).await?;
+        }
+        Ok(())
+    }
+
+    /// Opens the data folder of another stopped node of this world.
+    pub(super) async fn open_survivor(&self, path: &Path) -> anyhow::Result<Self> {
+        let other = self.open_folder(path, false).await?;
         let identity = async |folder: &Self| {
             let world = folder.directory().world().await?.map(|world| (world.name, world.token_key));
             anyhow::Ok((world, folder.directory().operations().await?.roster.unwrap_or_default().lineage))
@@ -107,7 +159,7 @@ impl<S: Seams> Stopped<S> {
                 found.extend(folder.reach(group).await?.map(|last| (last, node == self.settings.node, node)));
             }
             match found.last() {
-                None if group == GroupId::realm() => sources.loses_accounts = true,
+                None if group == GroupId::realm() => sources.loses_accounts = self.settings.built_in.is_some(),
                 // Without a table, a group that has lost its state fetches it from nobody, as it always did.
                 None if epoch > 0 => drop(sources.missing.insert(group, hosts)),
                 None => {}

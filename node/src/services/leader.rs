@@ -18,7 +18,7 @@ use marchland_region::ExecutorError;
 use marchland_region_core::service::{Conditions, Job, due_ms, subscriptions_key, timers_until};
 use marchland_router::{DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
 use marchland_types::seam::Clock;
-use marchland_types::{CharacterId, GroupId, point};
+use marchland_types::{CharacterId, Era, GroupId, point};
 use prost::Message;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
@@ -60,6 +60,7 @@ pub(super) enum Interrupted {
 pub(crate) struct Leader<S: Seams> {
     pub(crate) group: Arc<ServiceGroup<S::Keyed, NodeClock<S::Clock>>>,
     pub(crate) game: Option<Arc<dyn WithServices>>,
+    pub(crate) era: Era,
     /// The rules of this build.
     pub(crate) rules: RulesId,
     pub(crate) hub: ServiceHub,
@@ -138,8 +139,8 @@ impl<S: Seams> Leader<S> {
         if last.rules_epoch > setup.rules_epoch || self.game.as_ref().and_then(|game| game.services()).is_none() {
             return Err(Interrupted::OtherRules);
         }
-        let conditions =
-            Conditions { world: raft.id().world(), now_ms: records.counters().await?.now_ms, ..Conditions::default() };
+        let (world, now_ms) = (raft.id().world(), records.counters().await?.now_ms);
+        let conditions = Conditions { world, era: self.era, now_ms, ..Conditions::default() };
         let progress = ServiceProgress { rules_epoch: setup.rules_epoch, ..last };
         let kept_key = self.game.as_ref().and_then(|game| game.services()?.kept_key());
         if let Some(key) = &kept_key {

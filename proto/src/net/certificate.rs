@@ -78,12 +78,14 @@ pub struct PeerCertificate {
     pub serial: Serial,
     /// From when on it holds, since 1970.
     pub begins: Duration,
+    /// When it expires, since 1970. `None` in the simulator.
+    pub ends: Option<Duration>,
 }
 
 impl PeerCertificate {
     /// Of a peer that was believed without one.
     pub(super) fn announced(identity: PeerIdentity) -> Self {
-        Self { identity, name: None, serial: Serial::default(), begins: Duration::ZERO }
+        Self { identity, name: None, serial: Serial::default(), begins: Duration::ZERO, ends: None }
     }
 
     pub(super) fn read(certificate: &CertificateDer<'_>) -> Result<Self, SecurityError> {
@@ -97,6 +99,7 @@ impl PeerCertificate {
             serial: Serial::of(parsed.raw_serial()),
             // A time before 1970 is as good as 1970.
             begins: Duration::from_secs(u64::try_from(parsed.validity().not_before.timestamp()).unwrap_or(0)),
+            ends: u64::try_from(parsed.validity().not_after.timestamp()).ok().map(Duration::from_secs),
         })
     }
 

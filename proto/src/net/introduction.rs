@@ -11,9 +11,10 @@ use std::net::IpAddr;
 use futures::future::BoxFuture;
 use prost::Message;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tonic::transport::server::Connected;
 
 use super::security::unheard;
-use super::{ClusterStream, PeerIdentity, SecurityError};
+use super::{ClusterStream, PeerCertificate, PeerIdentity, SecurityError};
 use crate::cluster::{Admission, Introduction, Verdict};
 
 /// The ALPN name of "introductions, then HTTP/2".
@@ -44,6 +45,9 @@ pub trait Gate: Send + Sync {
     /// This node's verdict on a peer. Takes less than [`super::CONNECT_TIMEOUT`].
     fn judge<'a>(&'a self, meeting: &'a Meeting) -> BoxFuture<'a, Verdict>;
 
+    /// Receives the certificate of every peer.
+    fn has_seen(&self, _certificate: PeerCertificate) {}
+
     /// Receives both verdicts.
     fn conclude(&self, meeting: &Meeting, own: Verdict, theirs: Verdict);
 
@@ -72,6 +76,7 @@ pub(super) async fn meet<S: AsyncRead + AsyncWrite + Unpin>(
     // A reason that only a later release knows is still a refusal.
     let answer = Verdict::try_from(answer.verdict).unwrap_or(Verdict::Later);
     if let Some(gate) = gate {
+        gate.has_seen(stream.connect_info());
         gate.conclude(&meeting, verdict, answer);
         let outdated = gate.outdated(&meeting.own);
         stream.also_until(Box::pin(async move {

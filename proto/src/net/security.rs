@@ -9,6 +9,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use marchland_types::{NodeId, text};
 use rustls::pki_types::ServerName;
@@ -153,6 +154,7 @@ struct Credentials {
     connector: TlsConnector,
     acceptor: TlsAcceptor,
     trust: Arc<Trust>,
+    ends: Option<Duration>,
 }
 
 impl ClusterSecurity {
@@ -199,6 +201,15 @@ impl ClusterSecurity {
     #[must_use]
     pub fn identity(&self) -> &PeerIdentity {
         &self.identity
+    }
+
+    /// When this process's certificate expires, since 1970.
+    #[must_use]
+    pub fn expiry(&self) -> Option<Duration> {
+        match &self.mode {
+            Mode::Mutual(current) => current.borrow().ends,
+            Mode::Simulated => None,
+        }
     }
 
     /// Secures a stream that this process opened to `callee`.
@@ -346,7 +357,7 @@ fn credentials(
     let trust = Arc::new(Trust::new(authority, denied)?);
     let chain = certificates_of(certificate).map_err(|e| bad("certificate", &e))?;
     let first = chain.first().ok_or_else(|| SecurityError::Certificate("no certificate in the file".into()))?;
-    let identity = PeerCertificate::read(first)?.identity;
+    let PeerCertificate { identity, ends, .. } = PeerCertificate::read(first)?;
     let key = private_key_of(key).map_err(|e| bad("key", &e))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut client = ClientConfig::builder_with_provider(provider.clone())
@@ -367,7 +378,7 @@ fn credentials(
     server.send_tls13_tickets = 0;
     server.alpn_protocols = vec![introduction::PROTOCOL.to_vec(), b"h2".to_vec()];
     client.alpn_protocols = if identity.is_node() { server.alpn_protocols.clone() } else { vec![b"h2".to_vec()] };
-    Ok((identity, Credentials { connector: Arc::new(client).into(), acceptor: Arc::new(server).into(), trust }))
+    Ok((identity, Credentials { connector: Arc::new(client).into(), acceptor: Arc::new(server).into(), trust, ends }))
 }
 
 /// The credentials in use, and whatever replaces them later: nothing is missed in between.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use marchland_types::{CharacterId, EntityId, ItemId};
+use marchland_types::{CharacterId, EntityId, ItemId, RegionId, era};
 
 use crate::game::Game;
 use crate::record::{Record, items_of};
@@ -160,14 +160,12 @@ fn check_slots(state: &State) -> Result<(), InvariantViolation> {
 }
 
 fn check_counters(state: &State, entities: &BTreeSet<EntityId>) -> Result<(), InvariantViolation> {
-    let region = state.genesis.as_ref().map_or(0, |genesis| u64::from(genesis.region));
-    let ours = entities.range(EntityId(region << 32)..=EntityId((region << 32) | 0xffff_ffff)).next_back();
-    if ours.is_some_and(|entity| (entity.0 & 0xffff_ffff) > state.core.next_entity) {
+    let region = RegionId(state.genesis.as_ref().map_or(0, |genesis| genesis.region));
+    if entities.iter().any(|entity| era::minted_number(region, entity.0) > Some(state.core.next_entity)) {
         return Err(InvariantViolation::Counter("an entity's number was never given out"));
     }
-    let most = u64::from(u32::MAX);
-    if state.core.next_entity > most || state.core.next_item > most {
-        return Err(InvariantViolation::Counter("a region counts its ids in 32 bits"));
+    if state.core.next_entity.max(state.core.next_item) > era::MINTED_MAX {
+        return Err(InvariantViolation::Counter("a region counts its ids in 40 bits"));
     }
     if state.timers.iter().any(|(id, _)| id.number > state.core.next_timer) {
         return Err(InvariantViolation::Counter("a timer's number was never given out"));

@@ -10,7 +10,9 @@ use marchland_proto::records::OwnState;
 use marchland_proto::storage::{
     ChannelMessage, DeadLetter, Genesis, Neighbour, RegionEntry, SkippedEntry, region_entry,
 };
-use marchland_types::{AttachNumber, CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, SessionEpoch, Tick};
+use marchland_types::{
+    AttachNumber, CellId, CharacterId, CutNumber, EntityId, Era, GroupId, LogIndex, SessionEpoch, Tick,
+};
 use prost::Message as _;
 
 use crate::behaviour::{NewerBehaviour, VERSIONED_ENTRY_FORMAT};
@@ -212,6 +214,10 @@ impl<G: Game> Region<G> {
         }
         let body = entry.body.ok_or(ApplyFault::UnknownBody { index })?;
         self.check_order(index)?;
+        // A recovered region may not have begun. Its genesis will carry the era.
+        if self.ground.is_none() && matches!(body, region_entry::Body::Era(_)) {
+            return Ok(());
+        }
         self.doing.begin(index, self.tick());
         match body {
             region_entry::Body::Genesis(genesis) => self.genesis(index, genesis, effects)?,
@@ -223,6 +229,7 @@ impl<G: Game> Region<G> {
                 self.world.state.core.applied = index;
                 self.take_cut(CutNumber(cut.number), effects);
             }
+            region_entry::Body::Era(era) => self.world.begin_era(Era(era)),
             region_entry::Body::Sleep(sleep) => self.sleep(&sleep, effects),
             region_entry::Body::Skip(order) => self.skip_ordered(index, &order, effects)?,
             region_entry::Body::Barrier(barrier) => self.barrier(index, &barrier, effects)?,

@@ -14,7 +14,7 @@ use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{KeptStatus, Notice, OutsideCall, ServiceReply, ServiceRequest};
 use marchland_proto::storage::CharacterNews;
 pub use marchland_types::limits::EVENTS_DROPPED;
-use marchland_types::{CharacterId, GroupId, WorldId};
+use marchland_types::{CharacterId, Era, GroupId, WorldId};
 
 use crate::hash::hash;
 
@@ -145,6 +145,8 @@ impl Writes {
 pub struct Conditions {
     /// The world of the group.
     pub world: WorldId,
+    /// New ids must lie above its floor.
+    pub era: Era,
     /// Milliseconds since 1970. It never goes back within a group.
     pub now_ms: u64,
     /// Service groups that have so many messages to take that handlers may not send them more.

@@ -254,7 +254,7 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
         .or_refuse(format!("the world has reached its limit of {} instances", templates.per_world))?;
     let first = members.as_ref().and_then(|members| members.ids.first().copied());
     let opened_by = cx.caller().ok().map(|caller| caller.id).or(first);
-    let (mut serial, mut id) = (registry.last_serial + 1, name.id.clone());
+    let (mut serial, mut id) = (registry.last_serial.max(cx.conditions.era.serial_floor()) + 1, name.id.clone());
     if id.is_empty() {
         // Somebody may have chosen a number as an id.
         while find(cx, &Name { id: serial.to_string(), ..*name })?.is_some() {

@@ -17,12 +17,37 @@ const TRIMMED_AT_ONCE: u64 = 16;
 
 const _: () = assert!(Log::CODE == EVENTS);
 
-/// The events with ids after `deleted`, up to `last`.
+/// The events with ids after `deleted`, up to `last`, except for the gaps.
 #[derive(Message, Default)]
 #[message(name = "MarchlandEvents")]
 pub(crate) struct Log {
     deleted: u64,
     last: u64,
+    gaps: Vec<Gap>,
+}
+
+/// A restore has skipped the ids after `after`, up to `until`. The lost history may have used some of them.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandEventGap")]
+struct Gap {
+    after: u64,
+    until: u64,
+}
+
+impl Log {
+    fn id_after(&self, id: u64) -> u64 {
+        self.gaps.iter().find(|gap| (gap.after..gap.until).contains(&id)).map_or(id, |gap| gap.until) + 1
+    }
+
+    /// How many events have had ids after `from`, up to `to`.
+    fn count(&self, from: u64, to: u64) -> u64 {
+        to - from - self.gaps.iter().map(|gap| gap.until.min(to).saturating_sub(gap.after.max(from))).sum::<u64>()
+    }
+
+    /// The gap before the first event of an era.
+    fn next_gap(&self, cx: &ServiceCtx<'_>) -> Option<Gap> {
+        Some(Gap { after: self.last, until: cx.conditions.era.serial_floor() }).filter(|gap| gap.after < gap.until)
+    }
 }
 
 #[derive(Message)]
@@ -64,13 +89,14 @@ impl Rules {
 fn append(cx: &mut ServiceCtx<'_>, log: &mut Log, emit: Emit) -> Result {
     let catalogue = &cx.rules.app.services;
     let (name, to_json) = catalogue.exports.get(&emit.code).ok_or(Error::NoHandler)?;
-    log.last += 1;
+    log.gaps.extend(log.next_gap(cx));
+    log.last = log.id_after(log.last);
     let json = json!({ "id": log.last, "time_ms": emit.time.unix_ms(), "type": name, "data": to_json(&emit.body)? });
     cx.put_row(log.last, &Event { json: json.to_string() })?;
-    let too_old = log.last.saturating_sub(catalogue.events_kept.unwrap_or(EVENTS_KEPT_DEFAULT));
-    for id in log.deleted + 1..=too_old.min(log.deleted + TRIMMED_AT_ONCE) {
-        cx.remove_row::<Event>(id)?;
-        log.deleted = id;
+    let kept = catalogue.events_kept.unwrap_or(EVENTS_KEPT_DEFAULT);
+    for _ in 0..log.count(log.deleted, log.last).saturating_sub(kept).min(TRIMMED_AT_ONCE) {
+        log.deleted = log.id_after(log.deleted);
+        cx.remove_row::<Event>(log.deleted)?;
     }
     Ok(())
 }
@@ -80,9 +106,12 @@ pub(super) fn read(cx: &mut ServiceCtx<'_>, log: &mut Log, query: &EventQuery) -
     let after = if query.reader.is_empty() { query.after } else { stored()? };
     let (start, limit) = (after.max(log.deleted), (query.limit as usize).min(ROWS_READ_MAX));
     let events: Vec<Event> = if start < log.last && limit > 0 { cx.rows(start + 1, limit)? } else { Vec::new() };
-    let (next, missed, last) = (start + events.len() as u64, start - after, log.last);
+    let next = events.iter().fold(start, |id, _| log.id_after(id));
+    let (missed, last, gaps) = (log.count(after, start), log.last, log.gaps.iter().copied().chain(log.next_gap(cx)));
+    let gaps = Vec::from_iter(gaps.map(|Gap { after, until }| json!({ "after": after, "until": until })));
+    let gaps = if gaps.is_empty() { String::new() } else { format!(r#","gaps":{}"#, json!(gaps)) };
     let events = events.into_iter().map(|event| event.json).collect::<Vec<_>>().join(",");
-    let page = format!(r#"{{"events":[{events}],"next":{next},"missed":{missed},"last":{last}}}"#);
+    let page = format!(r#"{{"events":[{events}],"next":{next},"missed":{missed},"last":{last}{gaps}}}"#);
     Ok(outside::reply(ServiceOutcome::Done, page))
 }
 
@@ -92,4 +121,21 @@ pub(super) fn save(cx: &mut ServiceCtx<'_>, cursor: &EventCursor) -> Result<Serv
         cx.put_row(&cursor.reader, &Cursor { after: cursor.after })?;
     }
     Ok(outside::reply(ServiceOutcome::Done, "null"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn skipped_ids_count_neither_as_kept_nor_as_missed() {
+        let gaps = vec![Gap { after: 2, until: 10 }, Gap { after: 11, until: 20 }];
+        let (log, ids) = (Log { deleted: 0, last: 22, gaps }, [1, 2, 11, 21, 22]);
+        for from in 0..22 {
+            assert_eq!(Some(log.id_after(from)), ids.into_iter().find(|id| *id > from));
+            for to in from..=22 {
+                assert_eq!(log.count(from, to), ids.iter().filter(|id| (from + 1..=to).contains(id)).count() as u64);
+            }
+        }
+    }
 }

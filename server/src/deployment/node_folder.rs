@@ -7,6 +7,7 @@ use std::path::{Component, Path};
 
 use anyhow::{Context, bail, ensure};
 use marchland_proto::net::{Authority, PeerIdentity, make_node_certificate_for};
+use marchland_types::text;
 use toml::{Table, Value};
 
 use super::machines::Machine;
@@ -17,6 +18,8 @@ use crate::up::layout::{create_dir, write};
 
 pub(super) const CERTIFICATE: &str = "node.pem";
 pub(super) const KEY: &str = "node.key";
+/// The largest file that a configuration names is a map.
+const NAMED_MAX_MIB: u64 = 64;
 /// An edge needs neither these sections nor their secrets.
 const NOT_FOR_EDGES: [&str; 6] = ["admin", "accounts", "built_in_accounts", "website", "join", "invited"];
 
@@ -107,7 +110,8 @@ impl NodeFolder {
         // A file such as the certificate for players may exist only on the machine.
         for name in named_files(&settings)?.into_iter().filter(|name| folder.join(name).exists()) {
             let path = folder.join(&name);
-            files.insert(name, std::fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?);
+            let bytes = text::read_at_most(&path, NAMED_MAX_MIB);
+            files.insert(name, bytes.with_context(|| format!("cannot read {}", path.display()))?);
         }
         Ok(Self { config, contents: Template { settings, files } })
     }

@@ -97,8 +97,8 @@ impl Deployment {
         serve: ServeAny<'_>,
     ) -> anyhow::Result<Written> {
         let NodeFolder { config, mut contents } = self.model(like)?;
-        // Pods cannot be reached from outside. The founders keep the realm there, because a StatefulSet shrinks
-        // from its end.
+        // Pods cannot be reached from outside. The founders can say where the realm is, because a StatefulSet
+        // shrinks from its end.
         let (worlds, hosts) = if self.profile.worlds[like].kubernetes.is_some() {
             (Vec::new(), Vec::from_iter(config.realm_hosts().into_iter().map(|(node, grpc)| (node.0, grpc))))
         } else {
@@ -121,6 +121,7 @@ impl Deployment {
     }
 
     pub(super) fn invite(&mut self, world: &str, args: &InviteArgs) -> anyhow::Result<Written> {
+        self.profile.worlds = self.worlds_without_deleted_pods()?;
         let NodeFolder { config, mut contents } = self.model(world)?;
         let ProfileWorld { endpoints, edges, kubernetes } = &self.profile.worlds[world];
         let known = self.nodes_of(world).flat_map(|it| &it.config.members);

@@ -43,7 +43,7 @@ impl Project {
         let mut files = vec![PathBuf::from("Cargo.toml")];
         // Before the first build that succeeds nobody knows more.
         below(Path::new("src"), &mut files);
-        if let Some(text) = self.made_of.get().and_then(|path| std::fs::read_to_string(path).ok()) {
+        if let Some(text) = self.made_of.get().and_then(|path| marchland_types::text::read(path).ok()) {
             files.extend(parts(&text));
         }
         files

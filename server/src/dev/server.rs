@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use marchland_types::output;
+use marchland_types::{output, text};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
@@ -33,7 +33,7 @@ pub(super) struct Server {
 impl Server {
     pub(super) fn new(data: &Path, options: Vec<String>, flag: &'static str) -> Self {
         // After a crash, only the build that wrote the log may be able to replay it.
-        let program = std::fs::read_to_string(data.join(LAST)).ok().map(|name| data.join(name));
+        let program = text::read(&data.join(LAST)).ok().map(|name| data.join(name));
         Self { data: data.to_owned(), options, flag, child: None, program: program.filter(|program| program.is_file()) }
     }
 

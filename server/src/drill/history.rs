@@ -181,7 +181,8 @@ impl History {
 
     /// Reads a history's file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let read = || anyhow::Ok(String::from_utf8(marchland_types::text::read_at_most(path, super::FILE_MAX_MIB)?)?);
+        let text = read().with_context(|| format!("cannot read {}", path.display()))?;
         let mut history = Self::default();
         for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
             if !line.trim().is_empty() {

@@ -21,8 +21,8 @@ use futures::future::join_all;
 use marchland_admin::client::AdminCluster;
 use marchland_admin::verify::verify;
 use marchland_region_core::{Pcg, Turn};
-use marchland_types::WorldId;
 use marchland_types::seam::Clock;
+use marchland_types::{WorldId, text};
 use tokio::time::{Instant, sleep, timeout};
 
 pub use self::game::{Audit, Drilled, observe};
@@ -43,6 +43,8 @@ use crate::up::ready::ReadyNode;
 
 const WORKLOAD: &str = "bot";
 const NODES: u32 = 3;
+/// A history, or the log of a node.
+const FILE_MAX_MIB: u64 = 4096;
 /// What is not back after this time is reported as never having come back.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Between a recovery and the next fault, and for the world to come to rest at the end.
@@ -135,7 +137,7 @@ pub(crate) async fn run(mut args: DrillArgs, serve: &dyn AnyServe, selection: &s
     for node in 1..=NODES {
         let log = args.out.join(format!("node-{node}.log"));
         std::fs::copy(servers.layout.data.join(format!("node-{node}/node.log")), &log)?;
-        report_panics(&recorder, node, &String::from_utf8_lossy(&std::fs::read(log)?));
+        report_panics(&recorder, node, &String::from_utf8_lossy(&text::read_at_most(&log, FILE_MAX_MIB)?));
     }
     let history = recorder.finish(result)?;
     Verdict::of(&history, Vec::new()).publish(&history, Some(&args.out), args.json)

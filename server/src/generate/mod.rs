@@ -15,6 +15,9 @@ use tokio::process::Command;
 use crate::dev::Project;
 use crate::schema::{class_name, file_stem};
 
+/// Far more than the client of any game.
+const GENERATED_MAX_MIB: u64 = 64;
+
 /// Printing the schema takes milliseconds, but a game's own `main` may do anything before that.
 const SCHEMA_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -104,7 +107,7 @@ fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<us
 
     let mut stale = Vec::new();
     for (content, path) in gdscript.into_iter().chain(typescript) {
-        match std::fs::read(&path) {
+        match marchland_types::text::read_at_most(&path, GENERATED_MAX_MIB) {
             Ok(found) if found == content.as_bytes() => continue,
             Ok(found) => ensure!(
                 is_generated(&found),

@@ -65,6 +65,9 @@ pub struct ClusterFile {
     /// Names of the worlds, in the order of their numbers.
     #[serde(default)]
     pub worlds: Vec<String>,
+    /// The id of the first one, if it is not 1. A restored world keeps its id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    first_world: Option<u32>,
     /// The one world's name, as it was written before there could be several.
     #[serde(default, skip_serializing)]
     world: Option<String>,
@@ -208,6 +211,7 @@ impl ClusterFile {
             cluster: format!("dev-{:08x}", entropy.next_u64() as u32),
             nodes: plan.nodes,
             worlds: plan.worlds.clone(),
+            first_world: asked.first_world,
             world: None,
             ground: plan.ground,
             map: plan.map.clone(),
@@ -288,7 +292,7 @@ impl ClusterFile {
     /// The world of a node: its number, and its name.
     fn world_of(&self, node: u32) -> (WorldId, &str) {
         let index = (node - 1) / self.nodes_per_world();
-        (WorldId(index + 1), &self.worlds[index as usize])
+        (WorldId(index.saturating_add(self.first_world.unwrap_or(1))), &self.worlds[index as usize])
     }
 
     /// The nodes of the same world as this one.
@@ -413,7 +417,7 @@ impl Claimed {
     pub(super) fn written(&self) -> Vec<(PathBuf, Vec<u8>)> {
         let nodes = self.nodes.iter().map(|config| self.data.join(format!("node-{}", config.node)).join("node.toml"));
         let files = std::iter::once(self.data.join("cluster.toml")).chain(nodes);
-        files.filter_map(|path| Some((path.clone(), std::fs::read(&path).ok()?))).collect()
+        files.filter_map(|path| Some((path.clone(), text::read_at_most(&path, text::FILE_MAX_MIB).ok()?))).collect()
     }
 
     /// Writes what is missing, and every node's configuration anew.
@@ -494,6 +498,8 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
         discovery: None,
         telemetry: config::TelemetryConfig::default(),
         zone: String::new(),
+        // It was named for this run.
+        copy_may_use: Vec::from_iter(cluster.webhook.as_ref().map(|_| config::Outside::Webhooks)),
         listen: listen(cluster, k),
         tls: TlsConfig {
             authority: "../authority.pem".into(),

@@ -189,6 +189,7 @@ impl UpArgs {
             edition: self.edition,
             social: self.social.or(self.instances.filter(|is_on| *is_on)),
             instances: self.instances,
+            first_world: None,
             webhook: self.webhook.clone(),
             base_port: self.base_port,
             tls: self.tls,

@@ -70,6 +70,8 @@ pub struct Asked {
     pub social: Option<bool>,
     /// Whether it also has instances then.
     pub instances: Option<bool>,
+    /// The id of the first world of a new cluster, if it is not 1.
+    pub first_world: Option<u32>,
     /// Where events are posted during this run.
     pub webhook: Option<String>,
     /// Node k listens on this plus 100 (gRPC), 200 (HTTP) and 300 (WebSocket), plus k.
@@ -118,6 +120,7 @@ impl From<&ClusterPlan> for Asked {
             edition: Some(DemoEdition::Classic),
             social: None,
             instances: None,
+            first_world: None,
             webhook: None,
             base_port: Some(plan.base_port),
             tls: Some(plan.tls),

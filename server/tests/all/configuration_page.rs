@@ -78,6 +78,7 @@ fn fullest() -> NodeConfig {
     let discovery = format!("dns = 'd'\ndns_server = '[::1]:53'\n{consul}");
     (config.discovery, config.invited) = (toml::from_str(&discovery).expect("discovery"), true);
     config.telemetry = toml::from_str("log_format = 'json'\notlp_endpoint = 'o'\nsample_ratio = 1").expect("telemetry");
+    config.copy_may_use.push(marchland_server::config::Outside::Tasks);
     config.tls.denied = Some("d".into());
     config.realm = Some(RealmConfig { nodes: vec![3], addresses: vec![RealmAddress { node: 3, grpc: "g".into() }] });
     config.admin = Some(AdminConfig { token_file: "t".into() });

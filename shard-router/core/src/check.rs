@@ -89,7 +89,7 @@ struct Realm {
     worlds: BTreeMap<WorldId, RealmWorld>,
     names: BTreeMap<String, WorldId>,
     world_of: BTreeMap<NodeId, WorldId>,
-    last_user: u64,
+    user_counters: AccountCounters,
     users: BTreeMap<u64, StoredAccount>,
     handles: BTreeMap<String, u64>,
     nodes: Nodes,
@@ -140,7 +140,8 @@ pub fn check_realm(records: impl IntoIterator<Item = (Bytes, Bytes)>) -> Result<
     let common = collect(records, |key, value| realm.collect(key, value))?;
     channels(&common)?;
     realm.nodes.check()?;
-    hold!(realm.users.keys().copied().eq(1..=realm.last_user), "accounts are not 1 to {}", realm.last_user);
+    let AccountCounters { last_number, skipped } = realm.user_counters;
+    hold!(is_complete(&realm.users, last_number, skipped), "accounts are not 1 to {last_number}");
     let held = realm.users.iter().flat_map(|(number, user)| user.handles.iter().map(move |handle| (handle, number)));
     hold!(held.collect::<BTreeSet<_>>().into_iter().eq(&realm.handles), "handles differ from those of the accounts");
     let begun = realm.genesis.is_some();
@@ -302,7 +303,7 @@ impl Realm {
             Key::WorldName(name) => drop(self.names.insert(name.clone(), world()?)),
             Key::WorldOf(node) => drop(self.world_of.insert(*node, world()?)),
             Key::RemovedWorld(id) => drop(self.removed.insert(*id)),
-            Key::Users => self.last_user = read::<AccountCounters>(key, value)?.last_number,
+            Key::Users => self.user_counters = read(key, value)?,
             Key::User(number) => drop(self.users.insert(*number, read(key, value)?)),
             Key::Handle(handle) => drop(self.handles.insert(handle.clone(), read(key, value)?)),
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),
@@ -325,9 +326,14 @@ impl Vault {
     }
 }
 
+/// Whether every number up to `last` has a record, except for those that restores have skipped.
+fn is_complete<T>(records: &BTreeMap<u64, T>, last: u64, skipped: u64) -> bool {
+    records.keys().all(|number| (1..=last).contains(number)) && records.len() as u64 + skipped == last
+}
+
 fn names_and_accounts(state: &State, counters: &DirectoryCounters) -> Result<(), Violation> {
     let last = counters.last_character;
-    hold!(state.characters.keys().copied().eq(1..=last), "characters are not 1 to {last}");
+    hold!(is_complete(&state.characters, last, counters.skipped_characters), "characters are not 1 to {last}");
     let named: Vec<_> = state.characters.iter().filter(|(_, character)| character.erased_index == 0).collect();
     for &(&id, character) in &named {
         let holder = state.names.get(&character.folded_name);

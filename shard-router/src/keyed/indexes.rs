@@ -20,6 +20,8 @@ const FAULTS_MAX: usize = 100;
 pub(super) struct Tally {
     /// Records with a higher number were created during the pass.
     last: u64,
+    /// Numbers that restores have skipped.
+    skipped: u64,
     seen: u64,
     sum: u64,
     faults: Vec<String>,
@@ -39,14 +41,16 @@ impl Tally {
     }
 
     fn conclude(mut self, what: &str) -> Vec<String> {
-        if self.seen != self.last {
-            self.fault(format!("{} of the {} {what} that were created are lost", self.last - self.seen, self.last));
+        let created = self.last - self.skipped;
+        if self.seen != created {
+            self.fault(format!("{} of the {created} {what} that were created are lost", created.abs_diff(self.seen)));
         }
         self.faults
     }
 
     pub(super) async fn of_directory<K: KeyedStore>(records: &Records<K>) -> Result<Self, ReadError> {
-        Ok(Self { last: records.counters().await?.last_character, ..Self::default() })
+        let counters = records.counters().await?;
+        Ok(Self { last: counters.last_character, skipped: counters.skipped_characters, ..Self::default() })
     }
 
     /// To be called for each character of the directory.
@@ -78,8 +82,12 @@ impl Tally {
             }
         };
         records.each(&Key::Account(String::new()), account).await?;
-        let differs = self.sum != 0;
-        for id in (1..=self.last).take_while(|_| differs) {
+        let mut suspects = Vec::new();
+        if self.sum != 0 {
+            let suspect = |_, character: DirectoryCharacter| suspects.push(character.character);
+            records.each(&Key::Character(CharacterId(0)), suspect).await?;
+        }
+        for id in suspects {
             let read = || records.read::<DirectoryCharacter>(Key::Character(CharacterId(id)));
             let Some(it) = read().await?.filter(|it| it.erased_index == 0) else { continue };
             let named = records.bytes(&Key::Name(it.folded_name.clone())).await?.map(|id| holder(&id));
@@ -101,8 +109,8 @@ impl Tally {
 
 /// The number of the realm's accounts, and what is wrong with them.
 pub(super) async fn realm<K: KeyedStore>(records: &Records<K>) -> Result<(u64, Vec<String>), ReadError> {
-    let last = records.read::<AccountCounters>(Key::Users).await?.unwrap_or_default().last_number;
-    let (mut tally, mut count) = (Tally { last, ..Tally::default() }, 0);
+    let AccountCounters { last_number: last, skipped } = records.read(Key::Users).await?.unwrap_or_default();
+    let (mut tally, mut count) = (Tally { last, skipped, ..Tally::default() }, 0);
     let account = |_, account: StoredAccount| {
         (tally.seen, count) =
             (tally.seen + u64::from(account.number <= last), count + u64::from(!account.handles.is_empty()));
@@ -110,8 +118,11 @@ pub(super) async fn realm<K: KeyedStore>(records: &Records<K>) -> Result<(u64, V
     };
     records.each(&Key::User(0), account).await?;
     records.each(&Key::Handle(String::new()), |key, number: u64| tally.add(-1, (&key, number))).await?;
-    let differs = tally.sum != 0;
-    for number in (1..=last).take_while(|_| differs) {
+    let mut suspects = Vec::new();
+    if tally.sum != 0 {
+        records.each(&Key::User(0), |_, account: StoredAccount| suspects.push(account.number)).await?;
+    }
+    for number in suspects {
         let read = || records.read::<StoredAccount>(Key::User(number));
         let account = read().await?.unwrap_or_default();
         for handle in &account.handles {

@@ -75,7 +75,7 @@ impl Registry {
     /// Takes a roster that the directory has committed, unless a newer one is known.
     pub fn adopt(&self, roster: &Roster) {
         let take = |known: &mut Roster| {
-            let is_newer = (roster.floor, roster.epoch) > (known.floor, known.epoch);
+            let is_newer = roster.version() > known.version();
             if is_newer {
                 known.clone_from(roster);
             }
@@ -119,7 +119,7 @@ impl Registry {
             // The roster travels faster than the table.
             return BTreeMap::new();
         }
-        let concerned = known.nodes.iter().filter(|entry| entry.realm || group != GroupId::realm());
+        let concerned = known.nodes.iter().filter(|entry| entry.realm || hosts.is_some() || group != GroupId::realm());
         let seats = concerned.filter_map(|entry| {
             let node = NodeId(entry.node);
             let replica = self

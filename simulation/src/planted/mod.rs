@@ -145,6 +145,7 @@ pub const ALL: &[Bug] = &[
     bug("slots-not-checked", "accounts", 20, "an account gets more characters than it has slots"),
     bug("account-overwritten", "accounts", 20, "of two concurrent changes of an account, the last one wins"),
     bug("directive-not-resent", "accounts", 50, "a ban that misses a character at a border is not sent again"),
+    bug("health-without-realm", "tolerance", 50, "`health` leaves the realm out of the failures that it allows"),
     bug("instance-not-cleared", "instances", 20, "a region keeps the entities of its previous instance"),
     bug("way-back-forgotten", "instances", 20, "a character returns at the position that it had in the instance"),
     bug("standby-given-twice", "instances", 50, "a region stays a standby after a waiting instance has got it"),

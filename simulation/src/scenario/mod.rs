@@ -124,6 +124,8 @@ pub static ALL: &[Scenario] = &[
     strangers::SCENARIO,
     #[cfg(feature = "demo")]
     twin::SCENARIO,
+    #[cfg(feature = "demo")]
+    stack::tolerance::SCENARIO,
     counter::SCENARIO,
     counter::ON_LYING_DISKS,
     echo::SCENARIO,

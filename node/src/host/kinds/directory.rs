@@ -25,6 +25,7 @@ use crate::host::reconcile::{Kind, Opened};
 use crate::host::registry::pieces;
 use crate::host::sleepers::Sleepers;
 use crate::host::{Context, Hosted};
+use crate::members::Members;
 use crate::members::incarnation::{check_shape, founded};
 use crate::operations::{Operate, Operations, RecentReports};
 use crate::seams::Seams;
@@ -132,15 +133,37 @@ impl<S: Seams> Replica<S> {
         }));
         // These expect the node's other replicas to be there.
         tasks.spawn(context.once_open(found_world(context.clone(), service.clone(), realm.clone())));
-        tasks.spawn(context.once_open(report_to_realm(service, realm, members.registry.clone())));
+        tasks.spawn(context.once_open(keep_reporting::<S>(service, realm, members.clone())));
         tasks.spawn(context.once_open(context.until_stop(players.keep_up())));
         if context.settings.is_invited {
             tasks.spawn(context.once_open(context.until_stop(operations.clone().accept_invitation())));
         }
-        tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().place(context.founds))));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
+    }
+}
+
+/// Reports the world to the realm, and starts over when the realm is restored.
+async fn keep_reporting<S: Seams>(
+    service: Arc<DirectoryService<Group, S::Keyed, NodeClock<S::Clock>>>,
+    realm: Arc<RealmClient<S::Transport>>,
+    members: Members,
+) {
+    let mut news = members.news();
+    loop {
+        let lineage = members.realm_lineage();
+        let restored = async {
+            while members.realm_lineage() == lineage {
+                news.changed().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = report_to_realm(service.clone(), realm.clone(), members.registry.clone()) => return,
+            () = restored => {}
+        }
     }
 }
 

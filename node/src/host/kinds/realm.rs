@@ -1,10 +1,10 @@
-//! The realm: one group for the whole deployment, hosted by the nodes that are configured for it.
+//! The realm: one group for the whole deployment, on the configured nodes until their world moves it.
 
 use std::sync::Arc;
 
 use marchland_proto::storage::RealmGenesis;
-use marchland_raft::{AddressBook, Group};
-use marchland_router::{Audited, DirectoryOptions, Realm, RealmService, RealmSlot};
+use marchland_raft::{AddressBook, Group, OpenError};
+use marchland_router::{Audited, DirectoryOptions, OpenDirectoryError, Realm, RealmService, RealmSlot};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{GroupId, Incarnation, ReplicaId};
 
@@ -26,7 +26,10 @@ struct Replica<S: Seams> {
 impl<S: Seams> Kind for Realms<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
         let members = &self.0.members;
-        // In a placed world, the realm stays on three nodes, and another one takes over from a host that leaves.
+        if members.has_placed_realm() {
+            return self.0.hosted_here(vec![GroupId::realm()]).await;
+        }
+        // At startup the table is not read yet, and the roster stands in for it.
         let is_host = match members.is_placed() {
             true => members.hosts_realm(members.own()),
             false => members.card(members.own()).is_some_and(|own| own.realm),
@@ -37,12 +40,18 @@ impl<S: Seams> Kind for Realms<S> {
     async fn open(&self, group: GroupId) -> Result<Option<Opened>, NodeError> {
         let Context { settings, raft, members, clock, keyed, front, founds, fatal, .. } = &*self.0;
         // Incarnation 0 stands for whichever replica a node has now.
-        let peers: Vec<_> =
+        let mut peers: Vec<_> =
             members.realm_hosts().iter().map(|(node, _)| ReplicaId::new(*node, Incarnation(0))).collect();
+        if members.has_placed_realm() {
+            peers = members.sources(group);
+        }
         let told = (clock.clone(), members.registry.clone());
-        let realm = Realm::open(raft, keyed.namespace(group), told, &peers, DirectoryOptions::default()).await?;
+        let realm = match Realm::open(raft, keyed.namespace(group), told, &peers, DirectoryOptions::default()).await {
+            Err(OpenDirectoryError::Group(OpenError::NoSnapshot { .. })) if members.is_placed() => return Ok(None),
+            opened => opened?,
+        };
         let voters = settings.realm_voters();
-        if *founds && voters.contains(&raft.replica()) {
+        if *founds && !members.has_placed_realm() && voters.contains(&raft.replica()) {
             // The realm's own genesis records its members, so it waits for nothing. This is idempotent, and a node that
             // was down during the bootstrap joins in the same way.
             realm.group().initialize(&voters).await?;
@@ -65,6 +74,6 @@ impl<S: Seams> Hosted for Replica<S> {
 
     async fn close(&self) {
         self.slot.clear();
-        self.service.group().shutdown().await;
+        self.service.group().close().await;
     }
 }

@@ -93,7 +93,7 @@ impl<S: Seams> Kind for Regions<S> {
             group: id,
             region,
             replica: raft.replica(),
-            genesis: genesis.unwrap_or_else(|| self.0.genesis(region)),
+            genesis: Genesis { era: members.era().0, ..genesis.unwrap_or_else(|| self.0.genesis(region)) },
             checkpoints: self.0.checkpoints.clone(),
             executor: seams.executor(),
             clock: self.0.clock.clone(),

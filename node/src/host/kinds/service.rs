@@ -50,6 +50,7 @@ impl<S: Seams> Kind for Services<S> {
             group: group.clone(),
             game: served.game.with_services(),
             rules: self.0.rules(),
+            era: members.era(),
             hub: services.clone(),
             kept: watch::Sender::default(),
             executor: seams.executor(),

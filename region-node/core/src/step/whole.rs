@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use marchland_proto::storage::{Barrier, Genesis, Sleep};
-use marchland_types::{CutNumber, LogIndex, MapEpoch};
+use marchland_types::{CutNumber, Era, LogIndex, MapEpoch};
 
 use super::Failure;
 use crate::behaviour::NewerBehaviour;
@@ -48,6 +48,7 @@ impl<G: Game> Region<G> {
         core.map_epoch = MapEpoch(genesis.map_epoch);
         self.world.state.map = Arc::new(std::mem::take(&mut genesis.map));
         self.world.raise_behaviour(std::mem::take(&mut genesis.behaviour));
+        self.world.begin_era(Era(std::mem::take(&mut genesis.era)));
         self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
         self.world.look_at_map();

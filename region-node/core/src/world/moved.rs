@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use marchland_types::{EntityId, ItemId};
+use marchland_types::{EntityId, ItemId, era};
 
 use super::{Undo, World};
 use crate::deed::{Holder, ItemMove};
@@ -50,9 +50,7 @@ impl World {
         }
         if let Handler::Enter(character) = handler {
             // Whatever was made before, the character brings along.
-            let region = u64::from(self.region().0);
-            let is_new =
-                |item: ItemId| item.0 >> 32 == region && item.0 & u64::from(u32::MAX) > self.core_before.next_item;
+            let is_new = |item: ItemId| era::minted_number(self.region(), item.0) > Some(self.core_before.next_item);
             for moved in moves.values_mut().filter(|moved| moved.from == Holder::Nobody && !is_new(moved.item)) {
                 moved.from = Holder::Dormant(character);
             }

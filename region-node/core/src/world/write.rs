@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use marchland_types::limits::NAME_MAX_BYTES;
-use marchland_types::{CellId, CharacterId, EntityId, ItemId, MoveNumber};
+use marchland_types::{CellId, CharacterId, EntityId, Era, ItemId, MoveNumber, era};
 
 use super::slots::SlotChange;
 use super::{World, cell_of};
@@ -253,16 +253,22 @@ impl World {
         self.state.streams.entry(system).or_insert_with(|| Pcg::of_system(seed, system))
     }
 
+    /// Skips the ids that a lost history may have issued.
+    pub(crate) fn begin_era(&mut self, era: Era) {
+        let core = &mut self.state.core;
+        [core.next_entity, core.next_item] = [core.next_entity, core.next_item].map(|it| it.max(era.minted_floor()));
+    }
+
     /// An id that no entity of the world had before, or `None` when the region has given out all of its own.
     pub(crate) fn new_entity_id(&mut self) -> Option<EntityId> {
         let number = minted_number(&mut self.state.core.next_entity)?;
-        Some(EntityId((u64::from(self.region().0) << 32) | number))
+        Some(EntityId(era::minted_id(self.region(), number)))
     }
 
     /// An id that no item of the world had before, or `None` when the region has given out all of its own.
     pub(crate) fn new_item_id(&mut self) -> Option<ItemId> {
         let number = minted_number(&mut self.state.core.next_item)?;
-        Some(ItemId((u64::from(self.region().0) << 32) | number))
+        Some(ItemId(era::minted_id(self.region(), number)))
     }
 
     /// Puts a new entity into the world, or `None` when it is full. What is out of bounds is cut to them.
@@ -356,9 +362,9 @@ impl World {
     }
 }
 
-/// Counts up; ids leave 32 bits for it.
+/// Counts up. Numbers beyond 32 bits belong to eras, so a world without one never reaches them.
 fn minted_number(counter: &mut u64) -> Option<u64> {
-    let number = counter.checked_add(1).filter(|number| *number <= u64::from(u32::MAX))?;
+    let number = counter.checked_add(1).filter(|number| *number != 1 << 32 && *number <= era::MINTED_MAX)?;
     *counter = number;
     Some(number)
 }

@@ -39,7 +39,13 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
     let refused = |code: Code, reason| DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() };
     let wanted: &[Key] = match entry.body {
         Some(
-            Body::Map(_) | Body::Operation(_) | Body::Step(_) | Body::Placed(_) | Body::Services(_) | Body::Pool(_),
+            Body::Map(_)
+            | Body::Operation(_)
+            | Body::Step(_)
+            | Body::Placed(_)
+            | Body::PlaceRealm(_)
+            | Body::Services(_)
+            | Body::Pool(_),
         ) => &[Key::World, Key::Operations],
         _ => &[Key::World],
     };
@@ -84,6 +90,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Operation(order)) => operation::order(txn, order),
         Some(Body::Step(step)) => operation::step(txn, step),
         Some(Body::Placed(update)) => operation::placement::update(txn, update),
+        Some(Body::PlaceRealm(_)) => operation::placement::add_realm(txn),
         Some(Body::Services(order)) => operation::services::order(txn, order),
         Some(Body::Pool(order)) => operation::pool::order(txn, order),
         Some(Body::Characters(order)) => characters::handle(txn, order),

@@ -28,7 +28,7 @@ use crate::group::post::post;
 use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{OPERATIONS_KEPT, REGIONS_MAX, change_of, grounds, holds, preview};
+use crate::operation::{OPERATIONS_KEPT, REALM_VERSION, REGIONS_MAX, change_of, grounds, holds, preview};
 use crate::roster;
 use crate::txn::Txn;
 
@@ -154,8 +154,11 @@ pub(super) fn revive(txn: &mut Txn<'_>, mut roster: Roster) -> Result<(), Abort>
         // The stopped node may not have applied the entry that placed the world.
         roster.epoch += u64::from(!std::mem::replace(&mut roster.placed, true));
     }
+    if roster.era != 0 {
+        desk.all.version = desk.all.version.max(REALM_VERSION);
+    }
     desk.all.roster = Some(roster);
-    desk.txn.put(&Key::Operations, &desk.all);
+    desk.save();
     Ok(())
 }
 
@@ -198,7 +201,7 @@ impl<'t, 'a> Desk<'t, 'a> {
             self.all.running.push(operation.clone());
         }
         self.txn.put(&Key::Operation(operation.id), operation);
-        self.txn.put(&Key::Operations, &self.all);
+        self.save();
     }
 
     fn forget(&mut self, id: u64) -> Result<(), Abort> {

@@ -2,7 +2,7 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis, NodeRegistration, Revival};
-use marchland_types::ReplicaId;
+use marchland_types::{Era, ReplicaId};
 
 use super::operation;
 use crate::group::node::{Fresh, Registration};
@@ -21,6 +21,9 @@ pub(super) fn handle(txn: &mut Txn<'_>, revival: Revival) -> Result<DirectoryAns
     let survivor = ReplicaId(roster.survivor);
     let order = NodeRegistration { node: survivor.node().0, folder_id, ..NodeRegistration::default() };
     Registration::read(txn, order, 0)?.settle(txn, |_, _| Ok(Fresh::Bound(survivor.incarnation().0)))?;
+    let skipped = Era(roster.era).serial_floor().saturating_sub(txn.counters.last_character);
+    txn.counters.last_character += skipped;
+    txn.counters.skipped_characters += skipped;
     operation::revive(txn, roster)?;
     Ok(DirectoryAnswer::default())
 }

@@ -12,7 +12,9 @@
 
 pub mod planner;
 
-use marchland_proto::storage::{GroupEpoch, GroupHosts, Placement, PreferredOwner, ReplicaCount, ReplicaMove, Roster};
+use marchland_proto::storage::{
+    GroupEpoch, GroupHosts, NodeState, Placement, PreferredOwner, ReplicaCount, ReplicaMove, Roster,
+};
 use marchland_types::{GroupId, NodeId};
 
 use crate::group::plan::REPLICAS_MAX;
@@ -156,9 +158,19 @@ pub(crate) fn prefer(table: &mut Placement, PreferredOwner { group, node }: Pref
     }
 }
 
-/// After a restore or a recovery, one node has every group.
+/// The hosts of a realm that can be added to the table now.
+#[must_use]
+pub fn unplaced_realm(table: &Placement, nodes: &Roster) -> Option<Vec<u32>> {
+    let inside = || nodes.nodes.iter().filter(|entry| roster::is_inside(entry.state()));
+    let hosts = Vec::from_iter(inside().filter(|entry| entry.realm).map(|entry| entry.node));
+    let is_steady = inside().all(|entry| entry.state() == NodeState::Active);
+    (table.get(GroupId::realm()).is_none() && is_steady && !hosts.is_empty()).then_some(hosts)
+}
+
+/// After a restore or a recovery, one node has every group. The realm may be another world's now, so it is added later.
 pub(crate) fn gather(table: &mut Placement, survivor: NodeId) {
     table.epoch += 1;
+    table.groups.retain(|known| known.id() != GroupId::realm());
     for known in &mut table.groups {
         *known = entry(known.id(), vec![survivor.0], table.epoch);
     }

@@ -5,22 +5,24 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{AccountCounters, RealmAnswer, StoredAccount};
-use marchland_types::planted;
+use marchland_types::{Era, planted};
 
 use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::txn::Txn;
 
-pub(super) fn enable(txn: &mut Txn<'_>) -> Result<RealmAnswer, Abort> {
-    let counters: AccountCounters = txn.message(&Key::Users)?.unwrap_or_default();
-    txn.put(&Key::Users, &counters);
+/// Lets the realm store accounts, with numbers above the era's floor.
+pub(super) fn enable(txn: &mut Txn<'_>, era: Era) -> Result<RealmAnswer, Abort> {
+    let AccountCounters { last_number, skipped } = txn.message(&Key::Users)?.unwrap_or_default();
+    let jump = era.serial_floor().saturating_sub(last_number);
+    txn.put(&Key::Users, &AccountCounters { last_number: last_number + jump, skipped: skipped + jump });
     Ok(RealmAnswer::default())
 }
 
 pub(super) fn put(txn: &mut Txn<'_>, mut new: StoredAccount) -> Result<RealmAnswer, Abort> {
     let handle = |handle: &String| Key::Handle(handle.clone());
     txn.want(new.handles.iter().map(handle).chain([Key::Users, Key::User(new.number)]))?;
-    let Some(AccountCounters { last_number }) = txn.message(&Key::Users)? else {
+    let Some(AccountCounters { last_number, skipped }) = txn.message(&Key::Users)? else {
         return refuse(Code::Unborn, "accounts are not enabled");
     };
     let old: StoredAccount = txn.message(&Key::User(new.number))?.unwrap_or_default();
@@ -30,7 +32,7 @@ pub(super) fn put(txn: &mut Txn<'_>, mut new: StoredAccount) -> Result<RealmAnsw
     }
     if new.number == 0 {
         new.number = last_number + 1;
-        txn.put(&Key::Users, &AccountCounters { last_number: new.number });
+        txn.put(&Key::Users, &AccountCounters { last_number: new.number, skipped });
     }
     old.handles.iter().for_each(|old| txn.remove(&handle(old)));
     for key in new.handles.iter().map(handle) {

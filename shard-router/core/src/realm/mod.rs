@@ -19,7 +19,7 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::realm_entry::Body;
 use marchland_proto::storage::{Cut, RealmAnswer, RealmEntry};
-use marchland_types::{LogIndex, WorldId};
+use marchland_types::{Era, LogIndex, WorldId};
 use prost::Message;
 
 use crate::group::{Abort, ApplyFault, NotApplied, Transition, check_format, cut, refuse, run};
@@ -57,7 +57,8 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<RealmAnswer, Abort> {
         Some(Body::World(world)) => world::handle(txn, world),
         Some(Body::Node(node)) => node::handle(txn, node),
         Some(Body::Cut(order)) => cut_ordered(txn, order),
-        Some(Body::EnableAccounts(_)) => account::enable(txn),
+        Some(Body::EnableAccounts(_)) => account::enable(txn, Era::default()),
+        Some(Body::Era(era)) => account::enable(txn, Era(era)),
         Some(Body::Account(stored)) => account::put(txn, stored),
         Some(Body::RemoveWorld(world)) => world::remove(txn, WorldId(world)),
         None => refuse(Code::Malformed, "no body"),

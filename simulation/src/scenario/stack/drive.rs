@@ -157,7 +157,7 @@ pub(super) fn conclude<S: Studio>(world: &mut World, stage: &Stage) -> Result<()
 /// Waits until every host has told what it held at the last cut. No node has the whole world, so it is put together
 /// from the first host of every group, then from the second one, and so on.
 fn conclude_placed(world: &mut World, stage: &Stage, table: &Placement, players: u64) -> Result<(), Violation> {
-    let holders = || table.groups.iter().filter(|entry| entry.id() != DIRECTORY);
+    let holders = || table.groups.iter().filter(|entry| ![DIRECTORY, GroupId::realm()].contains(&entry.id()));
     let held = |node: u32, group: GroupId| stage.finals.borrow().get(&node)?.get(&group).cloned();
     let has_told = |node: &u32, group| stage.finals.borrow().get(node).is_some_and(|held| held.contains_key(&group));
     let silent = || holders().find(|entry| !entry.hosts.iter().all(|node| has_told(node, entry.id())));

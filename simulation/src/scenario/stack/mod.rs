@@ -21,6 +21,8 @@ mod reshaping;
 mod rollout;
 mod seams;
 mod stranger;
+#[cfg(feature = "demo")]
+pub(super) mod tolerance;
 mod twin;
 mod weather;
 

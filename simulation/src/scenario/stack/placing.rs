@@ -161,7 +161,7 @@ pub(super) struct Hosting {
 impl Hosting {
     pub(super) fn look(&mut self, node: &Node<SimSeams>, stage: &Stage) {
         let (own, groups) = (node.settings().node, node.groups());
-        for group in groups.iter().filter(|group| group.id() != GroupId::realm()) {
+        for group in &groups {
             let status = group.status();
             let Role::Leader(term) = status.role else { continue };
             let fact =
@@ -196,8 +196,10 @@ pub(super) async fn check_fit(node: &Node<SimSeams>, table: &Placement) -> anyho
     if node.admin().status().await.outside {
         return Ok(());
     }
-    let is_placed =
-        |group: &GroupId| matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault | GroupKind::Service));
+    let is_placed = |group: &GroupId| {
+        matches!(group.kind(), Some(GroupKind::Region | GroupKind::Vault | GroupKind::Service))
+            || *group == GroupId::realm() && table.get(*group).is_some()
+    };
     let wanted: BTreeSet<_> = table.on(own).filter(is_placed).collect();
     let open: BTreeSet<_> = node.groups().iter().map(|group| group.id()).filter(is_placed).collect();
     let checkpoints = Checkpoints::looked_at(node.seams().disk(), &checkpoints_dir(Path::new(DATA))).list()?;

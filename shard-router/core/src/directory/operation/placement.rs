@@ -4,12 +4,12 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
     DirectoryAnswer, Operation, OperationState, PlacementUpdate, ReplicaCount, ReplicaMove, Roster, RosterNode,
 };
-use marchland_types::{GroupId, RegionId, WorldId, planted};
+use marchland_types::{GroupId, NodeId, RegionId, WorldId, planted};
 
 use super::{Desk, answer, end};
 use crate::group::Abort;
 use crate::keys::Key;
-use crate::operation::change_of;
+use crate::operation::{REALM_VERSION, change_of};
 use crate::txn::Txn;
 use crate::{placement, roster};
 
@@ -25,11 +25,35 @@ pub(in crate::directory) fn update(txn: &mut Txn<'_>, update: PlacementUpdate) -
             desk.store(&mut operation);
         }
     }
-    desk.txn.put(&Key::Operations, &desk.all);
+    desk.save();
+    answer(None)
+}
+
+/// From here on the planner moves the realm. A change of nodes may be moving it by the roster, and must end first.
+pub(in crate::directory) fn add_realm(txn: &mut Txn<'_>) -> Result<DirectoryAnswer, Abort> {
+    let mut desk = Desk::open(txn)?;
+    if let (Some(table), Some(nodes)) = (&mut desk.all.placement, &desk.all.roster)
+        && let Some(hosts) = placement::unplaced_realm(table, nodes)
+    {
+        placement::insert(table, GroupId::realm(), hosts);
+        desk.all.version = desk.all.version.max(REALM_VERSION);
+        desk.save();
+    }
     answer(None)
 }
 
 impl Desk<'_, '_> {
+    /// Writes the operations. The roster repeats the realm's hosts, because nodes need them before they have a table.
+    pub(super) fn save(&mut self) {
+        let realm = self.all.placement.as_ref().and_then(|table| table.get(GroupId::realm()));
+        if let (Some(realm), Some(Roster { nodes, epoch, .. })) = (realm, &mut self.all.roster) {
+            for entry in nodes.iter_mut().filter(|entry| entry.realm != realm.needs(NodeId(entry.node))) {
+                (entry.realm, *epoch) = (!entry.realm, *epoch + 1);
+            }
+        }
+        self.txn.put(&Key::Operations, &self.all);
+    }
+
     /// Sets the wanted number of replicas. The first table has every group on every node, as the world is.
     pub(super) fn set_replicas(&mut self, wanted: ReplicaCount, known: Vec<RosterNode>) {
         let nodes = self.all.roster.get_or_insert_with(|| Roster { nodes: known, ..Roster::default() });

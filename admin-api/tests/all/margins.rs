@@ -1,0 +1,79 @@
+//! How many nodes may fail, which may stop, and what `health` says of the realm, edges and operators.
+
+use std::time::Duration;
+
+use marchland_admin::health::facts::{DiskFacts, NodeFacts, ReplicaState, ReportedEdge, Seen};
+use marchland_admin::health::{NodeWord, WorldHealth, is_served, judge_node, judge_stop, judge_world};
+use marchland_proto::cluster::{RealmStatus, SeenCertificate};
+use marchland_types::{Incarnation, LogIndex, NodeId, ReplicaId};
+
+use crate::health::{NOW_MS, well};
+
+fn health(change: impl Fn(&mut NodeFacts)) -> WorldHealth {
+    judge_world(&[1, 2, 3].map(well).map(|mut facts| {
+        change(&mut facts);
+        NodeWord { address: facts.node.to_string(), said: Ok(facts), rejection: None, ahead_ms: None }
+    }))
+}
+
+#[test]
+fn the_realm_counts_wherever_it_is_hosted() {
+    assert_eq!(health(|node| node.groups[0].voters.truncate(1)).may_fail, 0);
+    for (voters, running, may_fail, line) in [
+        (5, 5, 1, "well"),
+        (1, 1, 0, "well"),
+        (3, 2, 0, "at risk: a replica is missing: realm"),
+        (3, 0, 0, "NOT WELL: the realm has no majority"),
+    ] {
+        let found = health(|node| {
+            node.groups.remove(0);
+            (node.realm, node.has_built_in_accounts) = (Some(RealmStatus { voters, running }), true);
+            assert!(is_served(&judge_node(node)), "players in the world must stay");
+        });
+        assert!(found.line.starts_with(line) && found.may_fail == may_fail, "{found:?}");
+    }
+}
+
+#[test]
+fn a_node_may_stop_only_if_the_others_can_go_on() {
+    let safe = |change: fn(&mut [NodeFacts; 3])| {
+        let mut nodes = [1, 2, 3].map(well);
+        change(&mut nodes);
+        let check = |node| judge_stop(&nodes.each_ref(), &[1, 2, 3].map(NodeId).into(), node).safe;
+        [Some(NodeId(1)), Some(NodeId(3)), None].map(check)
+    };
+    assert_eq!(safe(|_| ()), [true; 3]);
+    let changes: [fn(&mut [NodeFacts; 3]); 7] = [
+        |nodes| nodes[2].groups.clear(),
+        |nodes| nodes[2].groups[0].majority = Seen::Never,
+        |nodes| nodes[2].groups[2].state = ReplicaState::Rebuilding,
+        |nodes| nodes[2].groups[2].applied = LogIndex(1),
+        |nodes| nodes[2].replica = Some(ReplicaId::new(NodeId(3), Incarnation(2))),
+        |nodes| nodes[2].disk = Some(DiskFacts { free_bytes: 0, reserve_bytes: 1, is_short: true }),
+        |nodes| nodes[1..].iter_mut().for_each(|it| it.groups[2].state = ReplicaState::AwaitsRules { refused: None }),
+    ];
+    assert_eq!(changes.map(safe), [[false, true, false]; 7]);
+    assert!(!judge_stop(&[], &[NodeId(1)].into(), Some(NodeId(1))).safe);
+}
+
+#[test]
+fn edges_and_operators_are_judged_by_what_the_nodes_have_seen() {
+    let edge = |run, ago_s, is_last| {
+        let facts = NodeFacts { groups: Vec::new(), ..well(1000) };
+        ReportedEdge { run, ago: Duration::from_secs(ago_s), is_last, facts }
+    };
+    let mut expiring = edge(1, 1, false);
+    expiring.facts.certificates[0].ends_ms = NOW_MS + 1000;
+    for (edges, counts) in [
+        (vec![edge(1, 1, false), edge(2, 60, false)], (0, 0)),
+        (vec![expiring], (1, 0)),
+        (vec![edge(1, 60, false)], (1, 0)),
+        (vec![edge(1, 3, false), edge(1, 1, true)], (0, 1)),
+        (vec![edge(1, 7200, false)], (0, 1)),
+    ] {
+        let found = health(|node| node.edges.clone_from(&edges));
+        assert_eq!((found.findings.len(), found.notices.len()), counts, "{found:?}");
+    }
+    let found = health(|node| node.operators.push(SeenCertificate { holder: "cron".into(), ends_ms: NOW_MS + 5000 }));
+    assert!(found.well && found.notices[0].cause == "the certificate of operator cron expires in 5 s", "{found:?}");
+}

@@ -1,0 +1,184 @@
+//! Decides what a restore means: whether it makes a copy, which machines the world has now, and whose accounts it
+//! takes.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{bail, ensure};
+use clap::Args;
+use futures::future::join_all;
+use marchland_admin::backup::{Manifest, Member, Shelf, Source};
+use marchland_proto::cluster::Stage;
+use marchland_proto::net::{Callee, ClusterSecurity, TokioTransport, Transport};
+use marchland_types::NodeId;
+use tokio::time::timeout;
+
+use super::configured;
+use crate::command::block_on;
+use crate::config::{NodeConfig, Outside};
+use crate::node::note;
+use crate::node::revival::{AccountSource, LastKnown, RestorePlan};
+
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+
+#[derive(Args, Clone, Debug)]
+pub(super) struct Choices {
+    /// Keep the current accounts instead of restoring them. DIR is an old data folder of a node that hosted the realm,
+    /// or a copy of it. Repeat for a majority of those nodes.
+    #[arg(long, value_name = "DIR", requires = "config")]
+    keep_accounts: Vec<PathBuf>,
+    /// Accept the folders of only a minority, which may lack the last changes to accounts.
+    #[arg(long, requires = "keep_accounts")]
+    accept_loss: bool,
+    /// Set the accounts of all worlds to those in this backup, which can be of any world of the cluster.
+    #[arg(long, value_name = "NUMBER", conflicts_with = "keep_accounts")]
+    accounts_of_backup: Option<u32>,
+    /// The nodes of the restored world. [default: the configured members, updated to the world's current machines]
+    #[arg(long, value_name = "NODE,…", value_delimiter = ',', requires = "config")]
+    nodes: Vec<u32>,
+    /// Make a copy, which uses none of the original's outside systems. This is the default with --data, under another
+    /// world or cluster name, and while the original runs on other machines.
+    #[arg(long)]
+    copy: bool,
+    /// Take the original's place even in those cases, with its webhooks, background tasks and realm.
+    #[arg(long, conflicts_with = "copy")]
+    take_over: bool,
+}
+
+impl Choices {
+    /// Everything but the accounts. `node` is the configuration with its file, unless the restore makes a new cluster.
+    pub(super) fn plan(
+        &self,
+        node: Option<(&Path, &NodeConfig)>,
+        shelf: &Shelf,
+        backup: &Manifest,
+    ) -> anyhow::Result<RestorePlan> {
+        let mut plan = RestorePlan { is_copy: !self.take_over, nodes: self.nodes.clone(), ..RestorePlan::default() };
+        let Some((file, config)) = node else { return Ok(plan) };
+        let (target, all) = (configured(config), readable(shelf)?);
+        let is_target = |other: &&Manifest| !other.source().is_named_otherwise(&target);
+        let newest = all.iter().map(|(_, it)| it).filter(is_target).max_by_key(|it| it.taken_ms);
+        let noted = note::last_known(file, config);
+        plan.last_known = noted.unwrap_or_else(|| from_backups(newest.unwrap_or(backup), &all));
+        let is_other = self.copy || backup.source().is_named_otherwise(&target) || runs_elsewhere(config, backup)?;
+        plan.is_copy &= is_other || backup.is_copy;
+        if plan.is_copy {
+            config.check_for_copy()?;
+        }
+        if plan.is_copy && is_other {
+            // On the original's own machine, it would still replace the accounts of the other worlds.
+            let LastKnown { mut other_worlds, members, .. } = plan.last_known;
+            other_worlds.retain(|_| is_among(config, &members));
+            plan.last_known = LastKnown { other_worlds, ..LastKnown::default() };
+        }
+        Ok(plan)
+    }
+
+    /// Refuses to choose if that could cost players their accounts.
+    pub(super) fn accounts(
+        &self,
+        config: Option<&NodeConfig>,
+        plan: &RestorePlan,
+        shelf: &Shelf,
+        (number, backup): (u32, &Manifest),
+    ) -> anyhow::Result<AccountSource> {
+        if !config.is_none_or(owns_realm) {
+            let has_chosen = self.accounts_of_backup.is_some() || !self.keep_accounts.is_empty();
+            ensure!(!has_chosen, "another world's nodes store the accounts, so restoring this world leaves them alone");
+            return Ok(AccountSource::Same);
+        }
+        if let Some(chosen) = self.accounts_of_backup {
+            let other = shelf.manifest(chosen)?;
+            let is_related = (&other.cluster, other.is_copy) == (&backup.cluster, backup.is_copy);
+            ensure!(is_related, "backup {chosen} is of another cluster, or of a copy: {}", other.source());
+            ensure!(other.lacks_accounts.is_none() || chosen == number, "backup {chosen} lacks the accounts");
+            return Ok(AccountSource::Backup(Box::new(other)));
+        }
+        if !self.keep_accounts.is_empty() {
+            return Ok(AccountSource::Folders { paths: self.keep_accounts.clone(), accept_loss: self.accept_loss });
+        }
+        let has_accounts = backup.accounts.is_some() || config.is_some_and(|it| it.built_in_accounts.is_some());
+        let problem = match &plan.last_known.other_worlds[..] {
+            _ if backup.lacks_accounts.is_some() => {
+                format!("backup {number} lacks the accounts, because the realm was down")
+            }
+            others @ [_, ..] if has_accounts => format!("this world's nodes also store the accounts of {others:?}"),
+            _ => return Ok(AccountSource::Same),
+        };
+        let all = readable(shelf)?;
+        let usable = related(backup, &all).filter(|(_, other)| other.accounts.is_some());
+        let (newest, manifest) = usable.max_by_key(|(_, it)| it.taken_ms).map_or((number, backup), |(n, it)| (*n, it));
+        bail!(
+            "{problem}. Choose what happens to them:\n  \
+             --keep-accounts DIR      keeps the current accounts, from the old data folders\n  \
+             --accounts-of-backup {newest}   goes back to the {} accounts of {}, in every world",
+            manifest.accounts.unwrap_or(0),
+            manifest.taken()
+        )
+    }
+}
+
+pub(super) fn owns_realm(config: &NodeConfig) -> bool {
+    config.realm_hosts().keys().all(|host| config.members.iter().any(|member| member.node == host.0))
+}
+
+fn readable(shelf: &Shelf) -> anyhow::Result<Vec<(u32, Manifest)>> {
+    Ok(shelf.list()?.into_iter().filter_map(|(number, manifest)| Some((number, manifest.ok()?))).collect())
+}
+
+/// The backups of the same deployment.
+fn related<'a>(backup: &Manifest, all: &'a [(u32, Manifest)]) -> impl Iterator<Item = &'a (u32, Manifest)> {
+    all.iter().filter(|(_, other)| (&other.cluster, other.is_copy) == (&backup.cluster, backup.is_copy))
+}
+
+/// A world that was created after the `newest` backup of this one shows only in its own backups.
+fn from_backups(newest: &Manifest, all: &[(u32, Manifest)]) -> LastKnown {
+    let (own, mut names) = (newest.source().id, newest.other_worlds.clone());
+    let sources = related(newest, all).map(|(_, other)| other.source());
+    names.extend(sources.filter(|other| other.id != own).map(|Source { name, .. }| name));
+    LastKnown { other_worlds: Vec::from_iter(names), members: newest.members.clone(), ..LastKnown::default() }
+}
+
+/// Whether the configured node is one of these, at the same address.
+fn is_among(config: &NodeConfig, members: &[Member]) -> bool {
+    configured(config).members.iter().any(|own| own.node == config.node && members.contains(own))
+}
+
+/// Whether the configuration has only machines that the backup does not.
+fn has_moved(config: &NodeConfig, backup: &Manifest) -> bool {
+    !backup.members.is_empty() && configured(config).members.iter().all(|member| !backup.members.contains(member))
+}
+
+/// Whether most of the original's nodes answer, while this node is not one of them.
+fn runs_elsewhere(config: &NodeConfig, backup: &Manifest) -> anyhow::Result<bool> {
+    let is_known = is_among(config, &backup.members);
+    // A restore needs no certificates otherwise.
+    let Some(security) = ClusterSecurity::load(&config.tls_files()).ok().filter(|_| !is_known) else {
+        return Ok(false);
+    };
+    let answers = async |Member { node, grpc }: &Member| {
+        let stream = timeout(ANSWER_WITHIN, TokioTransport.connect(grpc)).await.ok()?.ok()?;
+        let said = security.probe(stream, Callee::Shard(NodeId(*node))).await.ok()?;
+        (said.stage() == Stage::Settled && said.world_name == config.world.name).then_some(())
+    };
+    let running = block_on(async { Ok(join_all(backup.members.iter().map(&answers)).await.iter().flatten().count()) })?;
+    Ok(running * 2 > backup.members.len())
+}
+
+pub(super) fn warnings(config: &NodeConfig, plan: &RestorePlan, backup: &Manifest) -> Vec<String> {
+    if plan.is_copy {
+        return copy_warnings(config);
+    }
+    let warning = "this world takes the original's place, with its webhooks, background tasks and realm. For a staging \
+                   copy, restore it with --copy instead";
+    Vec::from_iter(has_moved(config, backup).then(|| warning.to_owned()))
+}
+
+/// What will not work in a copy with this configuration.
+pub(crate) fn copy_warnings(config: &NodeConfig) -> Vec<String> {
+    let muted = "this is a copy, so its webhooks are off. If they are its own, add \"webhooks\" to copy_may_use";
+    let realm = "this is a copy, so the original's realm refuses it. Unless [realm] names another copy's nodes, remove \
+                 that section and start over, which gives the copy its own accounts";
+    let has_muted = !config.website.webhooks.is_empty() && !config.copy_may_use.contains(&Outside::Webhooks);
+    has_muted.then_some(muted).into_iter().chain((!owns_realm(config)).then_some(realm)).map(str::to_owned).collect()
+}
