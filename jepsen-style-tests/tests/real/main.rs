@@ -155,6 +155,7 @@ const TESTS: &[Test] = &[
     alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
+    shared("stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
     alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
         Box::pin(stored::accounts(scene))

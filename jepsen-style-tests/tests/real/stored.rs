@@ -114,6 +114,24 @@ pub async fn maintenance(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("maintenance, a member of staff and a removed world".into()))
 }
 
+pub async fn restored(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    RESTORED.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    let replayed = desk.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
+    ensure!(replayed.contains("383 of 383 match"), "{replayed}");
+    cluster.start().await?;
+    RESTORED.has_all(&cluster).await?;
+    let events = desk.admin("events tail").await?;
+    ensure!(events["events"][1]["id"] == 2 && events["events"][2]["id"] == 6_293_725_714_001_u64, "{events}");
+    let guest = Patron::at(&cluster, 1)?.by("POST /guest", json!({ "device": "the secret of a device" })).await?;
+    guest.enter("Ada").await??;
+    let list = guest.get("/characters").await?;
+    ensure!(list["characters"][0]["id"] == 6_293_725_714_002_u64, "{list}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a placed realm, and ids from before and after a restore".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -258,6 +276,15 @@ pub const GROWN: Stored = Stored {
 };
 
 /// Made by commit `15d66ca`: a placed world, to which a node was added and in which a region was split.
+const RESTORED: Stored = Stored {
+    file: "cluster-restored.tar.zst",
+    cluster: "dev-34f95a8b",
+    nodes: 3,
+    regions: 1,
+    characters: 2,
+    items: 2,
+    operations: 20,
+};
 const PLACED: Stored = Stored {
     file: "cluster-placed.tar.zst",
     cluster: "dev-539a61ba",
