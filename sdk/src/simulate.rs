@@ -15,7 +15,8 @@ type GamePlugin = fn(&mut App);
 static GAME: OnceLock<(GamePlugin, Rules)> = OnceLock::new();
 
 /// The `main` of a test that plays a game on three simulated nodes while they lose power, the network splits and disks
-/// fill. It fails if replicas differ, if an acknowledged call is lost, or if a route panics.
+/// fill. It fails if replicas differ, if an acknowledged call is lost, or if a route panics. The world has four
+/// regions, unless it is too small for that.
 ///
 /// It forks for each seed, so the test needs `harness = false`.
 pub fn simulate(game: fn(&mut App), seeds: u64) -> ExitCode {
@@ -33,6 +34,7 @@ struct Simulated;
 impl Studio for Simulated {
     const NAME: &'static str = "game";
     const PURPOSE: &'static str = "bots call every route while machines fail";
+    const HAS_BORDERS: bool = true;
     type Game = Rules;
     type Player = SimulatedBot;
 

@@ -1,6 +1,8 @@
 //! A scenario on the world of a studio's game: the standard one in small, so that a test has many seeds in little time.
 
-use super::stack::{AWAY_MAX, ONE_REGION, Variation, Weather, run_game};
+use marchland_node::config::GridConfig;
+
+use super::stack::{AWAY_MAX, ONE_REGION, Variation, Weather, fits, run_game};
 use super::{Scenario, nothing, standard};
 use crate::studio::Studio;
 
@@ -22,13 +24,21 @@ const VARIATION: Variation = Variation {
     ..Variation::SMALL
 };
 
+fn grid<S: Studio>() -> GridConfig {
+    let four = GridConfig { columns: 2, rows: 2 };
+    if S::HAS_BORDERS && fits::<S>(four) { four } else { ONE_REGION }
+}
+
 /// The standard faults on a studio's game.
 pub(crate) fn of_studio<S: Studio>() -> Scenario {
     Scenario {
         name: S::NAME,
         purpose: S::PURPOSE,
-        draw: standard::draw,
-        run: |seed, plan, outcome| run_game::<S>(seed, plan, outcome, &VARIATION),
+        draw: |seed, faults| match grid::<S>().regions() {
+            1 => standard::draw(seed, faults),
+            regions => standard::draw_on(seed, faults, standard::Ground { regions, points: standard::BORDER_POINTS }),
+        },
+        run: |seed, plan, outcome| run_game::<S>(seed, plan, outcome, &Variation { grid: grid::<S>(), ..VARIATION }),
         expects: nothing,
     }
 }

@@ -28,6 +28,8 @@ pub trait Studio: 'static {
     const NAME: &'static str;
     /// One line on what is tried.
     const PURPOSE: &'static str;
+    /// Whether the world is cut into four regions, if it is large enough. An invariant is then shown all of them.
+    const HAS_BORDERS: bool = false;
     /// The rules.
     type Game: Game;
     /// Who plays it.

@@ -31,6 +31,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use marchland_node::config::GridConfig;
+use marchland_node::served::AnyServed;
 use marchland_types::{GroupId, RegionId};
 use rand::RngExt;
 
@@ -41,7 +42,7 @@ use super::Outcome;
 use crate::oracle::Violation;
 use crate::plan::Plan;
 use crate::seed::Seed;
-use crate::studio::Studio;
+use crate::studio::{Studio, Watched};
 use crate::trace;
 use crate::world::{NetworkOptions, World};
 
@@ -178,6 +179,11 @@ pub(super) const LOAD_MS: u64 = 9_000;
 /// The region of this number, from 1.
 pub(super) const fn region(number: u32) -> GroupId {
     GroupId::region(WORLD, RegionId(number))
+}
+
+/// Whether a game's world can be cut like this. A game that cannot be loaded says so when its nodes start.
+pub(super) fn fits<S: Studio>(grid: GridConfig) -> bool {
+    Watched::serve::<S>().is_ok_and(|served| AnyServed::<seams::SimSeams>::from(served).first_map(WORLD, grid).is_ok())
 }
 
 /// After so long a service manager starts a process again that has ended.
