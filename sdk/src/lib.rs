@@ -77,7 +77,7 @@ impl Run for App {
         match served(self) {
             Ok(served) => {
                 assert!(SERVED.set(served).is_ok(), "a process runs one app");
-                command::main(|_| {
+                command::main_of_app(|_| {
                     let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
                     game.map_report().inspect(|report| report.log());
                     game.log_table_warnings();

@@ -13,15 +13,35 @@ const CREDENTIALS: [&str; 6] = ["authority", "certificate", "config", "consul_to
 
 /// Exits with a usage error if the arguments are not acceptable.
 pub(crate) fn parse<P: Parser>(arguments: impl IntoIterator<Item = OsString>) -> P {
-    try_parse(arguments.into_iter().collect()).unwrap_or_else(|error| error.exit())
+    parse_ignoring(arguments, &[])
 }
 
-fn try_parse<P: Parser>(arguments: Vec<OsString>) -> Result<P, clap::Error> {
+/// Options that have no effect in this server, by subcommand. They stay valid for the scripts that pass them.
+pub(crate) type Ignored = &'static [(&'static str, &'static [&'static str])];
+
+/// The same, hiding some options from the help, and warning of those that are given.
+pub(crate) fn parse_ignoring<P: Parser>(arguments: impl IntoIterator<Item = OsString>, ignored: Ignored) -> P {
+    try_parse(arguments.into_iter().collect(), ignored).unwrap_or_else(|error| error.exit())
+}
+
+fn try_parse<P: Parser>(arguments: Vec<OsString>, ignored: Ignored) -> Result<P, clap::Error> {
     // PEM begins with dashes, so the parser would quote it as an unknown option.
     if arguments.iter().any(|argument| argument.to_string_lossy().contains("-----BEGIN")) {
         return Err(refusal("an argument", BadPath::Secret));
     }
-    let matches = P::command().try_get_matches_from(arguments)?;
+    let ignored = || ignored.iter().flat_map(|(command, options)| options.iter().map(move |option| (command, option)));
+    let hide = |all: clap::Command, (command, option): (&&str, &&str)| {
+        all.mut_subcommand(command, |command| command.mut_arg(option, |option| option.hide(true)))
+    };
+    let matches = ignored().fold(P::command(), hide).try_get_matches_from(arguments)?;
+    for (command, option) in ignored() {
+        if matches.subcommand_matches(command).is_some_and(|given| given.contains_id(option)) {
+            eprintln!(
+                "warning: --{} has no effect, because this game defines its world in code",
+                option.replace('_', "-")
+            );
+        }
+    }
     check_paths(&matches)?;
     P::from_arg_matches(&matches)
 }

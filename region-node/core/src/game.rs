@@ -193,6 +193,11 @@ pub trait Game: Send + Sync + Sized + 'static {
         Some(Guide::of_actions(self.actions()))
     }
 
+    /// How many of those numbers give bots that the game has written itself. `up --bots` uses only these.
+    fn bot_kinds(&self) -> usize {
+        0
+    }
+
     /// The game's types, routes and events as JSON, for `/play` and for generated clients. The `marchland` crate
     /// derives it.
     fn schema(&self) -> Option<String> {

@@ -17,7 +17,7 @@ type Check = Box<dyn Fn(&Snapshot<'_>) -> Result + Send + Sync>;
 
 #[derive(Default)]
 pub(crate) struct Drill {
-    bots: Vec<Box<dyn Fn() -> Behaviour + Send + Sync>>,
+    pub(crate) bots: Vec<Box<dyn Fn() -> Behaviour + Send + Sync>>,
     invariants: Vec<(&'static str, Check)>,
 }
 

@@ -369,4 +369,8 @@ impl Game for Rules {
     fn bot(&self, number: usize) -> BotPlayer<'_> {
         self.bot_player(number)
     }
+
+    fn bot_kinds(&self) -> usize {
+        self.app.drill.bots.len()
+    }
 }

@@ -10,6 +10,7 @@ use indicatif::ProgressBar;
 use tokio::time::{Instant, sleep};
 
 use super::{Behaviour, BotOptions, Bots, Target};
+use crate::drill::Drilled;
 use crate::up::ready::{ReadyFile, ReadyNode};
 
 /// Arguments of `marchland bots`.
@@ -50,6 +51,11 @@ pub struct BotsArgs {
 
 /// Runs `marchland bots`.
 pub async fn run(args: BotsArgs) -> anyhow::Result<ExitCode> {
+    run_game(args, None).await
+}
+
+/// The same in a game's own server.
+pub(crate) async fn run_game(args: BotsArgs, game: Option<Box<dyn Drilled>>) -> anyhow::Result<ExitCode> {
     let (targets, authority) = match &args.ready_file {
         Some(path) => {
             let ready = ReadyFile::read(path)?;
@@ -66,7 +72,7 @@ pub async fn run(args: BotsArgs) -> anyhow::Result<ExitCode> {
     };
     let options =
         BotOptions { count: args.count, targets, authority, behaviour: args.behaviour, name: args.name.clone() };
-    let bots = Bots::start(options)?;
+    let bots = Bots::start_game(options, game)?;
     let counters = bots.counters();
     let mut stop = std::pin::pin!(crate::signals::stop_requested()?);
     let bar = if args.json { ProgressBar::hidden() } else { ProgressBar::new(args.seconds) };

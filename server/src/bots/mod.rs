@@ -4,6 +4,7 @@ mod command;
 mod demo_protocol;
 mod player;
 mod report;
+mod scripts;
 mod social;
 mod tls;
 mod token;
@@ -25,6 +26,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+pub(crate) use self::command::run_game;
 pub use self::command::{BotsArgs, run};
 use self::player::Player;
 pub use self::report::{Counters, Report, Times, Window};
@@ -34,6 +36,7 @@ use self::social::{Chatter, Ledger};
 pub use self::tls::player_tls;
 pub use self::token::fetch as fetch_token;
 pub use self::truth::histogram;
+use crate::drill::Drilled;
 use crate::seams::SystemClock;
 
 /// How long players may take to ask their last questions and leave.
@@ -51,7 +54,8 @@ pub enum Behaviour {
     Wander,
     /// Walk from vein to vein and gather ore.
     Gather,
-    /// Populate a demo: every fourth player, up to eight, strolls where it entered, and the others look for ore.
+    /// Play the game's own bots. If it has none, every fourth player, up to eight, strolls where it entered, and the
+    /// others look for the demo's ore.
     Populate,
     /// Walk in the pattern used by the crowd benchmark.
     Crowd,
@@ -139,6 +143,11 @@ impl Bots {
 
     /// Starts players, a few at a time.
     pub fn start(options: BotOptions) -> anyhow::Result<Self> {
+        Self::start_game(options, None)
+    }
+
+    /// The same, with a game whose bots play [`Behaviour::Populate`].
+    pub(crate) fn start_game(options: BotOptions, game: Option<Box<dyn Drilled>>) -> anyhow::Result<Self> {
         Self::check_count(options.count)?;
         if options.targets.is_empty() {
             bail!("no edge was specified");
@@ -155,10 +164,13 @@ impl Bots {
         let ways = Arc::default();
         let ledger = (options.behaviour == Behaviour::Social).then(|| social::ledger(clock.wall_ms())).transpose()?;
         let name_of = |number: usize| format!("{}-{}", options.name, number % options.count);
+        let game = game.filter(|_| options.behaviour == Behaviour::Populate);
+        let mut scripts = game.map(|game| scripts::start(game, options.count)).transpose()?.into_iter().flatten();
         let players = (0..options.count).map(|number| Player {
             number,
             name: name_of(number),
             chatter: ledger.clone().map(|ledger| Chatter::new(ledger, name_of(number), name_of(number + 1))),
+            script: scripts.next(),
             targets: targets.clone(),
             options: ClientOptions { tls: tls.clone(), client_name: "marchland bots".into() },
             behaviour: options.behaviour,

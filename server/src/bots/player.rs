@@ -18,12 +18,14 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::demo_protocol::{GATHER, Gathered, INVENTORY, Items, ORE, has_ore};
 use super::report::{LongestGap, Shared};
+use super::scripts::Script;
 use super::social::Chatter;
 use super::token;
 use super::truth::Truth;
 use super::walk::Walk;
 use super::ways::Ways;
 use super::{Behaviour, Target};
+use crate::drill::step_towards;
 use crate::seams::SystemClock;
 
 /// Between two commands.
@@ -59,6 +61,8 @@ pub(super) struct Player {
     pub(super) options: ClientOptions,
     pub(super) behaviour: Behaviour,
     pub(super) chatter: Option<Chatter>,
+    /// Decides in place of `behaviour`.
+    pub(super) script: Option<Script>,
     pub(super) clock: SystemClock,
     pub(super) shared: Arc<Shared>,
     pub(super) stop: watch::Receiver<bool>,
@@ -95,6 +99,7 @@ impl Player {
                     let welcome = client.welcome();
                     truth.joined(welcome.session_epoch, welcome.next_seq);
                     self.chatter.iter_mut().for_each(|chatter| chatter.joined(welcome.session_epoch));
+                    self.script.iter_mut().for_each(|script| script.joined(&self.name, welcome.self_entity));
                     let since = self.clock.monotonic();
                     self.shared.joined();
                     let end = self.play(&mut client, &mut truth, &mut rng).await;
@@ -200,7 +205,10 @@ impl Player {
                             return End::Stopped;
                         }
                     }
-                    drop(client.view.take_area_events());
+                    let events = client.view.take_area_events();
+                    if let Some(script) = &mut self.script {
+                        script.turn.events.extend(events.into_iter().map(|event| (event.kind, event.body)));
+                    }
                 }
                 Ok(Ok(Heard::Pong { .. })) => heard_at = Instant::now(),
                 Ok(Err(error)) => return End::Lost(error),
@@ -241,6 +249,9 @@ impl Player {
     }
 
     fn reply(&mut self, truth: &mut Truth, reply: &Reply) {
+        if let Some(script) = &mut self.script {
+            return script.told(reply);
+        }
         let is_social = self.chatter.as_mut().is_some_and(|it| it.told(reply.command_seq, reply.code, &reply.body));
         if is_social || reply.code != Code::Ok as u32 {
             return;
@@ -264,6 +275,21 @@ impl Player {
         rng: &mut SmallRng,
     ) -> Result<(), ClientError> {
         let now = self.clock.monotonic();
+        if let Some(script) = &mut self.script {
+            if let Err(error) = script.decide(&client.view).await {
+                truth.figures.complain(format!("{}: {error}", self.name));
+                self.script = None;
+                return Ok(());
+            }
+            let actions = std::mem::take(&mut script.turn.actions);
+            truth.sent(client.input(What::Move(step_towards(script.turn.heading)), EVERY.as_millis() as u32)?, now);
+            for (code, body) in actions {
+                // A bot that fills the window loses these actions, but the earlier ones must still be sent.
+                script.asked.extend(ask(client, truth, now, code, body).map(|seq| (seq, code)));
+            }
+            self.shared.sent();
+            return client.flush().await;
+        }
         self.chatter.iter_mut().for_each(|it| it.act(|code, body| ask(client, truth, now, code, body).ok()));
         let own = client.view.own();
         let here = [own.x, own.z];

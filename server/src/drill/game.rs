@@ -25,9 +25,13 @@ const QUIET_TURNS_MAX: u32 = 5;
 pub type Audit = Vec<(&'static str, Result<(), String>)>;
 
 /// What a drill needs of a game. It is not generic, so that changing a rule does not recompile the drill.
-pub trait Drilled {
+pub trait Drilled: Send {
     /// See [`Game::bot`].
     fn bot(&self, number: usize) -> BotPlayer<'_>;
+    /// See [`Game::bot_kinds`].
+    fn bot_kinds(&self) -> usize {
+        0
+    }
     /// The names of routes and actions, by code.
     fn action_names(&self) -> BTreeMap<u32, String>;
     /// Checks the encoded states of all regions.
@@ -41,6 +45,10 @@ pub trait Drilled {
 impl<G: Game> Drilled for Arc<G> {
     fn bot(&self, number: usize) -> BotPlayer<'_> {
         G::bot(self, number)
+    }
+
+    fn bot_kinds(&self) -> usize {
+        G::bot_kinds(self)
     }
 
     fn action_names(&self) -> BTreeMap<u32, String> {

@@ -38,7 +38,9 @@ use self::rules_log::RulesLog;
 use crate::bots::{Behaviour, BotOptions, Bots};
 use crate::cluster::Cluster;
 use crate::config::{DemoEdition, GridConfig, GroundConfig, Override, Reader, WorldConfig};
+use crate::drill::Drilled;
 use crate::node::{ServeAny, map_report, note};
+use crate::replay::AnyServe;
 use crate::seams::SystemEntropy;
 
 /// How long nodes may take from their start until every region has an owner.
@@ -96,7 +98,7 @@ pub struct UpArgs {
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
     pub webhook: Option<String>,
-    /// Number of bot players, spread across all worlds. A few stay where new players start.
+    /// Number of bot players, spread across all worlds. They play the game's own bots, if it has any.
     #[arg(long, default_value_t = 0)]
     pub bots: usize,
     /// Write addresses and process ids to this file when every region has an owner.
@@ -366,6 +368,11 @@ impl LocalCluster {
 
 /// Runs `marchland up` until Ctrl-C.
 pub async fn run(args: UpArgs) -> anyhow::Result<()> {
+    run_game(args, None).await
+}
+
+/// The same, with the bots of this game if it has any.
+pub(crate) async fn run_game(args: UpArgs, game: Option<&dyn AnyServe>) -> anyhow::Result<()> {
     if let Some(count) = args.add_node {
         return grow::add_nodes(&args.data, count).await;
     }
@@ -431,7 +438,7 @@ pub async fn run(args: UpArgs) -> anyhow::Result<()> {
         Err(error) => println!("no link to the console: {error:#}; run `marchland admin dashboard`"),
     }
     println!("ready after {:.1} s; play at {}", started.elapsed().as_secs_f64(), pages.join(", "));
-    let bots = start_bots(&view, args.bots)?;
+    let bots = start_bots(&view, args.bots, || game?.drilled(&cluster.layout.nodes[0].1.world).ok())?;
     let data = cluster.layout.data.clone();
     let mut figures = Figures::new(Cluster::of(&view)?, bots.iter().map(Bots::counters).collect(), data);
     let mut follow = rules_log.as_mut().map(|log| Box::pin(log.follow(figures.printer())));
@@ -487,14 +494,18 @@ fn print_rest(rules_log: Option<RulesLog>) {
 }
 
 /// Players, as evenly over the worlds as they come out. Those of one world know nothing of the others.
-fn start_bots(view: &ReadyFile, count: usize) -> anyhow::Result<Vec<Bots>> {
+fn start_bots(
+    view: &ReadyFile,
+    count: usize,
+    game: impl Fn() -> Option<Box<dyn Drilled>>,
+) -> anyhow::Result<Vec<Bots>> {
     let worlds = view.worlds.len().max(1);
     let shares =
         view.worlds.iter().enumerate().map(|(at, world)| (world, count / worlds + usize::from(at < count % worlds)));
     let start = |(world, count): (&String, usize)| {
         let targets = view.of_world(world).map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
         let (authority, behaviour) = (Some(view.authority.clone()), Behaviour::Populate);
-        Bots::start(BotOptions { count, targets, authority, behaviour, ..BotOptions::default() })
+        Bots::start_game(BotOptions { count, targets, authority, behaviour, ..BotOptions::default() }, game())
     };
     shares.filter(|(_, count)| *count > 0).map(start).collect()
 }

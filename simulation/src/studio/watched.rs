@@ -239,4 +239,8 @@ impl<G: Game> Game for Watched<G> {
     fn bot(&self, number: usize) -> BotPlayer<'_> {
         self.game.bot(number)
     }
+
+    fn bot_kinds(&self) -> usize {
+        self.game.bot_kinds()
+    }
 }
