@@ -111,6 +111,13 @@ def test_a_rollback_keeps_the_accounts_of_other_worlds(site):
     assert "LACKS THE ACCOUNTS" in site.admin("--world borealis backup --out backups --keep 1")
     assert "lacks the accounts" in site.run("marchland restore --from backups --backup 3 --data local", 1)
     site.run("rm -r live-[123]/data live-2/node.world")
+    assert "last restore" in restore(site, 1, "--keep-accounts live-1/before --keep-accounts copies/node-2", 1)
+    site.run("marchland init --out other --hosts 10.0.0.41")
+    other = site.node(1, "10.0.0.41", cluster="other")
+    eventually(lambda: account("10.0.0.41", "dan"))
+    stop(other)
+    assert "belongs to cluster" in restore(site, 1, "--keep-accounts other-1 --accept-loss", 1)
+    assert "moved away" in restore(site, 1, "--keep-accounts nowhere --check", 1)
     assert "--accounts-of-backup 2" in restore(site, 2, code=1)
     restore(site, 2, "--accounts-of-backup 2")
     restart()
@@ -146,6 +153,31 @@ def test_a_restore_finds_the_current_machines_or_takes_new_ones(site):
         site.node(number, f"10.0.0.1{number}", cluster="new")
     eventually(lambda: "can tolerate 1 failure" in site.run("marchland admin --profile new health"))
     assert account("10.0.0.13", "ada") == ada
+
+
+def test_a_world_that_began_on_one_machine(site):
+    nodes = launch(site, 1)
+    for number in (2, 3):
+        site.admin(f"node invite 10.0.0.{number}")
+        nodes[number] = site.node(number, f"10.0.0.{number}")
+        site.until_well(number)
+    ada = account("10.0.0.1", "ada")
+    site.admin("backup --out backups")
+    kill(*nodes.values())
+    site.run("rm -r live-*/data live-2/node.world")
+    assert "restore on node 1 instead" in restore(site, 2, code=1)
+    restore(site, 3)
+    nodes = [site.node(number, f"10.0.0.{number}") for number in nodes]
+    site.until_well(3)
+    assert account("10.0.0.1", "ada") == ada
+
+    kill(*nodes)
+    site.run("""marchland init --out new --hosts 10.0.0.11
+        marchland restore --from backups --config new/node-1/node.toml --take-over
+        marchland admin --profile new node invite 10.0.0.12""")
+    for number in (1, 2):
+        site.node(number, f"10.0.0.1{number}", cluster="new")
+    eventually(lambda: site.run("marchland admin --profile new health").startswith("well: 2 of 2"))
 
 
 def test_a_copy_leaves_the_original_alone(site):

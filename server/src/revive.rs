@@ -82,7 +82,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
     let mut plan = args.choices.plan(args.config.as_deref().zip(config.as_ref()), &shelf, &backup)?;
     match args.choices.accounts(config.as_ref(), &plan, &shelf, (number, &backup)) {
-        Err(objection) if args.check => warnings.push(format!("{objection:#}")),
+        Err(objection) if args.check && !args.choices.names_accounts() => warnings.push(format!("{objection:#}")),
         accounts => plan.accounts = accounts?,
     }
     let mut restore = |file: &Path, config: &NodeConfig| {
@@ -176,7 +176,9 @@ fn differences(backup: &Manifest, config: &NodeConfig, restored: &[Member]) -> V
     if source.is_named_otherwise(&target) {
         found.push(format!("the backup is of {source}, but the configuration is for {target}"));
     }
-    if !backup.members.is_empty() && backup.members != target.members && backup.members != restored {
+    let is_as_configured = restored.is_empty()
+        || restored.iter().all(|it| target.members.contains(it)) && restored.len() == target.members.len();
+    if !backup.members.is_empty() && backup.members != target.members && is_as_configured {
         found.push(format!("the configuration has other members than the backup: {}", Member::list(&target.members)));
     }
     if backup.accounts.is_some() && !owns_realm(config) {

@@ -246,6 +246,7 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
         account_chunks,
         lacks_accounts,
         other_worlds: said.iter().flat_map(|node| node.other_worlds.clone()).collect(),
+        era: said.iter().flat_map(|node| &node.roster).map(|roster| roster.era).find(|era| *era != 0),
         is_copy: said.iter().flat_map(|node| &node.roster).any(|roster| roster.is_copy),
         taken_ms: taken_ms.unwrap_or(0),
         cut: cut.0,

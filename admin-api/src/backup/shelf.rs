@@ -90,6 +90,9 @@ pub struct Manifest {
     /// The worlds whose accounts are stored on this world's nodes.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub other_worlds: BTreeSet<String>,
+    /// When the world was last restored: see [`marchland_types::Era`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub era: Option<u64>,
     /// The world was a copy of another one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_copy: bool,

@@ -709,7 +709,7 @@ impl Finding {
 }
 
 /// Nodes for people.
-fn numbered(nodes: &[u32]) -> String {
+pub(super) fn numbered(nodes: &[u32]) -> String {
     let numbers: Vec<_> = nodes.iter().map(ToString::to_string).collect();
     format!("{} {}", if nodes.len() == 1 { "node" } else { "nodes" }, numbers.join(", "))
 }

@@ -8,6 +8,7 @@ use marchland_types::{GroupId, GroupKind, NodeId};
 use serde::Serialize;
 
 use super::facts::{NodeFacts, ReplicaFacts, ReplicaState};
+use super::finding::numbered;
 use super::judge::without_majority;
 use super::quorums::{Quorum, Quorums};
 use super::{Groups, LAG_MAX_ENTRIES, REACHED_WITHIN};
@@ -19,12 +20,16 @@ use super::{Groups, LAG_MAX_ENTRIES, REACHED_WITHIN};
 pub enum Obstacle {
     #[error("no node with replicas responds")]
     NoAnswer,
-    #[error("the world has no node {node} with replicas")]
+    #[error("the world has no node {node}: see `node list`, or choose its world with --world")]
     Unknown { node: u32 },
-    #[error("without node {node}, too few replicas are running and caught up in {groups}")]
-    Majority { node: u32, groups: Groups },
+    #[error("without node {node}, too few replicas are running and caught up in {groups}{}", waiting(.missing))]
+    Majority { node: u32, groups: Groups, missing: Vec<u32> },
     #[error("node {node} is the last one that can run the rules of {groups}")]
     Rules { node: u32, groups: Groups },
+}
+
+fn waiting(nodes: &[u32]) -> String {
+    if nodes.is_empty() { String::new() } else { format!(" (waiting for {})", numbered(nodes)) }
 }
 
 /// The answer of `node safe-to-stop`.
@@ -44,6 +49,7 @@ pub fn judge_stop(facts: &[&NodeFacts], listed: &BTreeSet<NodeId>, node: Option<
     let quorums = Quorums::of(facts);
     let obstacles = match node {
         _ if quorums.0.is_empty() => vec![Obstacle::NoAnswer],
+        Some(node) if facts.iter().flat_map(|it| &it.edges).any(|edge| edge.facts.node == node) => Vec::new(),
         Some(node) if !listed.contains(&node) => vec![Obstacle::Unknown { node: node.0 }],
         Some(node) => obstacles(facts, &quorums, node),
         None => listed.iter().flat_map(|node| obstacles(facts, &quorums, *node)).collect(),
@@ -71,17 +77,20 @@ fn obstacles(facts: &[&NodeFacts], quorums: &Quorums<'_>, node: NodeId) -> Vec<O
         let is_service = replica.group.kind() == Some(GroupKind::Service);
         replica.state == ReplicaState::Runs && (!is_service || current.contains(&host.rules))
     };
-    let (mut short, mut last) = (Vec::new(), Vec::new());
+    let (mut short, mut last, mut missing) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (group, quorum) in quorums.0.iter().filter(|(_, quorum)| quorum.voters.contains(&node)) {
         let others = Vec::from_iter(caught_up(quorum).filter(|(host, _)| host.node != node));
         if others.len() + quorum.elsewhere < quorum.majority {
             short.push(*group);
+            let is_missing = |voter: &&NodeId| **voter != node && others.iter().all(|(host, _)| host.node != **voter);
+            missing.extend(quorum.voters.iter().filter(is_missing).map(|voter| voter.0));
         } else if quorum.elsewhere == 0 && quorum.running.iter().any(has_rules) && !others.iter().any(has_rules) {
             last.push(*group);
         }
     }
     let some = |groups: Vec<GroupId>| (!groups.is_empty()).then_some(Groups(groups));
-    let majority = some(short).map(|groups| Obstacle::Majority { node: node.0, groups });
+    let majority =
+        some(short).map(|groups| Obstacle::Majority { node: node.0, groups, missing: Vec::from_iter(missing) });
     majority.into_iter().chain(some(last).map(|groups| Obstacle::Rules { node: node.0, groups })).collect()
 }
 

@@ -8,6 +8,7 @@ use marchland_proto::cluster::operate_request::What;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{NodeChange, OperationOrder};
+use marchland_types::Era;
 use tokio::time::sleep;
 
 use super::Operations;
@@ -20,8 +21,13 @@ impl<S: Seams> Operations<S> {
     /// was drained or removed does not add itself again.
     pub(crate) async fn accept_invitation(self: Arc<Self>) {
         let (own, mut logged) = (self.members.own(), String::new());
+        // A world that was restored on new machines remembers the invitations of the old ones.
+        let key = match self.members.era() {
+            Era(0) => format!("invitation of node {own}"),
+            Era(era) => format!("invitation of node {own} in era {era}"),
+        };
         let order = OperationOrder {
-            key: format!("invitation of node {own}"),
+            key,
             actor: format!("node {own}"),
             reason: "it was invited".into(),
             change: Some(Change::Nodes(NodeChange { add: own.0, ..NodeChange::default() })),

@@ -241,6 +241,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
     let mut admin = NodeAdmin::new(&settings, seams.clock());
     (admin.failures, admin.http_address) = (failures, http.local_addr().ok());
     let admin = Arc::new(admin);
+    note::recall_peers(file, &config, &admin.members);
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
     renewal::watch(renewal::replaceable(&config, &settings, &security, &admin), asked)?;

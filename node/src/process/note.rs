@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::NodeAdmin;
 use crate::config::NodeConfig;
+use crate::members::Members;
 use crate::revival::LastKnown;
 use crate::seams::SystemClock;
 
@@ -93,6 +94,18 @@ pub fn last_known(file: &Path, config: &NodeConfig) -> Option<LastKnown> {
     (note == of(config) && !last_known.members.is_empty()).then_some(last_known)
 }
 
+/// Tells a node that has lost its data folder where the world is. Its configuration may list no other current node.
+pub(super) fn recall_peers(file: &Path, config: &NodeConfig, members: &Members) {
+    let known = last_known(file, config).unwrap_or_default().members;
+    let configured = |node| config.members.iter().find(|member| member.node == node).map(|member| &member.grpc);
+    // The note may have been copied to a staging machine.
+    let is_own = known.iter().any(|it| it.node == config.node && configured(it.node) == Some(&it.grpc));
+    if is_own && FolderOwner::is_new(&RealDisk, &config.data).unwrap_or(false) {
+        let others = known.into_iter().filter(|it| configured(it.node).is_none());
+        others.for_each(|Member { node, grpc }| members.remember_address(NodeId(node), grpc));
+    }
+}
+
 /// Updates the note on its own thread, for as long as the node runs.
 pub(super) fn keep_current(file: &Path, config: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> io::Result<()> {
     let (path, note, admin) = (path(file), of(config), Arc::downgrade(admin));
@@ -105,7 +118,7 @@ pub(super) fn keep_current(file: &Path, config: &NodeConfig, admin: &Arc<NodeAdm
             let cards = admin.members.cards(entries.map(|entry| NodeId(entry.node)));
             cards.map(|card| Member { node: card.node, grpc: card.grpc }).collect()
         });
-        Some(LastKnown { other_worlds, left, members })
+        Some(LastKnown { era: admin.members.era().0, other_worlds, left, members })
     };
     let run = move || {
         while let Some(now) = current(&written) {

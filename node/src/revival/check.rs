@@ -35,6 +35,7 @@ pub fn check(
     backup: &Manifest,
 ) -> anyhow::Result<()> {
     let was: WorldConfig = toml::from_str(&backup.world).context("the backup's [world] section is damaged")?;
+    ensure!(was.id == world.id, "the backup is of {}: choose another one, or correct world.id", backup.source());
     ensure!(
         (was.id, was.grid, was.ground) == (world.id, world.grid, world.ground),
         "world.id, world.grid and world.ground must match the backup:\n{}",

@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LastKnown {
+    /// Data folders of an earlier era are from before a restore.
+    pub era: u64,
     /// The worlds that share its accounts.
     pub other_worlds: Vec<String>,
     /// Its drained and removed nodes.

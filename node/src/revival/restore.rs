@@ -54,6 +54,8 @@ pub struct RestorePlan {
     pub accounts: AccountSource,
     /// Brings the configured members up to date.
     pub last_known: LastKnown,
+    /// That comes from the note beside the configuration, so the other machines have one too.
+    pub is_noted: bool,
     /// The operator's choice among the configured and the known nodes. Empty: the current ones.
     pub nodes: Vec<u32>,
 }
@@ -122,8 +124,16 @@ async fn fill(
         AccountSource::Folders { paths, accept_loss } => {
             let mut folders = Vec::new();
             for path in paths {
-                let former =
-                    stopped.open_former(path).await.with_context(|| format!("cannot use {}", path.display()))?;
+                let former = stopped
+                    .open_former(path, backup)
+                    .await
+                    .with_context(|| format!("cannot use {}", path.display()))?;
+                ensure!(
+                    former.members.era().0 >= plan.last_known.era || *accept_loss,
+                    "{} is from before the world's last restore, and lacks the accounts created since. Name the \
+                     folders that ran last, or add --accept-loss",
+                    path.display()
+                );
                 (floor, last_era) = (floor.max(former.floor().await?), last_era.max(former.members.era()));
                 folders.push(former);
             }
@@ -161,11 +171,11 @@ impl Stopped {
         let has_left = |node| roster::entry(&nodes, NodeId(node)).is_some_and(|entry| !is_inside(entry.state()));
         let left = self.directory().nodes().await?.into_iter().filter(|it| has_left(it.node));
         known.left.splice(..0, left.map(|it| Member { node: it.node, grpc: it.grpc }));
+        let first = self.directory().plan(GroupId::directory(self.settings.world)).await?.unwrap_or_default();
+        let founders = Vec::from_iter(first.replicas.into_iter().map(|id| ReplicaId(id).node().0));
         let chosen = if plan.nodes.is_empty() {
             // The file of a node that has joined need not list the founders.
-            let first = self.directory().plan(GroupId::directory(self.settings.world)).await?.filter(|_| !config.join);
-            let founders = first.unwrap_or_default().replicas.into_iter().map(|id| ReplicaId(id).node().0);
-            known.update(&configured, config.node, &Vec::from_iter(founders))
+            known.update(&configured, config.node, if config.join { &[] } else { &founders })
         } else {
             ensure!(plan.nodes.contains(&config.node), "--nodes must include this node, {}", config.node);
             let member = |node: &u32| {
@@ -174,6 +184,13 @@ impl Stopped {
             };
             BTreeSet::from_iter(&plan.nodes).into_iter().map(member).collect::<anyhow::Result<_>>()?
         };
+        if let [lone] = founders[..] {
+            ensure!(
+                plan.is_noted || !config.join || lone == config.node || chosen.iter().all(|it| it.node != lone),
+                "restore on node {lone} instead: its configuration lists no other node, so with an empty data folder \
+                 it would start a new world. If it is gone, leave it out with --nodes"
+            );
+        }
         let former = known.former(&configured, &chosen);
         Ok((chosen, former))
     }

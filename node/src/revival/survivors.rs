@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use marchland_admin::backup::Manifest;
 use marchland_raft::Machine;
-use marchland_router::KeyedMachine;
+use marchland_router::{KeyedMachine, RealmView};
 use marchland_storage::folder::FolderOwner;
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_storage::raft_log::{LogOp, RaftLog};
@@ -63,14 +64,23 @@ impl<S: Seams> Stopped<S> {
     }
 
     /// Opens a data folder that this world had before a restore.
-    pub(super) async fn open_former(&self, path: &Path) -> anyhow::Result<Self> {
+    pub(super) async fn open_former(&self, path: &Path, backup: &Manifest) -> anyhow::Result<Self> {
         let former = self.open_folder(path, true).await?;
-        let name = async |folder: &Self| anyhow::Ok(folder.directory().world().await?.map(|world| world.name));
-        let is_other = name(&former).await?.is_some_and(|name| name != self.settings.world_name)
-            && name(&former).await? != name(self).await?;
+        let (theirs, own) = (former.roster().await?, self.roster().await?);
+        former.members.registry.adopt(&theirs);
+        if let Some(realm) = RealmView::new(former.keyed.namespace(GroupId::realm())).genesis().await? {
+            let is_ours = realm.cluster == self.settings.cluster || backup.cluster.as_ref() == Some(&realm.cluster);
+            ensure!(
+                is_ours || theirs.lineage != 0 && theirs.lineage == own.lineage,
+                "it belongs to cluster {:?}",
+                realm.cluster
+            );
+        }
+        // Each lineage may have another key for tokens.
+        let worlds = former.directory().world().await?.zip(self.directory().world().await?);
+        let is_other = worlds.is_some_and(|(a, b)| theirs.lineage == own.lineage && a.token_key != b.token_key);
         let has_world = former.storage.log.groups().contains(&GroupId::directory(self.settings.world));
-        ensure!(has_world && !is_other, "it belongs to another world");
-        former.directory().operations().await?.roster.iter().for_each(|roster| former.members.registry.adopt(roster));
+        ensure!(has_world && !is_other && theirs.is_copy == own.is_copy, "it belongs to another world, or to a copy");
         Ok(former)
     }
 

@@ -1,15 +1,18 @@
 //! Decides what a restore means: whether it makes a copy, which machines the world has now, and whose accounts it
 //! takes.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Args;
 use futures::future::join_all;
 use marchland_admin::backup::{Manifest, Member, Shelf, Source};
 use marchland_proto::cluster::Stage;
 use marchland_proto::net::{Callee, ClusterSecurity, TokioTransport, Transport};
+use marchland_storage::disk::RealDisk;
+use marchland_storage::folder::FolderOwner;
 use marchland_types::NodeId;
 use tokio::time::timeout;
 
@@ -27,7 +30,7 @@ pub(super) struct Choices {
     /// or a copy of it. Repeat for a majority of those nodes.
     #[arg(long, value_name = "DIR", requires = "config")]
     keep_accounts: Vec<PathBuf>,
-    /// Accept the folders of only a minority, which may lack the last changes to accounts.
+    /// Accept the folders of only a minority, or from before an earlier restore. They may lack accounts.
     #[arg(long, requires = "keep_accounts")]
     accept_loss: bool,
     /// Set the accounts of all worlds to those in this backup, which can be of any world of the cluster.
@@ -59,6 +62,7 @@ impl Choices {
         let is_target = |other: &&Manifest| !other.source().is_named_otherwise(&target);
         let newest = all.iter().map(|(_, it)| it).filter(is_target).max_by_key(|it| it.taken_ms);
         let noted = note::last_known(file, config);
+        plan.is_noted = noted.is_some();
         plan.last_known = noted.unwrap_or_else(|| from_backups(newest.unwrap_or(backup), &all));
         let is_other = self.copy || backup.source().is_named_otherwise(&target) || runs_elsewhere(config, backup)?;
         plan.is_copy &= is_other || backup.is_copy;
@@ -74,6 +78,10 @@ impl Choices {
         Ok(plan)
     }
 
+    pub(super) fn names_accounts(&self) -> bool {
+        self.accounts_of_backup.is_some() || !self.keep_accounts.is_empty()
+    }
+
     /// Refuses to choose if that could cost players their accounts.
     pub(super) fn accounts(
         &self,
@@ -83,19 +91,23 @@ impl Choices {
         (number, backup): (u32, &Manifest),
     ) -> anyhow::Result<AccountSource> {
         if !config.is_none_or(owns_realm) {
-            let has_chosen = self.accounts_of_backup.is_some() || !self.keep_accounts.is_empty();
-            ensure!(!has_chosen, "another world's nodes store the accounts, so restoring this world leaves them alone");
+            ensure!(
+                !self.names_accounts(),
+                "another world's nodes store the accounts, so restoring this world leaves them alone"
+            );
             return Ok(AccountSource::Same);
         }
         if let Some(chosen) = self.accounts_of_backup {
-            let other = shelf.manifest(chosen)?;
+            let other =
+                shelf.manifest(chosen).context("--accounts-of-backup needs a number from `admin backup list`")?;
             let is_related = (&other.cluster, other.is_copy) == (&backup.cluster, backup.is_copy);
             ensure!(is_related, "backup {chosen} is of another cluster, or of a copy: {}", other.source());
             ensure!(other.lacks_accounts.is_none() || chosen == number, "backup {chosen} lacks the accounts");
             return Ok(AccountSource::Backup(Box::new(other)));
         }
         if !self.keep_accounts.is_empty() {
-            return Ok(AccountSource::Folders { paths: self.keep_accounts.clone(), accept_loss: self.accept_loss });
+            let paths = self.keep_accounts.iter().map(|path| data_folder(path)).collect::<Result<BTreeSet<_>, _>>()?;
+            return Ok(AccountSource::Folders { paths: Vec::from_iter(paths), accept_loss: self.accept_loss });
         }
         let has_accounts = backup.accounts.is_some() || config.is_some_and(|it| it.built_in_accounts.is_some());
         let problem = match &plan.last_known.other_worlds[..] {
@@ -122,6 +134,14 @@ pub(super) fn owns_realm(config: &NodeConfig) -> bool {
     config.realm_hosts().keys().all(|host| config.members.iter().any(|member| member.node == host.0))
 }
 
+/// A data folder, or the one in a node's folder.
+fn data_folder(path: &Path) -> anyhow::Result<PathBuf> {
+    let inner = Some(path.join("data")).filter(|data| FolderOwner::read(&RealDisk, data).is_ok());
+    let data = inner.as_deref().unwrap_or(path);
+    FolderOwner::read(&RealDisk, data).context("--keep-accounts needs a data folder that was moved away")?;
+    Ok(data.canonicalize()?)
+}
+
 fn readable(shelf: &Shelf) -> anyhow::Result<Vec<(u32, Manifest)>> {
     Ok(shelf.list()?.into_iter().filter_map(|(number, manifest)| Some((number, manifest.ok()?))).collect())
 }
@@ -136,7 +156,8 @@ fn from_backups(newest: &Manifest, all: &[(u32, Manifest)]) -> LastKnown {
     let (own, mut names) = (newest.source().id, newest.other_worlds.clone());
     let sources = related(newest, all).map(|(_, other)| other.source());
     names.extend(sources.filter(|other| other.id != own).map(|Source { name, .. }| name));
-    LastKnown { other_worlds: Vec::from_iter(names), members: newest.members.clone(), ..LastKnown::default() }
+    let (era, members) = (newest.era.unwrap_or(0), newest.members.clone());
+    LastKnown { era, other_worlds: Vec::from_iter(names), members, left: Vec::new() }
 }
 
 /// Whether the configured node is one of these, at the same address.
