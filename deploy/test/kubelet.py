@@ -87,13 +87,17 @@ class Pod:
 
     def probe(self, kind):
         probe = self.spec[kind]
-        with suppress(OSError, subprocess.TimeoutExpired):
+        try:
             if "exec" in probe:
                 words = shlex.split(self.command(probe["exec"]["command"]))
                 return subprocess.run(words, capture_output=True, timeout=probe["timeoutSeconds"]).returncode == 0
             port = next(it["containerPort"] for it in self.spec["ports"] if it["name"] == probe["httpGet"]["port"])
             return http(f"http://{self.address}:{port}{probe['httpGet']['path']}") is not None
-        return False
+        except (OSError, subprocess.TimeoutExpired) as error:
+            reason = error.read().decode().strip() if isinstance(error, urllib.error.HTTPError) else error
+            with open(self.site.folder / "probes.log", "a") as log:
+                print(time.strftime("%T"), self.name, kind, reason, file=log)
+            return False
 
     def report(self, phase, is_ready=False):
         if self.reported != (phase, is_ready):

@@ -59,7 +59,9 @@ class Cluster(Kubelet):
             assert nodes["status"].get("observedGeneration") == nodes["metadata"]["generation"]
             revisions = [it.labels["controller-revision-hash"] for it in self.pods("nodes")]
             assert revisions == [nodes["status"]["updateRevision"]] * count
-            return all(it.is_ready and it.probe("livenessProbe") for it in self.pods("nodes") + self.pods("edges"))
+            for pod in self.pods("nodes") + self.pods("edges"):
+                assert pod.is_ready and pod.probe("livenessProbe"), f"{pod.name} is not ready"
+            return True
 
         eventually(is_rolled_out)
         eventually(lambda: self.do(HEALTH).startswith(f"well: {count} of {count}"))
@@ -202,7 +204,7 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
     cluster.do(INSTALL)
     first = cluster.until_well()[0]
     eventually(lambda: can_evict("aurora-1"))
-    begin, upgrade, finish = manual("New rules")
+    begin, upgrade, *finish = manual("New rules")
     cluster.do(begin.replace("partition=1", f"partition={partition}"))
     eventually(lambda: cluster.node_images() == [OLD, NEW, NEW] and cluster.pods("nodes")[1].probe("readinessProbe"))
     ada = cluster.player("Ada")
@@ -211,7 +213,7 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
     cluster.player("Bo").leave()
     assert json.loads(cluster.do(f"{upgrade} --json"))["changed"] > 0
     if partition:
-        cluster.do(finish)
+        cluster.do(*finish)
     cluster.until_well()
     assert cluster.node_images() == [NEW] * 3 and ada.leave()["sessions"] == 1
 
@@ -219,7 +221,7 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
 def test_new_rules_can_be_withdrawn(cluster):
     cluster.do(INSTALL)
     cluster.until_well()
-    begin, _, finish = manual("New rules")
+    begin, _, finish, *_ = manual("New rules")
     cluster.do(begin)
     eventually(lambda: cluster.node_images() == [OLD, NEW, NEW])
     cluster.do("kubectl delete pod aurora-1")
