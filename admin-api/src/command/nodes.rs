@@ -18,6 +18,7 @@ use crate::client::ask_all;
 use crate::operations::{self, MemberView, Membership};
 
 const ASK_AGAIN: Duration = Duration::from_millis(500);
+const WATCH_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum NodeCommand {
@@ -32,6 +33,9 @@ pub(super) enum NodeCommand {
         /// Keep asking for this long until it is safe.
         #[arg(long, value_name = "SECONDS", default_value_t = 0)]
         wait: u32,
+        /// Keep running, and print the answer whenever it changes.
+        #[arg(long, conflicts_with = "wait")]
+        watch: bool,
     },
     /// Write the folder for one more machine. Its node adds itself to the world when it starts.
     #[command(after_help = "Example:\n  marchland admin --profile live node invite 10.0.0.4")]
@@ -84,7 +88,8 @@ impl<W: Write> Terminal<'_, W> {
                 put(self.out, self.json, &nodes, |nodes| listed(nodes, replicas))?;
                 return Ok(Outcome::Well);
             }
-            NodeCommand::SafeToStop { node, wait } => return self.safe_to_stop(*node, *wait).await,
+            NodeCommand::SafeToStop { node, watch: true, .. } => return self.watch_safety(*node).await,
+            NodeCommand::SafeToStop { node, wait, .. } => return self.safe_to_stop(*node, *wait).await,
             NodeCommand::Invite(_) => return Err(CommandError::NoFolder),
             NodeCommand::Add { node, order } => (NodeChange { add: node.get(), ..NodeChange::default() }, order),
             NodeCommand::Drain(old) => old.change(0, false),
@@ -92,6 +97,17 @@ impl<W: Write> Terminal<'_, W> {
             NodeCommand::Replace { old, with } => old.change(with.get(), true),
         };
         self.order(Change::Nodes(change), order).await
+    }
+
+    async fn watch_safety(&mut self, node: Option<NonZeroU32>) -> Ended {
+        let mut last = None;
+        loop {
+            let check = ask_all(self.cluster).await.safe_to_stop(node.map(|node| NodeId(node.get())));
+            if last.as_ref() != Some(&check) {
+                put(self.out, self.json, &*last.insert(check), |check| format!("{}\n", check.line))?;
+            }
+            sleep(WATCH_EVERY).await;
+        }
     }
 
     async fn safe_to_stop(&mut self, node: Option<NonZeroU32>, wait_s: u32) -> Ended {

@@ -17,13 +17,11 @@ spec:
       labels: {{- include "marchland.labels" $guard | nindent 8 }}
     spec:
       {{- include "marchland.pod" $guard | nindent 6 }}
+      # The first process of a container ignores SIGTERM unless it handles it.
+      terminationGracePeriodSeconds: 5
       containers:
         - {{- include "marchland.container" $guard | nindent 10 }}
-          # The image has no `sleep`, so an edge without players keeps the container running.
-          args: [node]
-          env:
-            - {name: MARCHLAND_CONFIG, value: /etc/marchland/edge.toml}
-            {{- include "marchland.env" $guard | indent 12 }}
+          args: [admin, --profile=/etc/admin, node, safe-to-stop, --watch]
           readinessProbe:
             exec:
               command: [/bin/marchland, admin, --profile=/etc/admin, node, safe-to-stop]
@@ -31,10 +29,7 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 1
           volumeMounts:
-            - {name: files, mountPath: /etc/marchland, readOnly: true}
             - {name: profile, mountPath: /etc/admin, readOnly: true}
       volumes:
-        - name: files
-          secret: {secretName: {{ .Values.name }}-edges, defaultMode: 0440}
         - {{- include "marchland.profile" $guard | nindent 10 }}
 {{- end }}
