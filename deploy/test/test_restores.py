@@ -209,7 +209,7 @@ def test_a_copy_leaves_the_original_alone(site):
     with pytest.raises(urllib.error.HTTPError, match="503"):
         account("10.0.0.32", "ada")
 
-    site.run("marchland restore --from of-1001 --data local")
+    assert "The copy has" in site.run("marchland restore --from of-1001 --data local")
     site.start("local", "marchland up --data local")
     assert eventually(lambda: account("127.0.0.1", "ada")) == ada
     eventually(lambda: site.run("marchland verify --profile local"))

@@ -80,7 +80,10 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     let number = args.backup.map_or_else(|| shelf.choose(config.as_ref().map(configured).as_ref()), Ok)?;
     let backup = shelf.manifest(number)?;
     let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
-    let mut plan = args.choices.plan(args.config.as_deref().zip(config.as_ref()), &shelf, &backup)?;
+    let mut plan = match args.config.as_deref().zip(config.as_ref()) {
+        Some(node) => args.choices.plan(node, &shelf, &backup)?,
+        None => args.choices.plan_for_up(args.name.as_deref(), &backup),
+    };
     match args.choices.accounts(config.as_ref(), &plan, &shelf, (number, &backup)) {
         Err(objection) if args.check && !args.choices.names_accounts() => warnings.push(format!("{objection:#}")),
         accounts => plan.accounts = accounts?,

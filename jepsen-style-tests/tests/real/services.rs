@@ -81,7 +81,13 @@ pub async fn faults(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.until_well(&cluster, 3).await?;
 
     desk.admin("backup --out ~/backups").await?;
+    let is_copy = async |flags| {
+        let said = desk.run(&format!("restore --from ~/backups --json {flags}")).await?;
+        anyhow::Ok(serde_json::from_str::<Value>(&said)?["copy"] == true)
+    };
+    ensure!(is_copy("--data ~/beside").await?, "a restored world would run tasks beside its original");
     cluster.stop_all().await?;
+    ensure!(is_copy("--data ~/renamed --name other").await?, "a renamed world would run the original's tasks");
     std::fs::remove_dir_all(cluster.data())?;
     desk.run("restore --from ~/backups --data ~/cluster").await?;
     cluster.start().await?;

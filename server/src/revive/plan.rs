@@ -2,6 +2,7 @@
 //! takes.
 
 use std::collections::BTreeSet;
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ use crate::command::block_on;
 use crate::config::{NodeConfig, Outside};
 use crate::node::note;
 use crate::node::revival::{AccountSource, LastKnown, RestorePlan};
+use crate::up::layout::is_cluster_of_up;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
@@ -39,8 +41,8 @@ pub(super) struct Choices {
     /// The nodes of the restored world. [default: the configured members, updated to the world's current machines]
     #[arg(long, value_name = "NODE,…", value_delimiter = ',', requires = "config")]
     nodes: Vec<u32>,
-    /// Make a copy, which uses none of the original's outside systems. This is the default with --data, under another
-    /// world or cluster name, and while the original runs on other machines.
+    /// Make a copy, which uses none of the original's outside systems. This is the default under another world or
+    /// cluster name, while the original runs elsewhere, and with --data unless the original also ran under `up`.
     #[arg(long)]
     copy: bool,
     /// Take the original's place even in those cases, with its webhooks, background tasks and realm.
@@ -49,15 +51,26 @@ pub(super) struct Choices {
 }
 
 impl Choices {
-    /// Everything but the accounts. `node` is the configuration with its file, unless the restore makes a new cluster.
+    /// The plan for a new cluster of `up`. It replaces only a stopped cluster of `up`, under the same `name`.
+    pub(super) fn plan_for_up(&self, name: Option<&str>, backup: &Manifest) -> RestorePlan {
+        let is_stopped = |Member { grpc, .. }: &Member| {
+            grpc.parse().is_ok_and(|address| TcpStream::connect_timeout(&address, ANSWER_WITHIN).is_err())
+        };
+        let replaces = !(self.copy || backup.is_copy)
+            && backup.cluster.as_deref().is_some_and(is_cluster_of_up)
+            && name.is_none_or(|name| name == backup.source().name)
+            && backup.members.iter().all(is_stopped);
+        RestorePlan { is_copy: !(self.take_over || replaces), ..RestorePlan::default() }
+    }
+
+    /// The plan for a configured node, except for the accounts.
     pub(super) fn plan(
         &self,
-        node: Option<(&Path, &NodeConfig)>,
+        (file, config): (&Path, &NodeConfig),
         shelf: &Shelf,
         backup: &Manifest,
     ) -> anyhow::Result<RestorePlan> {
         let mut plan = RestorePlan { is_copy: !self.take_over, nodes: self.nodes.clone(), ..RestorePlan::default() };
-        let Some((file, config)) = node else { return Ok(plan) };
         let (target, all) = (configured(config), readable(shelf)?);
         let is_target = |other: &&Manifest| !other.source().is_named_otherwise(&target);
         let newest = all.iter().map(|(_, it)| it).filter(is_target).max_by_key(|it| it.taken_ms);

@@ -202,6 +202,11 @@ pub(super) struct Claimed {
     is_new: bool,
 }
 
+/// Whether `name` has the form that `up` gives to its clusters.
+pub(crate) fn is_cluster_of_up(name: &str) -> bool {
+    name.strip_prefix("dev-").is_some_and(|id| id.len() == 8 && u32::from_str_radix(id, 16).is_ok())
+}
+
 impl ClusterFile {
     /// A new cluster as it is asked for.
     fn new(asked: &Asked, entropy: &impl Entropy) -> Result<(Self, ClusterPlan), LayoutError> {
