@@ -11,16 +11,11 @@ use crate::config::{BadPath, PathKind, check_path};
 /// Options that name an existing file, and that a secret could be given to by mistake.
 const CREDENTIALS: [&str; 6] = ["authority", "certificate", "config", "consul_token_file", "key", "token_file"];
 
-/// Exits with a usage error if the arguments are not acceptable.
-pub(crate) fn parse<P: Parser>(arguments: impl IntoIterator<Item = OsString>) -> P {
-    parse_ignoring(arguments, &[])
-}
-
 /// Options that have no effect in this server, by subcommand. They stay valid for the scripts that pass them.
 pub(crate) type Ignored = &'static [(&'static str, &'static [&'static str])];
 
-/// The same, hiding some options from the help, and warning of those that are given.
-pub(crate) fn parse_ignoring<P: Parser>(arguments: impl IntoIterator<Item = OsString>, ignored: Ignored) -> P {
+/// Exits with a usage error if the arguments are not acceptable. Hides `ignored` options, and warns if one is given.
+pub(crate) fn parse<P: Parser>(arguments: impl IntoIterator<Item = OsString>, ignored: Ignored) -> P {
     try_parse(arguments.into_iter().collect(), ignored).unwrap_or_else(|error| error.exit())
 }
 

@@ -64,7 +64,7 @@ pub fn main() -> ExitCode {
 #[must_use]
 pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
     name_service::restrict_if_static();
-    report(match arguments::parse::<Cli>(std::env::args_os()).command {
+    report(match arguments::parse::<Cli>(std::env::args_os(), &[]).command {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
