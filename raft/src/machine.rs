@@ -78,7 +78,7 @@ pub(crate) struct MachineState {
     /// Bytes of commands applied since the last checkpoint.
     unpersisted: AtomicU64,
     running: AtomicBool,
-    /// No further checkpoint may be written.
+    /// The replica is closed, and its log and state may be deleted at any time.
     is_sealed: AtomicBool,
     fault: watch::Sender<Option<String>>,
 }
@@ -363,10 +363,15 @@ impl MachineState {
         Ok(())
     }
 
-    /// Waits for a checkpoint that is under way, and refuses later ones.
+    /// Waits for a checkpoint or a snapshot that is being written, and refuses all further changes.
     pub(crate) async fn seal(&self) {
         self.is_sealed.store(true, Ordering::Relaxed);
         drop(self.persisting.lock().await);
+    }
+
+    /// openraft's worker outlives `Raft::shutdown` until its queue is empty. An error makes it drop the queue.
+    fn check_unsealed(&self) -> io::Result<()> {
+        if self.is_sealed.load(Ordering::Relaxed) { Err(io::Error::other("the replica is closed")) } else { Ok(()) }
     }
 
     /// Makes the machine's state durable, at least up to `wanted`, after the log up to it. Entries are applied
@@ -374,9 +379,7 @@ impl MachineState {
     /// reaches as far. What the system refuses for now fails and ends nothing.
     pub(crate) async fn persist(&self, wanted: Position) -> Result<(), String> {
         let _exclusive = self.persisting.lock().await;
-        if self.is_sealed.load(Ordering::Relaxed) {
-            return Err("the replica is closed".into());
-        }
+        self.check_unsealed().map_err(|error| error.to_string())?;
         // Most of the waiting is done while entries are applied.
         self.store.progress().synced().await?;
         let mut halts = self.halts.watch_stuck();
@@ -537,6 +540,8 @@ impl Batch {
 impl MachineAdapter {
     async fn apply_batch(&self, batch: Batch) -> io::Result<()> {
         let state = &self.0;
+        // Also without entries: they may have been purged since they were queued.
+        state.check_unsealed()?;
         if batch.entries.is_empty() {
             return Ok(());
         }
@@ -596,6 +601,7 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: Snapshot) -> io::Result<()> {
         let state = &self.0;
         let _exclusive = state.persisting.lock().await;
+        state.check_unsealed()?;
         let _gate = state.gate.lock().await;
         let applied = snapshot.applied.clone();
         *state.ahead.lock() = None;

@@ -11,9 +11,10 @@ use tracing_subscriber::{EnvFilter, Layer};
 use super::rules_log::RulesLog;
 use crate::metrics::failures::Failures;
 
-/// What is shown unless `MARCHLAND_LOG` says otherwise. The raft library warns of each message that a dead peer does
-/// not get, several times a second for each group; what matters of it is said by our own code.
-const SHOWN: &str = "info,openraft=error,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
+/// The filter unless `MARCHLAND_LOG` is set. openraft warns of every message to a dead peer, and its state machine
+/// worker logs an error when a replica is closed. Our own code logs the failures that matter.
+const SHOWN: &str =
+    "info,openraft=error,openraft::core::sm::worker=off,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
 /// Lines go to standard error from now on, in colours if a person reads them there.
 pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool, failures: Failures) {

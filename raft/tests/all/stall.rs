@@ -13,6 +13,27 @@ fn stall(cluster: &Cluster, node: u32, stalls: bool) {
 }
 
 #[tokio::test]
+async fn a_closed_replica_drops_the_entries_that_were_queued_for_it() {
+    let cluster = Cluster::three().await;
+    let (node, leader) = cluster.leader().await;
+    propose(&leader, 0, 1).await;
+    cluster.converge(1).await;
+    let slow = 1 + node % 3;
+    let (group, machine) = (cluster.group(slow), cluster.running[&slow].machines[&group_id()].clone());
+    stall(&cluster, slow, true);
+    for queued in 1..=3 {
+        propose(&leader, queued, 1).await;
+        eventually("the entry is committed there", || group.lag().entries == queued).await;
+    }
+    group.close().await;
+    drop(group);
+    stall(&cluster, slow, false);
+    // The cluster and this test hold the other two references.
+    eventually("the worker has exited", || std::sync::Arc::strong_count(&machine) == 2).await;
+    assert!(machine.counted().count <= 2, "only the entry that was being applied may complete");
+}
+
+#[tokio::test]
 async fn a_replica_that_stood_still_for_long_catches_up() {
     // Ticks follow each other five times as fast as with the defaults: this is as much as gathers in half a minute.
     const STALLS: Duration = Duration::from_secs(8);
