@@ -175,6 +175,8 @@ pub struct Viewer {
     pub(crate) frames: u32,
     /// Ticks until the next pick.
     repick_in: u32,
+    /// The tick of the newest frame.
+    tick: u64,
     /// Picks to come at once, because the cells around it are still on their way.
     arriving: u8,
 }
@@ -216,6 +218,7 @@ impl Viewer {
             server_ms: 0,
             frames: 0,
             repick_in: phase,
+            tick: 0,
             arriving: ARRIVING_FRAMES,
         }
     }
@@ -267,15 +270,17 @@ impl Viewer {
         // Who was hidden just now is hidden in this frame, not at the next pick.
         let changed = |part: &Part| part.sent.is_some_and(|sent| views[part.view].audiences_changed(sent));
         let hidden = self.parts.iter().any(changed);
-        let picks = hidden || self.arriving > 0 || self.repick_in == 0;
+        // A busy edge or a full socket leaves out frames, while entities keep moving. Each region has its own ticks.
+        let tick = self.parts.first().map_or(0, |part| views[part.view].tick());
+        let passed = if self.came { 1 } else { tick.saturating_sub(self.tick) };
+        let picks = hidden || self.arriving > 0 || passed > u64::from(self.repick_in);
+        // An extra or late pick keeps the phase, or clients that arrived or stalled together would stay together.
+        let every = u64::from(config.repick_every_ticks.max(1));
+        (self.tick, self.repick_in) = (tick, ((u64::from(self.repick_in) + every - passed % every) % every) as u32);
         self.sweep(views, picks, scratch, changes);
         if picks {
             self.arriving = self.arriving.saturating_sub(1);
-            // Arriving does not shift the phase, or all who arrived together would be picked for together.
-            self.repick_in = self.repick_in.checked_sub(1).unwrap_or(config.repick_every_ticks.saturating_sub(1));
             self.pick(views, config, own, scratch, changes);
-        } else {
-            self.repick_in -= 1;
         }
         // Only now: an alias is not given in the frame in which it is freed.
         for &alias in &changes.leaves {

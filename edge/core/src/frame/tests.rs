@@ -193,6 +193,20 @@ fn a_walker_costs_four_bytes_and_one_who_stands_nothing() {
 }
 
 #[test]
+fn ticks_without_a_frame_count_towards_the_next_pick() {
+    for phase in 0..CONFIG.repick_every_ticks {
+        let mut scene = Scene::new();
+        let walker = scene.owner.spawn([(49.0 * QUANTA_PER_M) as i32, 0, 0]);
+        (0..10 + phase).for_each(|_| drop(scene.tick(true, false)));
+        assert_eq!(scene.client.others.len(), 1);
+        scene.owner.ent(walker).unwrap().at[0] = (55.0 * QUANTA_PER_M) as i32;
+        (1..CONFIG.repick_every_ticks).for_each(|_| drop(scene.tick(false, false)));
+        scene.tick(true, false);
+        assert!(scene.client.others.is_empty(), "in phase {phase}");
+    }
+}
+
+#[test]
 fn one_who_was_hidden_is_gone_in_the_very_next_frame() {
     let mut scene = Scene::new();
     let rogue = scene.owner.spawn([640, 0, 0]);
