@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Parser};
+use marchland_types::output::eprintln;
 
 use crate::config::{BadPath, PathKind, check_path};
 

@@ -12,6 +12,7 @@ use marchland_proto::net::{
     Authority, Denial, Lifetime, PeerCertificate, PeerIdentity, Role, SecurityError, make_authority,
     make_node_certificate_for, make_operator_certificate,
 };
+use marchland_types::output::{eprintln, println};
 use marchland_types::seam::Clock;
 use marchland_types::{NodeId, WorldId, text};
 

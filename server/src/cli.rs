@@ -4,10 +4,13 @@
 
 use std::process::ExitCode;
 
-use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, launcher, name_service, new};
+use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
+use marchland_launcher as launcher;
+
+use crate::command::{self, block_on, report};
+use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, name_service, new};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -68,10 +71,10 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
-        Command::Drill { args, demo: true, .. } => block_on(drill::run(args, &demo::Demo, " --demo")),
-        Command::Drill { args, release, bin, .. } => {
-            block_on(async { args.run_project(dev::Project::here(release, bin)?).await })
-        }
+        Command::Drill { args, demo: true, .. } => command::run_drill(args, &demo::Demo, " --demo"),
+        Command::Drill { args, release, bin, .. } => block_on(async {
+            args.exec(&dev::Project::here(release, bin)?.build().await?.context("the game does not compile")?)
+        }),
         Command::Generate(args) => block_on(generate::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Manifest(args) => launcher::manifest::publish(args).map(|()| ExitCode::SUCCESS),
         Command::Launcher(args) => launcher::run(&args).map(|()| ExitCode::SUCCESS),

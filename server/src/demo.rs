@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use frontier::map::FrontierMap;
-use frontier::{ANIMALS_MAX, Frontier, Parameters};
+use frontier::{Frontier, Parameters};
+use marchland_node::play;
 use marchland_rules::Rules;
+pub use marchland_up::layout::check_demo as check;
 use prost::Message;
 
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
@@ -14,7 +16,6 @@ use crate::drill::Drilled;
 use crate::replay::{AnyServe, ReplayArgs};
 use crate::seams::Production;
 use crate::served::{AnyServed, Serve, Served};
-use marchland_node::play;
 
 /// [`serve`], for commands that do not know the game's type.
 pub struct Demo;
@@ -40,20 +41,6 @@ impl AnyServe for Demo {
             None => crate::replay::main(args, serve),
         }
     }
-}
-
-/// Checks what only the demo world limits.
-///
-/// # Errors
-/// What is wrong, with the key.
-pub fn check(world: &WorldConfig) -> Result<(), String> {
-    if world.animals > ANIMALS_MAX {
-        return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
-    }
-    if world.instances && !world.social {
-        return Err("world.instances needs world.social".into());
-    }
-    Ok(())
 }
 
 /// The demo world, on the ground that its configuration asks for.

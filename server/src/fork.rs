@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use marchland_types::output::{eprintln, println};
 
 use crate::command::block_on;
 use crate::config::NodeConfig;

@@ -1,44 +1,36 @@
 //! The command line of a Marchland server: `up`, `node`, `admin`, `replay` and the other commands.
 //!
-//! A game's `main` calls [`command::main`]. The [`node`] is a separate crate because the simulator runs it too.
+//! A game's `main` calls [`command::main`]. The parts with a job of their own are separate crates, re-exported here.
 //!
 //! The default feature `demo` adds the demo game, the benchmarks and the `marchland` binary. Games turn it off with
 //! `default-features = false`.
 
-// These replace the standard macros in this crate, because those panic when the output is a closed pipe.
-macro_rules! println {
-    ($($text:tt)+) => { marchland_types::output::line(format_args!($($text)+)) };
-}
-macro_rules! eprintln {
-    ($($text:tt)+) => { marchland_types::output::error_line(format_args!($($text)+)) };
-}
+// The standard macros panic on a closed pipe. Use those of `marchland_types::output`.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod arguments;
-#[cfg(feature = "demo")]
-pub mod bench;
 pub mod bots;
 pub mod certs;
 #[cfg(feature = "demo")]
 pub mod cli;
-pub mod cluster;
 pub mod command;
 mod completions;
 #[cfg(feature = "demo")]
 pub mod demo;
 mod deployment;
 pub mod dev;
-pub mod drill;
 mod fork;
 #[cfg(feature = "demo")]
 mod generate;
-#[cfg(feature = "demo")]
-mod launcher;
 mod name_service;
 pub mod new;
 pub mod replay;
 pub mod revive;
 mod schema;
-pub mod up;
 
+#[cfg(feature = "demo")]
+pub use marchland_bench as bench;
+pub use marchland_drill as drill;
 pub use marchland_node as node;
 pub use marchland_node::{config, seams, served, signals};
+pub use marchland_up::{self as up, cluster};

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use marchland_types::output::println;
 
 pub use self::embedded::Embedded;
 use crate::schema::{class_name, file_stem};

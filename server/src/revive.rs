@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use clap::{ArgGroup, Args};
 use marchland_admin::backup::{Manifest, Member, Shelf, Source};
+use marchland_types::output::{eprintln, println};
 use serde_json::json;
 
 pub(crate) use self::plan::copy_warnings;

@@ -1,6 +1,7 @@
 //! The `schema` command, and the names that generated clients get from a game's name.
 
 use anyhow::Context;
+use marchland_types::output::println;
 
 use crate::config::WorldConfig;
 use crate::replay::AnyServe;

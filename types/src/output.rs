@@ -52,3 +52,19 @@ pub fn error_line(text: Arguments<'_>) {
     // There is nowhere to report a failure.
     let _ = writeln!(io::stderr(), "{text}");
 }
+
+/// `println!` through [`line()`]. Import it from the `output` module.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! output_line {
+    ($($text:tt)+) => { $crate::output::line(format_args!($($text)+)) };
+}
+
+/// `eprintln!` through [`error_line`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! output_error_line {
+    ($($text:tt)+) => { $crate::output::error_line(format_args!($($text)+)) };
+}
+
+pub use {output_error_line as eprintln, output_line as println};

@@ -9,6 +9,7 @@ use clap::Args;
 use marchland_admin::command::NewWorldArgs;
 use marchland_admin::profile::{self, Profile};
 use marchland_proto::net::make_authority;
+use marchland_types::output::println;
 use marchland_types::seam::Entropy;
 use toml::{Value, toml};
 

@@ -23,6 +23,7 @@ use anyhow::{Context, ensure};
 use marchland_admin::command::{FolderCommand, FolderRequest};
 use marchland_admin::profile::Profile;
 use marchland_proto::net::{Authority, PeerIdentity, Role, make_operator_certificate};
+use marchland_types::output::println;
 use marchland_types::{NodeId, WorldId, text};
 use serde::Serialize;
 

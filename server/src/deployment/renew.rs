@@ -9,6 +9,7 @@ use futures::future::join_all;
 use marchland_admin::client::{AdminNode, Worlds};
 use marchland_proto::net::renew_certificate;
 use marchland_proto::storage::NodeState;
+use marchland_types::output::println;
 use serde::Serialize;
 
 use super::{Deployment, read};

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use marchland_types::output::println;
 use marchland_types::seam::Clock;
 use tokio::time::sleep;
 

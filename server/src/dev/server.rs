@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use marchland_types::output::println;
 use marchland_types::{output, text};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use marchland_codegen::bindings::{Bindings, is_generated};
+use marchland_types::output::println;
 use tokio::process::Command;
 
 use crate::dev::Project;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use marchland_region_core::hash;
+use marchland_types::output::println;
 
 /// The path and content of each source file.
 pub type Embedded<'a> = &'a [(&'a str, &'a [u8])];

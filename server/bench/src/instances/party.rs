@@ -1,0 +1,202 @@
+//! A party of the benchmark: it enters its cave and leaves it, and resumes its sessions when an edge is killed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use frontier::action::INVENTORY;
+use frontier::instances::CaveEnter;
+use frontier::{Items, kind};
+use futures::future::select_all;
+use marchland_bots::{Target, fetch_token};
+use marchland_edge::client::{ClientError, Login};
+use marchland_proto::client::input::What;
+use marchland_proto::client::{Action, Reply};
+use marchland_rules::{Bytes, Message, code_of};
+use marchland_social::ByName;
+use marchland_social::groups::{GroupAccept, GroupInvitation};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::login_client::connect;
+use crate::social::Client;
+
+/// Several elections and restarts on a busy machine.
+const STEP_WITHIN: Duration = Duration::from_secs(60);
+const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+const PING_EVERY: Duration = Duration::from_secs(2);
+
+pub(super) struct Member {
+    pub(super) name: String,
+    client: Client,
+    edge: usize,
+    heard: Vec<Reply>,
+    /// A resumed connection shows nothing until its first frame.
+    has_frame: bool,
+}
+
+impl Member {
+    /// The serial of its instance, or 0 in the world.
+    fn place(&self) -> Option<u64> {
+        self.has_frame.then(|| self.client.view.instance().map_or(0, |instance| instance.serial))
+    }
+}
+
+pub(super) struct Party {
+    pub(super) members: Vec<Member>,
+    targets: Arc<[Target]>,
+    pinged: Instant,
+    /// The instances that it has been in.
+    pub(super) serials: BTreeSet<u64>,
+    pub(super) resumes: u64,
+}
+
+impl Party {
+    pub(super) async fn form(targets: Arc<[Target]>, numbers: std::ops::Range<usize>) -> anyhow::Result<Self> {
+        let mut members = Vec::new();
+        for number in numbers {
+            let (edge, name) = (number % targets.len(), format!("player-{number}"));
+            let token = fetch_token(&targets[edge].http, &name).await?;
+            let client = connect(&targets[edge], &Login::SignIn { token, character_name: name.clone() }).await?;
+            members.push(Member { name, client, edge, heard: Vec::new(), has_frame: false });
+        }
+        let mut party = Self { members, targets, pinged: Instant::now(), serials: BTreeSet::new(), resumes: 0 };
+        for at in 1..party.members.len() {
+            party.call(0, code_of("party.invite"), ByName { name: party.members[at].name.clone() }.encode()).await?;
+            let invitation = party.reply(at, |reply| reply.code == GroupInvitation::CODE).await?;
+            let key = GroupInvitation::decode(&invitation.body)?.key;
+            party.call(at, code_of("party.accept"), GroupAccept { key }.encode()).await?;
+        }
+        Ok(party)
+    }
+
+    /// Reads frames until the time has come.
+    pub(super) async fn idle(&mut self, until: Instant) -> anyhow::Result<()> {
+        while self.hear(until).await? {}
+        Ok(())
+    }
+
+    /// Takes one message of any member. Returns false if there was none in time.
+    async fn hear(&mut self, until: Instant) -> anyhow::Result<bool> {
+        if self.pinged.elapsed() > PING_EVERY {
+            self.pinged = Instant::now();
+            for member in &mut self.members {
+                // A broken connection shows when it is read.
+                let _ = member.client.ping(0).await;
+            }
+        }
+        let next = select_all(self.members.iter_mut().map(|member| Box::pin(member.client.next())));
+        let Ok((heard, at)) = timeout_at(until, next).await.map(|(heard, at, _)| (heard, at)) else { return Ok(false) };
+        let member = &mut self.members[at];
+        if heard.is_err() {
+            return self.resume(at).await.map(|()| true);
+        }
+        member.has_frame = member.client.view.tick() > 0;
+        ensure!(member.client.view.faults().is_empty(), "{} saw {:?}", member.name, member.client.view.faults());
+        member.heard.extend(member.client.view.take_replies());
+        let _ = member.client.flush().await;
+        Ok(Instant::now() < until)
+    }
+
+    async fn resume(&mut self, at: usize) -> anyhow::Result<()> {
+        let (member, end) = (&mut self.members[at], Instant::now() + STEP_WITHIN);
+        let mut key = member.client.resume_key();
+        self.resumes += 1;
+        while Instant::now() < end {
+            member.edge = (member.edge + 1) % self.targets.len();
+            match timeout(CONNECT_WITHIN, connect(&self.targets[member.edge], &Login::Resume(key.clone()))).await {
+                Ok(Ok(client)) => {
+                    (member.client, member.has_frame) = (client, false);
+                    let _ = member.client.flush().await;
+                    return Ok(());
+                }
+                Ok(Err(ClientError::Refused(refused))) if refused.retry_after_ms == 0 => {
+                    bail!("{} cannot resume: {}", member.name, refused.reason)
+                }
+                _ => sleep(Duration::from_millis(100)).await,
+            }
+            key.attach_number += 1;
+        }
+        bail!("{} found no edge", member.name)
+    }
+
+    async fn until(&mut self, what: &str, is_done: impl Fn(&[Member]) -> bool) -> anyhow::Result<()> {
+        let end = Instant::now() + STEP_WITHIN;
+        while !is_done(&self.members) {
+            let places =
+                |members: &[Member]| members.iter().map(|it| (it.name.clone(), it.place())).collect::<Vec<_>>();
+            ensure!(self.hear(end).await?, "waited in vain for {what}: {:?}", places(&self.members));
+        }
+        Ok(())
+    }
+
+    async fn reply(&mut self, at: usize, is_it: impl Fn(&Reply) -> bool) -> anyhow::Result<Reply> {
+        self.until("a reply", |members| members[at].heard.iter().any(&is_it)).await?;
+        self.members[at].heard.drain(..).find(is_it).context("no reply")
+    }
+
+    async fn send(&mut self, at: usize, code: u32, body: Vec<u8>) -> anyhow::Result<u64> {
+        let client = &mut self.members[at].client;
+        let seq = client.input(What::Action(Action { code, body: body.into() }), 0)?;
+        let _ = client.flush().await;
+        Ok(seq)
+    }
+
+    async fn outcome(&mut self, at: usize, seq: u64) -> anyhow::Result<Bytes> {
+        let reply = self.reply(at, |reply| reply.command_seq == seq).await?;
+        ensure!(
+            reply.code == 0,
+            "a call of {} failed: {}",
+            self.members[at].name,
+            String::from_utf8_lossy(&reply.body)
+        );
+        Ok(reply.body)
+    }
+
+    async fn call(&mut self, at: usize, code: u32, body: Vec<u8>) -> anyhow::Result<Bytes> {
+        let seq = self.send(at, code, body).await?;
+        self.outcome(at, seq).await
+    }
+
+    /// Returns the time from the leader's call until the last member has a frame of the cave.
+    pub(super) async fn enter(&mut self) -> anyhow::Result<Duration> {
+        let began = Instant::now();
+        let seq = self.send(0, code_of("cave.enter"), CaveEnter { level: 1 }.encode()).await?;
+        let is_refused = |member: &Member| member.heard.iter().any(|it| it.command_seq == seq && it.code != 0);
+        self.until("the entry", |all| all.iter().all(|it| it.place() > Some(0)) || is_refused(&all[0])).await?;
+        let took = began.elapsed();
+        self.outcome(0, seq).await?;
+        self.until("frames", |all| all.iter().all(|it| it.has_frame)).await?;
+        let serials: BTreeSet<_> = self.members.iter().filter_map(Member::place).collect();
+        ensure!(serials.len() == 1, "a party is in the instances {serials:?}");
+        self.serials.extend(serials);
+        Ok(took)
+    }
+
+    pub(super) async fn leave(&mut self) -> anyhow::Result<()> {
+        for member in self.members.iter().filter(|member| member.has_frame) {
+            let mut seen = member.client.view.others().filter(|(_, other)| other.kind == kind::CHARACTER);
+            let stranger = seen.find(|(_, other)| self.members.iter().all(|known| known.name != other.name));
+            ensure!(stranger.is_none(), "{} sees {stranger:?} in the cave", member.name);
+        }
+        let mut calls = Vec::new();
+        for at in 1..self.members.len() {
+            calls.push((at, self.send(at, code_of("instance.leave"), Vec::new()).await?));
+        }
+        for (at, seq) in calls {
+            self.outcome(at, seq).await?;
+        }
+        // The last one to leave closes the cave.
+        self.call(0, code_of("instance.leave"), Vec::new()).await?;
+        self.until("the return", |all| all.iter().all(|it| it.place() == Some(0))).await
+    }
+
+    /// The items of each member.
+    pub(super) async fn items(&mut self) -> anyhow::Result<Vec<Items>> {
+        let mut all = Vec::new();
+        for at in 0..self.members.len() {
+            all.push(prost::Message::decode(self.call(at, INVENTORY, Vec::new()).await?)?);
+        }
+        Ok(all)
+    }
+}

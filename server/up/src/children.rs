@@ -1,0 +1,180 @@
+//! The node processes of `up`: started, watched, restarted, and stopped cleanly.
+
+use std::ffi::OsString;
+use std::fs::OpenOptions;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use marchland_node::config::Override;
+use tokio::process::{Child, Command};
+use tokio::time::timeout;
+
+/// How long a node may take to stop cleanly before it is killed.
+const STOP_WITHIN: Duration = Duration::from_secs(20);
+/// The environment cannot override these settings, which make up the cluster's layout.
+const CHOSEN_BY_UP: &[&str] = &[
+    "cluster",
+    "node",
+    "data",
+    "roles",
+    "join",
+    "invited",
+    "listen",
+    "tls",
+    "members",
+    "discovery",
+    "realm",
+    "world",
+    "admin",
+];
+
+/// One node process.
+pub struct NodeProcess {
+    /// Its number.
+    pub node: u32,
+    config: PathBuf,
+    log: PathBuf,
+    pin: Option<usize>,
+    options: Vec<OsString>,
+    child: Child,
+    /// Where what it says begins in the log.
+    begins: u64,
+    /// How often it was started anew.
+    pub restarts: u32,
+}
+
+impl NodeProcess {
+    /// Starts `marchland node` with these further options. Its output is appended to `log`. With `pin` it runs on that
+    /// processor alone.
+    pub fn start(node: u32, config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Self> {
+        let begins = length(log);
+        let child = spawn(config, log, pin, options)?;
+        let options = options.to_vec();
+        Ok(Self { node, config: config.to_owned(), log: log.to_owned(), pin, options, child, begins, restarts: 0 })
+    }
+
+    /// Its process id; `None` when it has ended.
+    pub fn pid(&self) -> Option<u32> {
+        self.child.id()
+    }
+
+    /// Waits for its end. Cancel-safe.
+    pub async fn ended(&mut self) -> io::Result<std::process::ExitStatus> {
+        self.child.wait().await
+    }
+
+    /// Starts it again after it ended.
+    pub fn restart(&mut self) -> io::Result<()> {
+        self.begins = length(&self.log);
+        self.child = spawn(&self.config, &self.log, self.pin, &self.options)?;
+        self.restarts += 1;
+        Ok(())
+    }
+
+    /// Whether it has ended.
+    pub fn has_ended(&mut self) -> bool {
+        !matches!(self.child.try_wait(), Ok(None))
+    }
+
+    /// Asks it to stop at once: the others stop as well, so nothing is handed over.
+    pub fn ask_to_stop(&self) {
+        if let Err(error) = self.signal(libc::SIGINT) {
+            tracing::warn!(node = self.node, %error, "could not ask the node to stop");
+        }
+    }
+
+    /// Sends it a signal; nothing if it has ended.
+    pub fn signal(&self, signal: i32) -> io::Result<()> {
+        let Some(pid) = self.child.id() else { return Ok(()) };
+        // SAFETY: plain system call; the process is our child and not yet reaped, so the id is still its own.
+        match unsafe { libc::kill(pid as i32, signal) } {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        }
+    }
+
+    /// Waits until it has stopped; kills it when that takes too long. Tells whether it stopped cleanly.
+    pub async fn stopped(&mut self) -> bool {
+        match timeout(STOP_WITHIN, self.child.wait()).await {
+            Ok(Ok(status)) => status.success(),
+            Ok(Err(error)) => {
+                tracing::error!(node = self.node, %error, "could not wait for the node");
+                false
+            }
+            Err(_) => {
+                tracing::error!(
+                    node = self.node,
+                    "node did not stop within {} s and was killed",
+                    STOP_WITHIN.as_secs()
+                );
+                if let Err(error) = self.child.kill().await {
+                    tracing::error!(node = self.node, %error, "could not kill the node");
+                }
+                false
+            }
+        }
+    }
+
+    /// Why it ended, if it said so.
+    pub fn reason(&self) -> Option<String> {
+        super::reasons::why_ended(&super::reasons::tail(&self.log, self.begins).ok()?)
+    }
+
+    /// The last lines that it printed since its latest start, for an error message.
+    pub fn last_words(&self) -> String {
+        let text = super::reasons::tail(&self.log, self.begins).unwrap_or_else(|e| format!("(no log: {e})"));
+        let lines: Vec<_> = text.lines().collect();
+        lines[lines.len().saturating_sub(8)..].join("\n")
+    }
+}
+
+/// Of a log, which may not be there yet.
+fn length(log: &Path) -> u64 {
+    std::fs::metadata(log).map_or(0, |log| log.len())
+}
+
+fn spawn(config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Child> {
+    let out = OpenOptions::new().create(true).append(true).open(log);
+    let out = out.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
+    let mut command = Command::new(std::env::current_exe()?);
+    command
+        .arg("node")
+        .arg("--config")
+        .arg(config)
+        .args(options)
+        .stdin(Stdio::null())
+        .stdout(out.try_clone()?)
+        .stderr(out)
+        // Ctrl-C goes to `up` alone, which then stops the nodes in order.
+        .process_group(0);
+    for setting in Override::all().iter().filter(|setting| CHOSEN_BY_UP.contains(&&*setting.key[0])) {
+        command.env_remove(&setting.variable);
+    }
+    // SAFETY: it makes only async-signal-safe calls.
+    unsafe { command.pre_exec(marchland_node::signals::hold_node_signals) };
+    pin_child(&mut command, pin);
+    command.spawn()
+}
+
+/// Makes a child stop with its parent, and keeps it on one processor if one is named.
+pub fn pin_child(command: &mut Command, cpu: Option<usize>) {
+    // SAFETY: between fork and exec only these two async-signal-safe calls are made.
+    unsafe {
+        command.pre_exec(move || {
+            if let Some(cpu) = cpu {
+                let mut set: libc::cpu_set_t = std::mem::zeroed();
+                libc::CPU_SET(cpu, &mut set);
+                if libc::sched_setaffinity(0, size_of::<libc::cpu_set_t>(), &set) != 0 {
+                    return Err(io::Error::last_os_error());
+                }
+            }
+            // When the parent dies by whatever cause, its nodes stop cleanly instead of running on unseen.
+            if libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGINT) != 0 {
+                return Err(io::Error::last_os_error());
+            }
+            Ok(())
+        });
+    }
+}

@@ -1,0 +1,77 @@
+//! `up --upgrade`: the worlds of a folder get the rules of this build.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use futures::future::join_all;
+use marchland_admin::client::AdminNode;
+use marchland_admin::upgrade::{UpgradeError, upgrade};
+use marchland_proto::cluster::GroupStatus;
+use marchland_proto::role::ReplicaRole;
+use marchland_types::NodeId;
+use marchland_types::output::println;
+use tokio::time::sleep;
+
+use super::ready::ReadyFile;
+use super::standstill::regions;
+use crate::cluster::Cluster;
+
+const LOOK_AGAIN: Duration = Duration::from_millis(50);
+
+/// Gives every world the rules of its nodes, as soon as these can be asked.
+pub(super) async fn give(view: &ReadyFile) -> anyhow::Result<()> {
+    for world in &view.worlds {
+        to_world(view, world).await?;
+    }
+    Ok(())
+}
+
+async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
+    let nodes: Vec<_> = view.of_world(world).cloned().collect();
+    let first = NodeId(nodes.first().context("the world has no nodes")?.id);
+    let cluster = Cluster::of(&ReadyFile { nodes, ..view.clone() })?;
+    until_led(&cluster).await;
+    let upgraded = loop {
+        match upgrade(cluster.admin(), Some(first), |_, _| {}).await {
+            Ok(upgraded) => break upgraded,
+            Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
+            // It is being made.
+            Err(UpgradeError::NoRegions) => return Ok(()),
+            Err(error) => return Err(error).context(format!("cannot upgrade world {world}; nothing was changed")),
+        }
+    };
+    if let Some(kept) = upgraded.kept.first() {
+        let (changed, all) = (upgraded.changed, upgraded.regions);
+        bail!("upgraded {changed} of {all} regions in world {world}, but not {}: {}", kept.group, kept.reason);
+    }
+    if upgraded.changed > 0 {
+        let behaviour = upgraded.raised_behaviour.map_or_else(String::new, |it| format!(" and behaviour {it}"));
+        println!("upgraded world {world} to rules {}{behaviour}", upgraded.rules);
+    }
+    Ok(())
+}
+
+/// Waits until every node has started, and every region has had a leader whose log all replicas knew to be committed.
+/// Before that a replica cannot tell whether its checkpoint has everything.
+async fn until_led(cluster: &Cluster) {
+    let mut led = BTreeSet::new();
+    loop {
+        let started = async |node: &AdminNode| node.status().await.ok().filter(|status| status.waits_for.is_empty());
+        let said = join_all(cluster.admin().nodes.iter().map(started)).await;
+        if let Some(said) = said.into_iter().collect::<Option<Vec<_>>>() {
+            let regions = regions(&said);
+            led.extend(regions.iter().filter(|(_, replicas)| is_led(replicas)).map(|(group, _)| *group));
+            if regions.keys().all(|group| led.contains(group)) {
+                return;
+            }
+        }
+        sleep(LOOK_AGAIN).await;
+    }
+}
+
+fn is_led(replicas: &[&GroupStatus]) -> bool {
+    let Some(leader) = replicas.iter().find(|replica| replica.has_role(ReplicaRole::Leader)) else { return false };
+    let mut voters = replicas.iter().filter(|replica| leader.voters.contains(&replica.replica));
+    !leader.awaits_rules || voters.all(|voter| voter.committed_index == leader.last_index)
+}
