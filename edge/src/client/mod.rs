@@ -1,18 +1,20 @@
 //! A headless player: the other end of the protocol, for bots, load tests, the simulator and checkers.
 //!
 //! Cheap enough that one process runs a thousand: frames are decoded by hand into a table by alias ([`PlayerView`]),
-//! and nothing runs in the background. What it does by itself: it numbers inputs, keeps them until they are applied,
-//! takes each reply once and acknowledges it, and knows what [`PlayerClient::resume_key`] needs. When to send what, and
-//! when to come back after a lost socket, is the caller's.
+//! and nothing runs in the background. A [`PlayerClient`] is one connection: it numbers inputs, keeps them until they
+//! are applied, and acknowledges each reply. A [`Session`] reconnects.
 
 mod auth;
 mod decode;
+mod retry;
+mod session;
 mod view;
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{Sink, Stream};
@@ -25,6 +27,7 @@ use marchland_proto::net::{Transport, Tune};
 use marchland_types::limits::{INPUTS_PER_MESSAGE_MAX, UNACKED_COMMANDS_MAX};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_tungstenite::WebSocketStream;
@@ -39,6 +42,9 @@ pub use decode::BadFrame;
 pub use view::{Fault, FrameInfo, Other, PlayerView};
 
 pub use self::auth::{auth_request, auth_request_on};
+use self::retry::Watchdog;
+pub use self::retry::{Policy, Retry};
+pub use self::session::Session;
 
 /// Allocated for every connection; frames are a few hundred bytes.
 const READ_BUFFER_BYTES: usize = 4 * 1024;
@@ -67,7 +73,7 @@ pub enum Login {
 }
 
 /// What it takes to go on with a session over another connection.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ResumeKey {
     /// Number of the session's character.
     pub character_id: u64,
@@ -149,6 +155,14 @@ async fn open<T: Transport>(
     })
 }
 
+async fn within<T>(
+    limit: Duration,
+    what: &str,
+    work: impl Future<Output = Result<T, ClientError>>,
+) -> Result<T, ClientError> {
+    timeout(limit, work).await.unwrap_or_else(|_| Err(ClientError::Lost(format!("timed out waiting for {what}"))))
+}
+
 /// A connected player.
 pub struct PlayerClient<S> {
     ws: WebSocketStream<PlayerStream<S>>,
@@ -160,25 +174,40 @@ pub struct PlayerClient<S> {
     unacked: VecDeque<Input>,
     unsent: Vec<Input>,
     acked_reply_seq: u64,
+    policy: Policy,
+    watchdog: Watchdog,
 }
 
 impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
-    /// Connects to `host:port` and joins. Inputs of a resumed session that the server does not have are sent again by the next
-    /// [`PlayerClient::flush`].
+    /// Connects to `host:port` and joins, without a timeout. The next [`PlayerClient::flush`] repeats the inputs of a
+    /// resumed session that the server lacks.
     pub async fn connect<T: Transport<Stream = S>>(
         transport: &T,
         address: &str,
         options: &ClientOptions,
         login: &Login,
     ) -> Result<Self, ClientError> {
+        Self::connect_with(transport, address, options, login, Policy::default().connect_within(Duration::MAX)).await
+    }
+
+    /// The same, with timeouts.
+    pub async fn connect_with<T: Transport<Stream = S>>(
+        transport: &T,
+        address: &str,
+        options: &ClientOptions,
+        login: &Login,
+        policy: Policy,
+    ) -> Result<Self, ClientError> {
         let lost = |e: &dyn std::fmt::Display| ClientError::Lost(e.to_string());
-        let stream = open(transport, address, options).await.map_err(|e| lost(&e))?;
         let scheme = if options.tls.is_some() { "wss" } else { "ws" };
         let mut request = format!("{scheme}://{address}/").into_client_request().map_err(|e| lost(&e))?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES).write_buffer_size(0);
-        let (ws, _) =
-            tokio_tungstenite::client_async_with_config(request, stream, Some(config)).await.map_err(|e| lost(&e))?;
+        let handshake = async {
+            let stream = open(transport, address, options).await.map_err(|e| lost(&e))?;
+            tokio_tungstenite::client_async_with_config(request, stream, Some(config)).await.map_err(|e| lost(&e))
+        };
+        let (ws, _) = within(policy.open_within, "the handshake", handshake).await?;
         let mut client = Self {
             ws,
             view: PlayerView::default(),
@@ -188,6 +217,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
             unacked: VecDeque::new(),
             unsent: Vec::new(),
             acked_reply_seq: 0,
+            policy,
+            watchdog: Watchdog::new(Instant::now()),
         };
         let how = match login {
             Login::SignIn { token, character_name } => {
@@ -209,7 +240,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
             wants_walls: false,
         };
         client.send(Body::Hello(hello)).await?;
-        client.welcome = client.wait_for_welcome().await?;
+        let limit = if matches!(login, Login::Resume(_)) { policy.resume_within } else { policy.sign_in_within };
+        client.welcome = client.wait_for_welcome(limit).await?;
         client.next_seq = client.welcome.next_seq;
         client.secret = client.welcome.resume_secret.clone();
         if let Login::Resume(key) = login {
@@ -281,6 +313,16 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
         Ok(())
     }
 
+    /// Flushes, pings if that is due, and fails if the edge has gone silent. Call it several times a second.
+    pub async fn keep_alive(&mut self) -> Result<(), ClientError> {
+        let pings = self.watchdog.check(Instant::now(), &self.policy)?;
+        within(self.policy.silent_max, "a full socket", async {
+            self.flush().await?;
+            if pings { self.ping(0).await } else { Ok(()) }
+        })
+        .await
+    }
+
     /// Asks for a `Pong`.
     pub async fn ping(&mut self, client_ms: u64) -> Result<(), ClientError> {
         self.send(Body::Ping(Ping { client_ms })).await
@@ -322,9 +364,9 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
         }
     }
 
-    async fn wait_for_welcome(&mut self) -> Result<Welcome, ClientError> {
+    async fn wait_for_welcome(&mut self, limit: Duration) -> Result<Welcome, ClientError> {
         loop {
-            let bytes = self.receive().await?;
+            let bytes = within(limit, "Welcome", self.receive()).await?;
             match decode::server_message(&bytes)? {
                 decode::Said::Welcome(welcome) => return Ok(welcome),
                 decode::Said::Refused(refused) => return Err(ClientError::Refused(refused)),
@@ -340,7 +382,10 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
     async fn receive(&mut self) -> Result<Bytes, ClientError> {
         loop {
             match poll_fn(|cx| Pin::new(&mut self.ws).poll_next(cx)).await {
-                Some(Ok(Message::Binary(bytes))) => return Ok(bytes),
+                Some(Ok(Message::Binary(bytes))) => {
+                    self.watchdog.heard_at = Instant::now();
+                    return Ok(bytes);
+                }
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
                 Some(Ok(Message::Text(_) | Message::Frame(_))) => {
                     return Err(ClientError::Protocol("not binary".into()));
@@ -353,6 +398,7 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
     }
 
     async fn send(&mut self, body: Body) -> Result<(), ClientError> {
+        self.watchdog.sent_at = Instant::now();
         let lost = |e| ClientError::Lost(format!("{e}"));
         let bytes: Bytes = ClientMessage { body: Some(body) }.encode_to_vec().into();
         poll_fn(|cx| Pin::new(&mut self.ws).poll_ready(cx)).await.map_err(lost)?;

@@ -178,8 +178,7 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
     let (met, (stop, stopped), began) = (Arc::<Met>::default(), watch::channel(false), Instant::now());
     let mut players = JoinSet::new();
     for (number, token) in tokens.into_iter().enumerate() {
-        let login = Login::SignIn { token, character_name: name_of(number) };
-        players.spawn(play(number, targets.clone(), login, (met.clone(), stopped.clone()), began));
+        players.spawn(play(number, targets.clone(), (name_of(number), token), (met.clone(), stopped.clone()), began));
     }
     let bar = if talk { ProgressBar::new(args.players as u64) } else { ProgressBar::hidden() };
     let mut time_rate_min = 100;

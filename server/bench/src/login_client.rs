@@ -5,15 +5,13 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use marchland_bots::Target;
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
+use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient, Policy, Session};
 use marchland_proto::net::TokioTransport;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout_at};
 
-/// Whoever is not in after this long was refused for good.
+/// A player who is not in after this long counts as refused for good.
 pub const GIVEN_UP_AFTER: Duration = Duration::from_secs(60);
-/// Pauses after a lost socket, as the protocol has them.
-const BACKOFF_MS: [u64; 6] = [0, 250, 500, 1_000, 2_000, 4_000];
 
 /// What players met on their way in.
 #[derive(Default)]
@@ -33,40 +31,41 @@ pub type Client = PlayerClient<tokio::net::TcpStream>;
 
 /// One attempt to log in.
 pub async fn connect(target: &Target, login: &Login) -> Result<Client, ClientError> {
-    let options = ClientOptions { tls: None, client_name: "marchland bench".into() };
-    PlayerClient::connect(&TokioTransport, &target.address, &options, login).await
+    PlayerClient::connect(&TokioTransport, &target.address, &options(), login).await
+}
+
+fn options() -> ClientOptions {
+    ClientOptions { tls: None, client_name: "marchland bench".into() }
+}
+
+/// Thousands of players share one process, so a slow handshake does not mean that the edge is down.
+pub fn patient() -> Policy {
+    Policy::default().connect_within(GIVEN_UP_AFTER)
+}
+
+/// Player `number`, who may use all edges.
+pub fn session(targets: &[Target], policy: Policy, number: usize, name: String) -> Session<TokioTransport> {
+    Session::new(TokioTransport, options(), Target::retry(targets, policy, number), name)
 }
 
 /// Logs in, however often that takes, and stays. Returns how long it took; none if it did not come about.
 pub async fn play(
     number: usize,
     targets: Arc<[Target]>,
-    login: Login,
+    (name, token): (String, String),
     (met, mut stop): (Arc<Met>, watch::Receiver<bool>),
     began: Instant,
 ) -> Option<Duration> {
-    let mut attempt = 0;
-    let mut client = loop {
-        let target = &targets[(number + attempt) % targets.len()];
-        let left = GIVEN_UP_AFTER.checked_sub(began.elapsed())?;
-        let mut pause = Duration::from_millis(BACKOFF_MS[attempt.min(BACKOFF_MS.len() - 1)]);
-        match timeout(left, connect(target, &login)).await.ok()? {
-            Ok(client) => break client,
-            Err(ClientError::Refused(refused)) => {
-                met.refusals.fetch_add(1, Relaxed);
-                if refused.retry_after_ms == 0 {
-                    met.without_time.fetch_add(1, Relaxed);
-                    return None;
-                }
-                pause = pause.max(Duration::from_millis(refused.retry_after_ms.into()));
-            }
-            Err(ClientError::Lost(_) | ClientError::Protocol(_) | ClientError::Window) => {
-                met.lost.fetch_add(1, Relaxed);
-            }
+    let count = |error: &ClientError| match error {
+        ClientError::Refused(refused) => {
+            met.refusals.fetch_add(1, Relaxed);
+            met.without_time.fetch_add((refused.retry_after_ms == 0).into(), Relaxed);
         }
-        attempt += 1;
-        sleep(pause).await;
+        ClientError::Lost(_) | ClientError::Protocol(_) | ClientError::Window => _ = met.lost.fetch_add(1, Relaxed),
     };
+    let mut session = session(&targets, patient(), number, name);
+    let connect = session.connect(|_| std::future::ready(Ok(token.clone())), count);
+    let mut client = timeout_at(began + GIVEN_UP_AFTER, connect).await.ok()?.ok()?;
     let waited = began.elapsed();
     met.inside.fetch_add(1, Relaxed);
     loop {

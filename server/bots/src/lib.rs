@@ -21,7 +21,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::ValueEnum;
 use futures::future::OptionFuture;
-use marchland_edge::client::ClientOptions;
+use marchland_edge::client::{ClientError, ClientOptions, Policy, Retry};
 use marchland_node::seams::SystemClock;
 use marchland_types::seam::Clock;
 use tokio::sync::watch;
@@ -77,6 +77,17 @@ pub struct Target {
 }
 
 impl Target {
+    /// The retry state of player `number`, who may use these edges.
+    #[must_use]
+    pub fn retry(targets: &[Self], policy: Policy, number: usize) -> Retry {
+        Retry::new(policy, targets.iter().map(|target| target.address.clone()).collect(), number)
+    }
+
+    /// A development token for `account`. A failure counts as a lost connection, because the node may be down.
+    pub async fn token(&self, account: &str) -> Result<String, ClientError> {
+        fetch_token(&self.http, account).await.map_err(|error| ClientError::Lost(error.to_string()))
+    }
+
     /// From `ws://host:port` or `wss://host:port`.
     pub fn parse(url: &str, http: Option<&str>) -> anyhow::Result<Self> {
         let (tls, address) = match (url.strip_prefix("ws://"), url.strip_prefix("wss://")) {

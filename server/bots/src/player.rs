@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient, ResumeKey};
+use marchland_edge::client::{ClientError, ClientOptions, Heard, PlayerClient, Policy, Session};
 use marchland_node::seams::SystemClock;
 use marchland_proto::client::{Action, Move, Reply, input::What};
 use marchland_proto::codes::Code;
@@ -15,7 +15,7 @@ use prost::Message;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{OnceCell, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::demo_protocol::{GATHER, Gathered, INVENTORY, Items, ORE, has_ore};
 use super::report::{LongestGap, Shared};
@@ -30,21 +30,14 @@ use crate::step_towards;
 
 /// Between two commands.
 const EVERY: Duration = Duration::from_millis(100);
-/// A sign-in that is not answered is tried again.
-const SIGN_IN_WITHIN: Duration = Duration::from_secs(10);
-/// A session is resumed within this, or else elsewhere: an edge that stands still takes connections and says nothing.
-const RESUME_WITHIN: Duration = Duration::from_millis(1_500);
-/// Pause between two attempts. The first after a lost connection is made at once.
-const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// Without a frame for so long, the edge is asked whether it is there.
-const QUIET: Duration = Duration::from_millis(200);
-/// Between two such questions: the server takes five a second.
-const PING_EVERY: Duration = Duration::from_millis(250);
-/// After so much silence, answers to pings included, the edge counts as lost. An edge whose region has no owner does answer.
-/// Less than `proto/README.md` says: there are no networks between here and there that stall by themselves.
-const EDGE_SILENCE: Duration = Duration::from_millis(600);
-/// After so long without a frame the connection counts as lost, whatever else was heard.
-const SILENCE: Duration = Duration::from_secs(5);
+/// Bots leave a silent edge sooner than the protocol says, because their network does not stall.
+const POLICY: Policy = Policy {
+    resume_within: Duration::from_millis(1_500),
+    // The server allows five pings a second.
+    ping_after: Duration::from_millis(250),
+    silent_max: Duration::from_millis(600),
+    ..Policy::EAGER
+};
 /// How long the last questions may take when the run ends.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
 /// Veins within this are worth stopping for, in metres.
@@ -79,89 +72,40 @@ enum End {
     Lost(ClientError),
 }
 
-fn silent(time: Duration, what: &str) -> End {
-    End::Lost(ClientError::Lost(format!("{what} for {} ms", time.as_millis())))
-}
-
 impl Player {
     pub(super) async fn run(mut self) {
         let mut truth = Truth::default();
         let mut rng = SmallRng::seed_from_u64(self.number as u64 + 1);
-        let mut resume: Option<ResumeKey> = None;
-        let mut target = self.number;
-        while !*self.stop.borrow() {
-            let within = if resume.is_some() { RESUME_WITHIN } else { SIGN_IN_WITHIN };
-            // Another edge may be alive. Whichever: all players of one that died must not come to the same.
-            let mut next = target + rng.random_range(1..self.targets.len().max(2));
-            let mut pause = RETRY_PAUSE;
-            match timeout(within, self.connect(target, resume.as_ref())).await {
-                Ok(Ok(mut client)) => {
-                    let welcome = client.welcome();
-                    truth.joined(welcome.session_epoch, welcome.next_seq);
-                    self.chatter.iter_mut().for_each(|chatter| chatter.joined(welcome.session_epoch));
-                    self.script.iter_mut().for_each(|script| script.joined(&self.name, welcome.self_entity));
-                    let since = self.clock.monotonic();
-                    self.shared.joined();
-                    let end = self.play(&mut client, &mut truth, &mut rng).await;
-                    truth.figures.connected_ms += (self.clock.monotonic() - since).as_millis() as u64;
-                    self.shared.left();
-                    match end {
-                        End::Stopped => break,
-                        End::Lost(error) => {
-                            truth.disconnected();
-                            self.shared
-                                .sent_away
-                                .fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
-                            truth.figures.complain(format!("{}: disconnected: {error}", self.name));
-                            next = self.named(&error).unwrap_or(next);
-                            resume = Some(client.resume_key());
-                            pause = Duration::ZERO;
-                        }
-                    }
-                }
-                Ok(Err(error)) => {
-                    self.shared.failed(&error.to_string());
-                    if let Some(key) = &mut resume {
-                        key.attach_number += 1;
-                    }
-                    let refused = error.downcast_ref::<ClientError>();
-                    next = refused.and_then(|refused| self.named(refused)).unwrap_or(next);
-                    if refused.and_then(ClientError::code) == Some(Code::BadResume) {
-                        resume = None;
-                    }
-                }
-                Err(_) => {
-                    self.shared.failed("connection timed out");
-                    if let Some(key) = &mut resume {
-                        key.attach_number += 1;
-                    }
-                }
-            }
-            target = next;
-            let _ = timeout(pause, self.stop.wait_for(|stop| *stop)).await;
+        let retry = Target::retry(&self.targets, POLICY, self.number);
+        let mut session = Session::new(TokioTransport, self.options.clone(), retry, self.name.clone());
+        if matches!(self.behaviour, Behaviour::Cross | Behaviour::Social) {
+            self.ways.get_or_init(|| learn_ways(&self.targets[session.retry.edge().0].http)).await;
+        }
+        loop {
+            let token = |edge: usize| self.targets[edge].token(&self.name);
+            let connected = tokio::select! {
+                biased;
+                _ = self.stop.wait_for(|stop| *stop) => break,
+                connected = session.connect(token, |error| self.shared.failed(&error.to_string())) => connected,
+            };
+            // Unlike a person, a bot returns after any refusal: an operator may lift its cause.
+            let Ok(mut client) = connected else { continue };
+            let welcome = client.welcome();
+            truth.joined(welcome.session_epoch, welcome.next_seq);
+            self.chatter.iter_mut().for_each(|chatter| chatter.joined(welcome.session_epoch));
+            self.script.iter_mut().for_each(|script| script.joined(&self.name, welcome.self_entity));
+            let since = self.clock.monotonic();
+            self.shared.joined();
+            let end = self.play(&mut client, &mut truth, &mut rng).await;
+            truth.figures.connected_ms += (self.clock.monotonic() - since).as_millis() as u64;
+            self.shared.left();
+            let End::Lost(error) = end else { break };
+            truth.disconnected();
+            self.shared.sent_away.fetch_add((error.code() == Some(Code::GoingAway)).into(), Ordering::Relaxed);
+            truth.figures.complain(format!("{}: disconnected: {error}", self.name));
+            session.lost(&client, &error);
         }
         self.shared.finish(&truth.figures);
-    }
-
-    /// The edge that the server named instead of itself.
-    fn named(&self, error: &ClientError) -> Option<usize> {
-        let named = Target::parse(error.other_edge()?, Some("")).ok()?;
-        self.targets.iter().position(|target| target.address == named.address)
-    }
-
-    async fn connect(&self, target: usize, resume: Option<&ResumeKey>) -> anyhow::Result<Client> {
-        let target = &self.targets[target % self.targets.len()];
-        if matches!(self.behaviour, Behaviour::Cross | Behaviour::Social) {
-            self.ways.get_or_init(|| learn_ways(&target.http)).await;
-        }
-        let login = match resume {
-            Some(key) => Login::Resume(key.clone()),
-            None => Login::SignIn {
-                token: token::fetch(&target.http, &self.name).await?,
-                character_name: self.name.clone(),
-            },
-        };
-        Ok(PlayerClient::connect(&TokioTransport, &target.address, &self.options, &login).await?)
     }
 
     /// Plays until the run ends or the connection does.
@@ -169,7 +113,6 @@ impl Player {
         let mut walk = Walk::new(rng, self.number);
         // Phases are spread, so that a thousand players do not speak at once.
         let mut next = Instant::now() + EVERY.mul_f64(rng.random_range(0.0..1.0));
-        let (mut heard_at, mut frame_at, mut pinged_at) = (Instant::now(), Instant::now(), Instant::now());
         let mut stopping: Option<(Instant, u64)> = None;
         loop {
             let wait = timeout_at(next, client.next());
@@ -190,8 +133,6 @@ impl Player {
             };
             match heard {
                 Ok(Ok(Heard::Frame(info))) => {
-                    heard_at = Instant::now();
-                    frame_at = heard_at;
                     let behind_ms = self.clock.wall_ms().saturating_sub(info.server_ms);
                     let now = self.clock.monotonic();
                     if let Some(gap) = truth.frame(&client.view, info.size_bytes, info.region, behind_ms, now) {
@@ -210,7 +151,7 @@ impl Player {
                         script.turn.events.extend(events.into_iter().map(|event| (event.kind, event.body)));
                     }
                 }
-                Ok(Ok(Heard::Pong { .. })) => heard_at = Instant::now(),
+                Ok(Ok(Heard::Pong { .. })) => {}
                 Ok(Err(error)) => return End::Lost(error),
                 Err(_) => {
                     next = (next + EVERY).max(Instant::now());
@@ -221,20 +162,7 @@ impl Player {
                         }
                         continue;
                     }
-                    if frame_at.elapsed() > SILENCE {
-                        return silent(SILENCE, "no frame");
-                    }
-                    if heard_at.elapsed() > EDGE_SILENCE {
-                        return silent(EDGE_SILENCE, "nothing received");
-                    }
-                    let asks = frame_at.elapsed() > QUIET && pinged_at.elapsed() > PING_EVERY;
-                    let asked = if asks {
-                        pinged_at = Instant::now();
-                        client.ping(0).await
-                    } else {
-                        Ok(())
-                    };
-                    let done = match asked {
+                    let done = match client.keep_alive().await {
                         Ok(()) => self.act(client, truth, &mut walk, rng).await,
                         Err(error) => Err(error),
                     };

@@ -7,6 +7,7 @@
 
 mod game;
 pub mod history;
+mod promises;
 mod report;
 pub mod session;
 pub mod verdict;
@@ -125,7 +126,7 @@ pub async fn run(
         std::fs::remove_dir_all(&data).with_context(|| format!("cannot remove {}", data.display()))?;
     }
     let asked =
-        Asked { data, nodes: Some(NODES), grid: Some(grid), base_port: Some(free_base_port()?), ..Asked::default() };
+        Asked { data, replicas: Some(NODES), grid: Some(grid), base_port: Some(free_base_port()?), ..Asked::default() };
     let layout = Layout::open(asked, &SystemEntropy)?;
     let game = game(&layout.nodes[0].1.world)?;
     let mut servers = LocalCluster::start(layout, None, None)?;

@@ -2,33 +2,28 @@
 //!
 //! It uses only the public protocol. Nothing runs in the background: the connection is served while a method waits.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use marchland_bots::Target;
 pub use marchland_bots::step_towards;
-use marchland_bots::{Target, fetch_token};
-use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient, PlayerView, ResumeKey};
+use marchland_edge::client::{self, ClientError, ClientOptions, Heard, PlayerClient, PlayerView, Policy};
 use marchland_proto::client::input::What;
-use marchland_proto::client::{Action, Reply, Welcome};
+use marchland_proto::client::{Action, Refused, Reply, Welcome};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use marchland_types::EntityId;
 use serde_json::Value;
 use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::history::{Anomaly, Kind, Line, Op, Outcome, Recorder};
+use super::promises::Promises;
 
 /// Between two movement inputs.
 pub const STEP: Duration = Duration::from_millis(100);
-/// An edge that sends no frame for this long is left for the next one.
-const SILENT_MAX: Duration = Duration::from_secs(2);
-/// An edge that takes longer to issue a token is probably down.
-const PROBE_WITHIN: Duration = Duration::from_millis(700);
-const ATTACH_WITHIN: Duration = Duration::from_secs(2);
-const PING_EVERY: Duration = Duration::from_secs(2);
+const GOODBYE_WITHIN: Duration = Duration::from_secs(2);
 /// Steps beyond this many unacknowledged inputs are left out, so that a call always fits the window.
 const UNACKED_STEPS_MAX: usize = 16;
 /// The oldest events are dropped if nobody takes them.
@@ -41,12 +36,6 @@ pub enum CallError {
     Refused(u32, String),
     /// The session ended first.
     Unknown,
-}
-
-enum Link {
-    SignedOut,
-    Lost(ResumeKey),
-    Connected(Box<PlayerClient<TcpStream>>),
 }
 
 /// One client. It signs in when it has to, and resumes its session at the next edge when a connection fails.
@@ -64,47 +53,50 @@ pub struct Session {
     name: String,
     recorder: Recorder,
     edges: Arc<[Target]>,
-    edge: usize,
-    link: Link,
-    /// Attempts in a row that timed out. Each gets more time, or a slow machine would never get in.
-    timeouts: u32,
-    applied_seq: u64,
-    /// The newest tick that it was shown of each region.
-    ticks: BTreeMap<u32, u64>,
-    awaited: Option<u64>,
+    connector: client::Session<TokioTransport>,
+    client: Option<PlayerClient<TcpStream>>,
+    promises: Promises,
+    resumes: u64,
     reply: Option<Reply>,
-    heard_at: Instant,
     stepped_at: Instant,
-    pinged_at: Instant,
 }
 
 impl Session {
     /// Client `number` of a workload. Its account and its character have its name.
     #[must_use]
     pub fn new(workload: &'static str, number: usize, edges: Arc<[Target]>, recorder: Recorder) -> Self {
-        let (name, now) = (format!("{workload}-{number}"), Instant::now());
-        let (heading, events, timeouts, applied_seq, ticks, awaited, reply) = Default::default();
+        let name = format!("{workload}-{number}");
+        let options = ClientOptions { client_name: "marchland drill".into(), ..ClientOptions::default() };
+        let retry = Target::retry(&edges, Policy::EAGER, number + workload.len());
         Self {
             account: name.clone(),
             character: name.clone(),
-            edge: number + workload.len(),
-            link: Link::SignedOut,
+            heading: [0.0; 2],
+            events: Vec::new(),
             entity: EntityId(0),
-            heard_at: now,
-            stepped_at: now,
-            pinged_at: now,
-            heading,
-            events,
+            connector: client::Session::new(TokioTransport, options, retry, name.clone()),
+            client: None,
+            promises: Promises::default(),
+            resumes: 0,
+            reply: None,
+            stepped_at: Instant::now(),
             workload,
             name,
             recorder,
             edges,
-            timeouts,
-            applied_seq,
-            ticks,
-            awaited,
-            reply,
         }
+    }
+
+    /// The epoch of its latest session, and the newest acknowledged input of that.
+    #[must_use]
+    pub fn acknowledged(&self) -> (u64, u64) {
+        (self.promises.epoch, self.promises.applied_seq)
+    }
+
+    /// How often it has resumed a session.
+    #[must_use]
+    pub fn resumes(&self) -> u64 {
+        self.resumes
     }
 
     /// The history's time.
@@ -142,107 +134,97 @@ impl Session {
     /// What it is shown, unless it is between two connections.
     #[must_use]
     pub fn view(&self) -> Option<&PlayerView> {
-        let Link::Connected(client) = &self.link else { return None };
-        Some(&client.view).filter(|view| view.tick() > 0)
+        Some(&self.client.as_ref()?.view).filter(|view| view.tick() > 0)
     }
 
     /// Whether its session continues, as far as it knows.
     #[must_use]
     pub fn is_signed_in(&self) -> bool {
-        !matches!(self.link, Link::SignedOut)
+        self.client.is_some() || self.connector.retry.has_session()
     }
 
     /// Starts a new session. It tries until the server accepts it or refuses it for good.
     pub async fn sign_in(&mut self) -> Result<Welcome, CallError> {
-        self.link = Link::SignedOut;
+        self.end();
+        self.connector.character.clone_from(&self.character);
         loop {
-            match self.connect(None).await {
+            match self.connect(true).await {
                 Ok(welcome) => return Ok(welcome),
                 Err(ClientError::Refused(refused))
                     if matches!(Code::from_u32(refused.code), Some(Code::NameTaken | Code::BadName | Code::Banned)) =>
                 {
                     return Err(CallError::Refused(refused.code, refused.reason));
                 }
-                Err(_) => sleep(STEP).await,
+                Err(_) => {}
             }
         }
     }
 
     /// Ends the session, if the edge hears of it.
     pub async fn sign_out(&mut self) {
-        if let Link::Connected(mut client) = std::mem::replace(&mut self.link, Link::SignedOut) {
+        if let Some(mut client) = self.end() {
             let leave = async {
                 let _ = client.goodbye().await;
                 while client.next().await.is_ok() {}
             };
-            let _ = timeout(SILENT_MAX, leave).await;
+            let _ = timeout(GOODBYE_WITHIN, leave).await;
         }
     }
 
     /// Drops the connection, as a failing network would.
     pub fn disconnect(&mut self) {
-        if let Link::Connected(client) = &self.link {
-            self.link = Link::Lost(client.resume_key());
+        self.lose(&ClientError::Lost("dropped on purpose".into()));
+    }
+
+    fn lose(&mut self, error: &ClientError) {
+        if let Some(client) = self.client.take() {
+            self.connector.lost(&client, error);
         }
     }
 
-    async fn connect(&mut self, key: Option<ResumeKey>) -> Result<Welcome, ClientError> {
-        self.edge = (self.edge + 1) % self.edges.len();
-        let (edge, patience) = (&self.edges[self.edge], 1 + self.timeouts / (2 * self.edges.len() as u32));
-        let lost = |error: &dyn ToString| ClientError::Lost(error.to_string());
-        self.timeouts += 1;
-        let token = timeout(PROBE_WITHIN * patience, fetch_token(&edge.http, &self.account)).await;
-        let token = token.map_err(|error| lost(&error))?.map_err(|error| lost(&error));
-        let is_resume = key.is_some();
-        let attempt = async {
-            let sign_in = Login::SignIn { token: token?, character_name: self.character.clone() };
-            let options = ClientOptions { client_name: "marchland drill".into(), ..ClientOptions::default() };
-            PlayerClient::connect(&TokioTransport, &edge.address, &options, &key.map_or(sign_in, Login::Resume)).await
-        };
-        let client = timeout(ATTACH_WITHIN * patience, attempt).await.map_err(|error| lost(&error))?;
-        self.timeouts = 0;
-        let client = client?;
+    fn end(&mut self) -> Option<PlayerClient<TcpStream>> {
+        self.connector.retry.forget_session();
+        self.connector.retry.skip_edge();
+        self.reply = None;
+        self.client.take()
+    }
+
+    /// A resume never turns into a sign-in, because the workload must learn that its session has ended.
+    async fn connect(&mut self, signs_in: bool) -> Result<Welcome, ClientError> {
+        let (edges, account) = (&self.edges, &self.account);
+        let ended = || ClientError::Refused(Refused { code: Code::Goodbye as u32, ..Refused::default() });
+        let token = |edge: usize| async move { if signs_in { edges[edge].token(account).await } else { Err(ended()) } };
+        let client = self.connector.connect(token, |_| ()).await?;
         let welcome = client.welcome().clone();
-        self.entity = EntityId(welcome.self_entity);
-        if !is_resume {
-            (self.applied_seq, self.awaited, self.reply) = (0, None, None);
-        } else if welcome.next_seq <= self.applied_seq {
-            let (applied, next) = (self.applied_seq, welcome.next_seq);
-            self.alarm(Kind::Lost, format!("input {applied} was acknowledged, but the server now expects {next}"));
-            return Err(ClientError::Protocol("the session went back".into()));
+        if let Err((kind, what)) = self.promises.welcomed(&self.connector.character, &welcome) {
+            self.alarm(kind, what);
+            self.end();
+            return Err(ended());
         }
-        (self.link, self.heard_at) = (Link::Connected(Box::new(client)), Instant::now());
+        self.resumes += u64::from(!signs_in);
+        (self.entity, self.client) = (EntityId(welcome.self_entity), Some(client));
         Ok(welcome)
     }
 
-    /// Serves the connection until something happens, or at most until `end`.
+    /// Serves the connection until something happens, or at most until `end`. Resuming takes as long as it has to.
     async fn serve(&mut self, end: Instant) {
-        let result = match &mut self.link {
-            Link::SignedOut => return tokio::time::sleep_until(end).await,
-            Link::Connected(_) => self.exchange(end).await,
-            Link::Lost(key) => {
-                let attempt = key.clone();
-                // An attempt that gets no answer may still have counted.
-                key.attach_number += 1;
-                self.connect(Some(attempt)).await.map(drop)
-            }
+        let result = match self.client {
+            Some(_) => self.exchange(end).await,
+            None if self.is_signed_in() => self.connect(false).await.map(drop),
+            None => return tokio::time::sleep_until(end).await,
         };
-        let Err(error) = result else { return };
-        match (&error, error.code()) {
-            (_, Some(Code::Superseded | Code::BadResume | Code::Goodbye | Code::Kicked | Code::Banned)) => {
-                self.link = Link::SignedOut;
-            }
-            (ClientError::Protocol(what), _) => {
+        match result {
+            Ok(()) => {}
+            Err(ClientError::Protocol(what)) => {
                 self.alarm(Kind::Protocol, what);
-                self.link = Link::SignedOut;
+                self.end();
             }
-            _ if matches!(self.link, Link::Connected(_)) => self.disconnect(),
-            _ => sleep(STEP).await,
+            Err(error) => self.lose(&error),
         }
     }
 
     async fn exchange(&mut self, end: Instant) -> Result<(), ClientError> {
-        let Link::Connected(client) = &mut self.link else { return Ok(()) };
+        let Some(client) = &mut self.client else { return Ok(()) };
         let now = Instant::now();
         if now >= self.stepped_at + STEP {
             self.stepped_at = now;
@@ -250,41 +232,30 @@ impl Session {
                 client.input(What::Move(step_towards(self.heading)), STEP.as_millis() as u32)?;
             }
         }
-        let send = async {
-            if now >= self.pinged_at + PING_EVERY {
-                self.pinged_at = now;
-                client.ping(0).await?;
-            }
-            client.flush().await
-        };
-        timeout(SILENT_MAX, send).await.map_err(|_| ClientError::Lost("the socket is full".into()))??;
+        client.keep_alive().await?;
         match timeout_at(end.min(self.stepped_at + STEP), client.next()).await.ok().transpose()? {
             Some(Heard::Frame(_)) => self.take_frame(),
-            _ if self.heard_at.elapsed() > SILENT_MAX => Err(ClientError::Lost("no frames".into())),
             _ => Ok(()),
         }
     }
 
     fn take_frame(&mut self) -> Result<(), ClientError> {
-        let Link::Connected(client) = &mut self.link else { return Ok(()) };
+        let Some(client) = &mut self.client else { return Ok(()) };
         if let Some(fault) = client.view.faults().first() {
             return Err(ClientError::Protocol(format!("{fault:?}")));
         }
         let (frame, replies) = (client.view.newest(), client.view.take_replies());
         self.events.extend(client.view.take_area_events().into_iter().map(|event| (event.kind, event.body)));
-        (self.heard_at, self.applied_seq) = (Instant::now(), self.applied_seq.max(client.view.applied_seq()));
-        if let Some(shown) = self.ticks.insert(frame.region, frame.tick).filter(|shown| *shown > frame.tick) {
-            self.alarm(Kind::TakenBack, format!("region {} went from tick {shown} to {}", frame.region, frame.tick));
-        }
+        let mut broken = Vec::from_iter(self.promises.shown(frame.region, frame.tick).err());
+        broken.extend(self.promises.acknowledged(client.view.applied_seq(), client.next_seq()).err());
         for reply in replies {
-            match reply.command_seq {
-                0 => self.events.push((reply.code, reply.body)),
-                seq if self.awaited.take_if(|awaited| *awaited == seq).is_some() => self.reply = Some(reply),
-                // After a stall, the steps that do not fit the region's queue are refused.
-                _ if reply.code == Code::TooMany as u32 => {}
-                seq => self.alarm(Kind::Duplicated, format!("call {seq} was answered twice")),
+            if reply.command_seq == 0 {
+                self.events.push((reply.code, reply.body));
+            } else if self.promises.answered(&reply).map_err(|it| broken.push(it)) == Ok(true) {
+                self.reply = Some(reply);
             }
         }
+        broken.into_iter().for_each(|(kind, what)| self.alarm(kind, what));
         self.events.drain(..self.events.len().saturating_sub(EVENTS_MAX));
         Ok(())
     }
@@ -300,11 +271,11 @@ impl Session {
     /// Sends an input in the current session, or in a new one if that has ended. Returns its number.
     async fn send(&mut self, what: What) -> Result<u64, CallError> {
         loop {
-            match &mut self.link {
-                Link::SignedOut => drop(self.sign_in().await?),
+            match &mut self.client {
                 // Steps leave room in the window, and there is one call at a time.
-                Link::Connected(client) => return client.input(what, 0).map_err(|_| CallError::Unknown),
-                Link::Lost(_) => self.serve(Instant::now() + STEP).await,
+                Some(client) => return client.input(what, 0).map_err(|_| CallError::Unknown),
+                None if self.connector.retry.has_session() => self.serve(Instant::now() + STEP).await,
+                None => drop(self.sign_in().await?),
             }
         }
     }
@@ -321,7 +292,7 @@ impl Session {
 
     /// Sends an action, and waits for its reply for as long as the session lasts.
     pub async fn call(&mut self, code: u32, body: Bytes) -> Result<Bytes, CallError> {
-        self.awaited = Some(self.send(What::Action(Action { code, body })).await?);
+        self.promises.awaited = Some(self.send(What::Action(Action { code, body })).await?);
         self.until(|session| session.reply.is_some()).await?;
         let Reply { code, body, .. } = self.reply.take().ok_or(CallError::Unknown)?;
         if code == 0 { Ok(body) } else { Err(CallError::Refused(code, String::from_utf8_lossy(&body).into_owned())) }
@@ -330,6 +301,6 @@ impl Session {
     /// Sends an empty step, and waits until it is committed.
     pub async fn step(&mut self) -> Result<(), CallError> {
         let seq = self.send(What::Move(step_towards(self.heading))).await?;
-        self.until(|session| session.applied_seq >= seq).await
+        self.until(|session| session.promises.applied_seq >= seq).await
     }
 }

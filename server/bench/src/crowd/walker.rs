@@ -6,10 +6,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
-use marchland_edge::client::{ClientError, ClientOptions, FrameInfo, Heard, Login, PlayerClient};
+use marchland_edge::client::{ClientError, ClientOptions, FrameInfo, Heard, PlayerClient, Retry, Session};
 use marchland_node::seams::SystemClock;
 use marchland_proto::client::{Move, input::What};
-use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use marchland_proto::records::quantize;
 use marchland_types::seam::Clock;
@@ -18,14 +17,13 @@ use rand::{RngExt, SeedableRng};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::truth::Shown;
+use crate::login_client::patient;
 
 /// Between two commands: 10 Hz.
 const EVERY: Duration = Duration::from_millis(100);
-/// Between two attempts to join, at least.
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// What players count while `measuring` is set.
 #[derive(Default)]
@@ -71,42 +69,25 @@ pub struct Walker {
 }
 
 impl Walker {
-    /// Plays until it is aborted. It ends only when something went wrong that a player cannot mend by coming back.
+    /// Plays until it is aborted, or refused for good.
     pub fn start(self, among: &mut JoinSet<anyhow::Result<()>>, times: Arc<Mutex<Histogram<u64>>>) {
         among.spawn(self.run(times));
     }
 
     async fn run(self, times: Arc<Mutex<Histogram<u64>>>) -> anyhow::Result<()> {
-        let name = format!("crowd-{}", self.number);
-        let mut login = Login::SignIn { token: self.token.clone(), character_name: name };
+        let retry = Retry::new(patient(), vec![self.address.clone()], self.number);
+        let mut session = Session::new(TokioTransport, self.options.clone(), retry, format!("crowd-{}", self.number));
         let mut joined = false;
         loop {
-            let mut client = self.enter(&mut login).await?;
+            let count = |_: &ClientError| _ = self.counts.sent_away.fetch_add(1, Ordering::Relaxed);
+            let mut client = session.connect(|_| std::future::ready(Ok(self.token.clone())), count).await?;
             if !joined {
                 self.counts.joined.fetch_add(1, Ordering::Relaxed);
                 joined = true;
             }
             let error = self.play(&mut client, &times).await;
             self.counts.ended.fetch_add(1, Ordering::Relaxed);
-            let pause = come_back_after(&error).ok_or(error)?;
-            login = Login::Resume(client.resume_key());
-            sleep(pause).await;
-        }
-    }
-
-    /// Connects, again and again while the server says that it has no room yet.
-    async fn enter(&self, login: &mut Login) -> Result<PlayerClient<TcpStream>, ClientError> {
-        loop {
-            let error = match PlayerClient::connect(&TokioTransport, &self.address, &self.options, login).await {
-                Ok(client) => return Ok(client),
-                Err(error) => error,
-            };
-            let pause = come_back_after(&error).ok_or(error)?;
-            self.counts.sent_away.fetch_add(1, Ordering::Relaxed);
-            if let Login::Resume(key) = login {
-                key.attach_number += 1;
-            }
-            sleep(pause).await;
+            anyhow::ensure!(session.lost(&client, &error), error);
         }
     }
 
@@ -166,22 +147,6 @@ impl Walker {
     }
 }
 
-/// How long a player waits before coming back, if the server's refusal tells it to.
-fn come_back_after(error: &ClientError) -> Option<Duration> {
-    let ClientError::Refused(refused) = error else { return None };
-    let passes = matches!(
-        error.code()?,
-        Code::Full
-            | Code::TooMany
-            | Code::Unavailable
-            | Code::NotAdmitted
-            | Code::Unborn
-            | Code::GoingAway
-            | Code::IdleTimeout
-    );
-    passes.then(|| Duration::from_millis(u64::from(refused.retry_after_ms)).max(RETRY_PAUSE))
-}
-
 /// The heading after the walls of the square had their say.
 fn reflect(heading: f32, at: [f32; 2], side_m: f32) -> f32 {
     let margin_m = 1.0;
@@ -213,8 +178,6 @@ pub fn sample_command_bytes() -> usize {
 
 #[cfg(test)]
 mod tests {
-    use marchland_proto::client::Refused;
-
     use super::*;
 
     #[test]
@@ -222,17 +185,6 @@ mod tests {
         assert!(reflect(TAU / 2.0, [0.5, 50.0], 100.0).cos() > 0.0);
         assert!(reflect(0.1, [99.5, 50.0], 100.0).cos() < 0.0);
         assert!((reflect(1.0, [50.0, 50.0], 100.0) - 1.0).abs() < 1e-5);
-    }
-
-    #[test]
-    fn a_player_comes_back_only_when_told_to() {
-        let refused = |code: Code, retry_after_ms| {
-            ClientError::Refused(Refused { code: code as u32, retry_after_ms, ..Refused::default() })
-        };
-        assert_eq!(come_back_after(&refused(Code::Full, 700)), Some(Duration::from_millis(700)));
-        assert_eq!(come_back_after(&refused(Code::Unavailable, 0)), Some(RETRY_PAUSE));
-        assert_eq!(come_back_after(&refused(Code::BadToken, 700)), None);
-        assert_eq!(come_back_after(&ClientError::Lost("gone".into())), None);
     }
 
     #[test]

@@ -4,32 +4,31 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use frontier::action::INVENTORY;
 use frontier::instances::CaveEnter;
 use frontier::{Items, kind};
 use futures::future::select_all;
-use marchland_bots::{Target, fetch_token};
-use marchland_edge::client::{ClientError, Login};
+use marchland_bots::Target;
+use marchland_edge::client::{ClientError, Policy, Session};
 use marchland_proto::client::input::What;
 use marchland_proto::client::{Action, Reply};
+use marchland_proto::net::TokioTransport;
 use marchland_rules::{Bytes, Message, code_of};
 use marchland_social::ByName;
 use marchland_social::groups::{GroupAccept, GroupInvitation};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::login_client::connect;
+use crate::login_client::session;
 use crate::social::Client;
 
 /// Several elections and restarts on a busy machine.
 const STEP_WITHIN: Duration = Duration::from_secs(60);
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
-const PING_EVERY: Duration = Duration::from_secs(2);
 
 pub(super) struct Member {
     pub(super) name: String,
     client: Client,
-    edge: usize,
+    session: Session<TokioTransport>,
     heard: Vec<Reply>,
     /// A resumed connection shows nothing until its first frame.
     has_frame: bool,
@@ -45,7 +44,6 @@ impl Member {
 pub(super) struct Party {
     pub(super) members: Vec<Member>,
     targets: Arc<[Target]>,
-    pinged: Instant,
     /// The instances that it has been in.
     pub(super) serials: BTreeSet<u64>,
     pub(super) resumes: u64,
@@ -55,12 +53,12 @@ impl Party {
     pub(super) async fn form(targets: Arc<[Target]>, numbers: std::ops::Range<usize>) -> anyhow::Result<Self> {
         let mut members = Vec::new();
         for number in numbers {
-            let (edge, name) = (number % targets.len(), format!("player-{number}"));
-            let token = fetch_token(&targets[edge].http, &name).await?;
-            let client = connect(&targets[edge], &Login::SignIn { token, character_name: name.clone() }).await?;
-            members.push(Member { name, client, edge, heard: Vec::new(), has_frame: false });
+            let name = format!("player-{number}");
+            let mut session = session(&targets, Policy::EAGER, number, name.clone());
+            let client = timeout(STEP_WITHIN, session.connect(|edge| targets[edge].token(&name), |_| ())).await??;
+            members.push(Member { name, client, session, heard: Vec::new(), has_frame: false });
         }
-        let mut party = Self { members, targets, pinged: Instant::now(), serials: BTreeSet::new(), resumes: 0 };
+        let mut party = Self { members, targets, serials: BTreeSet::new(), resumes: 0 };
         for at in 1..party.members.len() {
             party.call(0, code_of("party.invite"), ByName { name: party.members[at].name.clone() }.encode()).await?;
             let invitation = party.reply(at, |reply| reply.code == GroupInvitation::CODE).await?;
@@ -78,46 +76,29 @@ impl Party {
 
     /// Takes one message of any member. Returns false if there was none in time.
     async fn hear(&mut self, until: Instant) -> anyhow::Result<bool> {
-        if self.pinged.elapsed() > PING_EVERY {
-            self.pinged = Instant::now();
-            for member in &mut self.members {
-                // A broken connection shows when it is read.
-                let _ = member.client.ping(0).await;
-            }
-        }
         let next = select_all(self.members.iter_mut().map(|member| Box::pin(member.client.next())));
         let Ok((heard, at)) = timeout_at(until, next).await.map(|(heard, at, _)| (heard, at)) else { return Ok(false) };
         let member = &mut self.members[at];
-        if heard.is_err() {
-            return self.resume(at).await.map(|()| true);
+        if let Err(error) = heard {
+            return self.resume(at, error).await.map(|()| true);
         }
         member.has_frame = member.client.view.tick() > 0;
         ensure!(member.client.view.faults().is_empty(), "{} saw {:?}", member.name, member.client.view.faults());
         member.heard.extend(member.client.view.take_replies());
-        let _ = member.client.flush().await;
+        // A broken connection shows when it is read.
+        let _ = member.client.keep_alive().await;
         Ok(Instant::now() < until)
     }
 
-    async fn resume(&mut self, at: usize) -> anyhow::Result<()> {
-        let (member, end) = (&mut self.members[at], Instant::now() + STEP_WITHIN);
-        let mut key = member.client.resume_key();
+    async fn resume(&mut self, at: usize, error: ClientError) -> anyhow::Result<()> {
+        let Member { name, client, session, has_frame, .. } = &mut self.members[at];
+        let epoch = client.welcome().session_epoch;
+        ensure!(session.lost(client, &error), "{name} cannot resume: {error}");
+        let resumed = timeout(STEP_WITHIN, session.connect(|edge| self.targets[edge].token(name), |_| ())).await;
+        (*client, *has_frame) = (resumed.with_context(|| format!("{name} found no edge"))??, false);
+        ensure!(client.welcome().session_epoch == epoch, "{name} has lost its session");
         self.resumes += 1;
-        while Instant::now() < end {
-            member.edge = (member.edge + 1) % self.targets.len();
-            match timeout(CONNECT_WITHIN, connect(&self.targets[member.edge], &Login::Resume(key.clone()))).await {
-                Ok(Ok(client)) => {
-                    (member.client, member.has_frame) = (client, false);
-                    let _ = member.client.flush().await;
-                    return Ok(());
-                }
-                Ok(Err(ClientError::Refused(refused))) if refused.retry_after_ms == 0 => {
-                    bail!("{} cannot resume: {}", member.name, refused.reason)
-                }
-                _ => sleep(Duration::from_millis(100)).await,
-            }
-            key.attach_number += 1;
-        }
-        bail!("{} found no edge", member.name)
+        Ok(())
     }
 
     async fn until(&mut self, what: &str, is_done: impl Fn(&[Member]) -> bool) -> anyhow::Result<()> {

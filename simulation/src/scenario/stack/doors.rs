@@ -1,9 +1,16 @@
 //! Where players connect: to nodes that only serve players, or to those that host the world as well.
 
+use std::time::Duration;
+
+use marchland_edge::client::{Policy, Retry};
 use marchland_node::config::NODES_MAX;
 use marchland_types::NodeId;
 
 use super::SHARDS;
+
+/// Shorter than the protocol's timeouts, so that players are back within the few quiet seconds of a run.
+pub(super) const POLICY: Policy =
+    Policy { silent_max: Duration::from_millis(1_500), ..Policy::EAGER.connect_within(Duration::from_millis(2_500)) };
 
 /// The nodes that serve players, numbered from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,9 +32,9 @@ impl Doors {
         }
     }
 
-    /// The next one, round and round.
-    pub(super) fn after(self, number: u32) -> u32 {
-        number % self.count() + 1
+    /// The retry state of a player who may use all of them. It counts them from 0.
+    pub(super) fn retry(self, person: u64) -> Retry {
+        Retry::new(POLICY, (1..=self.count()).map(|number| self.address(number)).collect(), person as usize)
     }
 
     /// Where players connect to the one of this number.

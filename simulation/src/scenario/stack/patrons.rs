@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::future::{join, join_all};
 use marchland_accounts::{AccountsKey, BuiltIn, CharacterRules, PasswordCost};
 use marchland_admin::client::AdminCluster;
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient, auth_request};
+use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient, Session, auth_request};
 use marchland_proto::cluster::OperateRequest;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::codes::Code;
@@ -271,28 +271,25 @@ impl Patrons {
         if !join(self.moderate(moved), end).await.1 {
             return;
         }
-        let (ordered, mut key) = (Instant::now(), client.resume_key());
+        let ordered = Instant::now();
+        let mut session = Session::new(transport.clone(), options.clone(), self.doors.retry(patron), String::new());
         loop {
             let error = match timeout(ANSWER_WITHIN, client.next()).await {
                 Ok(Ok(Heard::Frame(_))) if self.stage.operator_rests.get() && ordered.elapsed() > ENDS_WITHIN => {
                     return violated("sanctions-end-sessions", format!("character {id} still plays"));
                 }
                 Ok(Ok(_)) => continue,
-                Ok(Err(error)) if matches!(error.code(), Some(Code::Banned | Code::Kicked)) => error,
-                lost => {
-                    trace_line!("character {id} resumes: {lost:?}");
-                    key.attach_number += 1;
-                    sleep(Duration::from_millis(100)).await;
-                    match connect(Login::Resume(key.clone())).await {
-                        Ok(Ok(resumed)) => {
-                            client = resumed;
-                            continue;
-                        }
-                        Ok(Err(error)) if !super::player::is_unanswered(&error) => error,
-                        _ => continue,
-                    }
-                }
+                Ok(Err(error)) => error,
+                Err(silence) => ClientError::Lost(silence.to_string()),
             };
+            // Only the session is of interest, so a new sign-in gets no token.
+            let token = |_| std::future::ready(Err(ClientError::Protocol("the session has ended".into())));
+            if session.lost(&client, &error)
+                && let Ok(resumed) = session.connect(token, |_| ()).await
+            {
+                client = resumed;
+                continue;
+            }
             trace_line!("character {id} is out: {error}");
             break self.count(if is_ban { "sessions ended by a ban" } else { "sessions ended by a deletion" });
         }

@@ -7,7 +7,7 @@ use std::future::pending;
 use std::rc::Rc;
 use std::time::Duration;
 
-use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient};
+use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient, ResumeKey};
 use marchland_proto::client::{Action, Reply, input::What};
 use marchland_proto::codes::Code;
 use marchland_router_core::SignInToken;
@@ -21,7 +21,7 @@ use tokio::task::spawn_local;
 use tokio::time::{Instant, interval, sleep, timeout};
 
 use super::AWAY_MAX;
-use super::doors::Doors;
+use super::doors::{Doors, POLICY};
 use super::node::{WORLD, signer};
 use super::stranger::Numbers;
 use crate::fact::{ClientId, Fact, digest, tell};
@@ -36,21 +36,14 @@ use crate::world::Boot;
 const INPUT_EVERY_MS: u32 = 100;
 /// How long a sign-in token is valid: for longer than any world is down.
 const TOKEN_VALID_MS: u64 = 365 * 24 * 3_600_000;
-/// Time within which a connection must be made and joined, or else it is tried anew. A client that waits to be let in says nothing, so
-/// nobody tells it that the edge has lost its power and its memory.
-const CONNECT_WITHIN: Duration = Duration::from_millis(2_500);
-/// A connection on which nothing was heard for this long is given up: not even a ping was answered.
-const SILENT_FOR: Duration = Duration::from_millis(1_500);
-/// Of so many inputs, one goes with a ping.
-const PINGS_EVERY: u64 = 5;
 /// A session without a client lingers for longer than this.
 const SESSION_LASTS: Duration = Duration::from_millis(LINGER_MS - 3_000);
 /// An edge tries to sign somebody in for less than this, and the network delivers nothing that is older.
 const SIGN_IN_IN_DOUBT: Duration = Duration::from_secs(15);
-/// Between two attempts.
-const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// Of a hundred attempts after a lost connection, so many go to another edge.
-const TRIES_ANOTHER_EDGE: f64 = 0.8;
+/// How often a player who is away checks whether it is wanted back.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// How likely it is that an attempt skips the next edge. With two edges, it then returns to the same one.
+const SKIPS_AN_EDGE: f64 = 0.2;
 /// How likely it is that a player leaves instead of an input.
 const LEAVES: f64 = 0.004;
 /// And when it rushes.
@@ -136,7 +129,7 @@ struct Player<P> {
 }
 
 /// Whether an attempt says nothing of the player's session: nobody answered, or nobody could help.
-pub(super) fn is_unanswered(error: &ClientError) -> bool {
+fn is_unanswered(error: &ClientError) -> bool {
     matches!(error.code(), None | Some(Code::Unavailable | Code::GoingAway))
 }
 
@@ -170,36 +163,35 @@ pub(super) async fn play<S: Studio>(
         in_doubt_until: Cell::default(),
     };
     let sign_in = Login::SignIn { token, character_name: name_of(person) };
-    let mut login = sign_in.clone();
-    let mut edge = habits.doors.after(person as u32);
+    // Not a `Session`, because these players also abandon attempts and leave them open.
+    let mut retry = habits.doors.retry(person);
     loop {
-        let end = player.attempt(&boot, &mut login, edge).await;
+        let login = retry.begin().map_or_else(|| sign_in.clone(), Login::Resume);
+        let (end, key) = player.attempt(&boot, &login, retry.edge().0 as u32 + 1).await;
+        let (now, had_session) = (Instant::now(), key.is_some() || retry.has_session());
+        let mut ended = |error: &ClientError| match key.clone() {
+            Some(key) => retry.lost(now, key, error),
+            None => retry.failed(now, error),
+        };
         let away = match end {
             End::Left => {
-                login = sign_in.clone();
+                retry.forget_session();
                 let away = Duration::from_millis(player.draw(0..habits.away_max.as_millis() as u64));
                 if player.stay_out().await { Duration::ZERO } else { away }
             }
             End::Wandered => {
-                if let Login::Resume(key) = &mut login {
-                    key.attach_number += 1;
-                }
-                edge = habits.doors.after(edge);
+                ended(&ClientError::Lost("wanders".into()));
                 Duration::ZERO
             }
             End::Lost(error) => {
-                match (&mut login, error.code()) {
-                    (Login::Resume(_), Some(code @ (Code::BadResume | Code::Superseded))) => {
-                        player.session_lost(code);
-                        login = sign_in.clone();
-                    }
-                    (Login::Resume(key), _) => key.attach_number += 1,
-                    (Login::SignIn { .. }, _) => {}
+                ended(&error);
+                if let Some(code) = error.code().filter(|_| had_session && !retry.has_session()) {
+                    player.session_lost(code);
                 }
-                if habits.doors.count() > 1 && player.random.borrow_mut().random_bool(TRIES_ANOTHER_EDGE) {
-                    edge = habits.doors.after(edge);
+                if player.random.borrow_mut().random_bool(SKIPS_AN_EDGE) {
+                    retry.skip_edge();
                 }
-                RETRY_AFTER
+                retry.due().unwrap_or(now) - now
             }
         };
         player.stay_away(away).await;
@@ -211,7 +203,7 @@ impl<P: Mind> Player<P> {
     async fn stay_out(&self) -> bool {
         while self.notes.wanted_out.get() {
             self.notes.is_out.set(true);
-            sleep(RETRY_AFTER).await;
+            sleep(LOOK_EVERY).await;
         }
         self.notes.is_out.replace(false)
     }
@@ -221,37 +213,35 @@ impl<P: Mind> Player<P> {
         let back_at = Instant::now() + away;
         sleep(away.min(AWAY_MAX)).await;
         while Instant::now() < back_at && !self.notes.stays.get() {
-            sleep(RETRY_AFTER).await;
+            sleep(LOOK_EVERY).await;
         }
     }
 
-    /// Connects, and plays for as long as that lasts.
-    async fn attempt(&self, boot: &Boot, login: &mut Login, edge: u32) -> End {
+    /// Connects, and plays for as long as that lasts. Only a connection that was welcomed has a key.
+    async fn attempt(&self, boot: &Boot, login: &Login, edge: u32) -> (End, Option<ResumeKey>) {
         let (transport, using, address) = (boot.transport.clone(), login.clone(), self.habits.doors.address(edge));
         let connecting = async move {
             let options = ClientOptions { tls: None, client_name: "simulation".to_owned() };
-            PlayerClient::connect(&transport, &address, &options, &using).await
+            PlayerClient::connect_with(&transport, &address, &options, &using, POLICY).await
         };
         let connected = match self.haste(login) {
             Some(haste) => match self.hasty(haste, connecting).await {
                 Some(connected) => connected,
-                None => return End::Wandered,
+                None => return (End::Wandered, None),
             },
-            None => timeout(CONNECT_WITHIN, connecting)
-                .await
-                .unwrap_or_else(|_| Err(ClientError::Lost(format!("not connected within {CONNECT_WITHIN:?}")))),
+            None => connecting.await,
         };
         match connected {
             Ok(mut client) => {
                 let end = self.session(&mut client, edge).await;
-                *login = Login::Resume(client.resume_key());
+                let key = client.resume_key();
                 if matches!(end, End::Wandered) && self.leaves_open() {
                     spawn_local(async move {
                         sleep(LEFT_OPEN_FOR).await;
                         drop(client);
                     });
                 }
-                end
+                (end, Some(key))
             }
             Err(error) => {
                 trace_line!("not connected: {error}");
@@ -259,7 +249,7 @@ impl<P: Mind> Player<P> {
                 if is_unanswered(&error) {
                     tell(&Fact::KeptOut { person: self.person, node: self.habits.doors.node(edge) });
                 }
-                End::Lost(error)
+                (End::Lost(error), None)
             }
         }
     }
@@ -313,18 +303,12 @@ impl<P: Mind> Player<P> {
         self.sent.borrow_mut().retain(|seq, _| *seq < client.next_seq());
         let mut pulse = interval(Duration::from_millis(u64::from(INPUT_EVERY_MS)));
         pulse.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let (mut heard_at, mut inputs) = (Instant::now(), 0);
         let error = loop {
             let heard = tokio::select! {
                 biased;
                 heard = client.next() => Some(heard),
                 _ = pulse.tick() => None,
             };
-            if heard.is_some() {
-                heard_at = Instant::now();
-            } else if heard_at.elapsed() > SILENT_FOR {
-                break ClientError::Lost(format!("nothing heard for {SILENT_FOR:?}"));
-            }
             let done = match heard {
                 Some(Ok(Heard::Frame(_))) => {
                     self.saw(who, client);
@@ -341,12 +325,7 @@ impl<P: Mind> Player<P> {
                     tell(&Fact::Disconnected { client: who, reason: "wanders".to_owned() });
                     return End::Wandered;
                 }
-                None => {
-                    inputs += 1;
-                    let sending = self.send(client, inputs % PINGS_EVERY == 0);
-                    let stuck = |_| Err(ClientError::Lost(format!("nothing sent for {SILENT_FOR:?}")));
-                    timeout(SILENT_FOR, sending).await.unwrap_or_else(stuck)
-                }
+                None => self.act(client).await,
             };
             self.notes.unacked.set(client.unacked().max(self.sent.borrow().len()));
             if let Err(error) = done {
@@ -355,13 +334,6 @@ impl<P: Mind> Player<P> {
         };
         tell(&Fact::Disconnected { client: who, reason: error.to_string() });
         End::Lost(error)
-    }
-
-    async fn send(&self, client: &mut PlayerClient<SimStream>, pings: bool) -> Result<(), ClientError> {
-        if pings {
-            client.ping(0).await?;
-        }
-        self.act(client).await
     }
 
     fn wants_to_leave(&self) -> bool {
@@ -472,7 +444,7 @@ impl<P: Mind> Player<P> {
     /// Sends what the player does next: a step, and perhaps actions.
     async fn act(&self, client: &mut PlayerClient<SimStream>) -> Result<(), ClientError> {
         if self.notes.rests.get() {
-            return client.flush().await;
+            return client.keep_alive().await;
         }
         let deeds = {
             let mut random = self.random.borrow_mut();
@@ -493,6 +465,6 @@ impl<P: Mind> Player<P> {
             send(action);
         }
         self.mind.borrow_mut().call(&mut send);
-        client.flush().await
+        client.keep_alive().await
     }
 }
