@@ -34,3 +34,4 @@ pub mod sweep;
 pub mod trace;
 mod wire;
 pub mod world;
+pub mod world_kind;

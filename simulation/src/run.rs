@@ -10,6 +10,7 @@ use crate::report::{MET, SeedReport};
 use crate::scenario::{Outcome, Scenario};
 use crate::seed::Seed;
 use crate::trace::{About, Detail, TraceSubscriber};
+use crate::world_kind::WorldKind;
 use crate::{disk, invariant, level, orders, panics, point, trace};
 
 /// Stack of the simulation's thread: unoptimised futures of a whole cluster are nested deeply.
@@ -30,6 +31,8 @@ pub struct RunOptions {
     pub faults: Option<usize>,
     /// The planted bug that is in force.
     pub planted: Option<&'static str>,
+    /// Instead of the kind that the seed draws. A planted bug defaults to the classic kind, which its budget is for.
+    pub world: Option<WorldKind>,
     /// The command that repeats the run, for the reader of its trace; without, the one that names scenario and seed.
     pub repeat: String,
 }
@@ -66,6 +69,7 @@ fn on_this_thread(scenario: &'static Scenario, seed: Seed, options: RunOptions) 
     level::begin();
     disk::begin();
     orders::begin();
+    options.world.or(options.planted.map(|_| WorldKind::Classic)).unwrap_or_else(|| WorldKind::draw(seed)).begin();
     marchland_types::planted::install(options.planted);
     let mut outcome = Outcome::default();
     trace_header(scenario, seed);

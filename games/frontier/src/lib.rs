@@ -28,6 +28,7 @@ mod animals;
 mod characters;
 pub mod components;
 mod edition;
+pub mod gatherer;
 mod ground;
 pub mod instances;
 pub mod map;

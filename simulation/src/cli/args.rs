@@ -7,6 +7,7 @@ use simulation::interpose::Taken;
 use simulation::planted;
 use simulation::scenario;
 use simulation::trace::Detail;
+use simulation::world_kind::WorldKind;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -44,6 +45,9 @@ pub(super) struct Args {
     /// Scenario to run; `list` shows all scenarios.
     #[arg(long, default_value = scenario::ALL[0].name)]
     pub(super) scenario: String,
+    /// Kind of world. By default the seed chooses, and seven in ten choose `shipped`.
+    #[arg(long, value_enum, value_name = "KIND")]
+    pub(super) world: Option<WorldKind>,
     /// Read the fault plan from a file instead of generating it from the seed.
     #[arg(long, value_name = "FILE")]
     pub(super) plan: Option<PathBuf>,

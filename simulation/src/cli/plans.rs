@@ -31,6 +31,9 @@ pub(super) fn command(args: &Args, seed: u64, plan: Option<&Path>) -> String {
     if let Some(plan) = plan {
         command.push_str(&format!(" --plan {}", plan.display()));
     }
+    if let Some(world) = args.world {
+        command.push_str(&format!(" --world {world:?}").to_lowercase());
+    }
     if let Some(bug) = &args.bug {
         command.push_str(&format!(" --bug {bug}"));
     }

@@ -94,6 +94,7 @@ fn options(args: &Args) -> Result<RunOptions, Failure> {
         plan: args.plan.as_deref().map(plans::read).transpose()?,
         faults: args.faults,
         planted,
+        world: args.world,
         repeat: args.seed.map_or_else(String::new, |seed| plans::command(args, seed, args.plan.as_deref())),
     })
 }

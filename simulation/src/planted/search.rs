@@ -14,6 +14,7 @@ use crate::report::SeedReport;
 use crate::run::RunOptions;
 use crate::scenario::{self, Scenario};
 use crate::sweep::{FirstFailure, Sweep, find, jobs_of_this_machine};
+use crate::world_kind::WorldKind;
 
 /// From the first seed of one try to that of the next: far more than any budget.
 const SEEDS_BETWEEN_TRIES: u64 = 1_000_000;
@@ -203,7 +204,7 @@ fn first_to_find(bug: &'static Bug, mut seeds: Range<u64>, jobs: usize) -> io::R
 }
 
 fn fails_anyway(scenario: &'static Scenario, seed: u64) -> io::Result<bool> {
-    let options = RunOptions::default();
+    let options = RunOptions { world: Some(WorldKind::Classic), ..RunOptions::default() };
     let sweep = Sweep { scenario, options, seeds: seed..seed + 1, lasts_at_most: None, jobs: 1 };
     Ok(find(&sweep, |report: &SeedReport| report.violation.is_some())?.is_some())
 }

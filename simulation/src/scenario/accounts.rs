@@ -2,14 +2,14 @@
 //! and machines fail. Ordinary players cross borders meanwhile, and an operator verifies the world.
 
 use super::borders::{self, Corner};
-use super::stack::{Variation, run_game};
+use super::stack::{Variation, run_demo};
 use super::{Expected, Scenario};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "accounts",
     purpose: "full stack: accounts, characters and a game master on four regions; standard faults",
     draw: borders::SCENARIO.draw,
-    run: |seed, plan, outcome| run_game::<Corner>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_demo::<Corner>(seed, plan, outcome, &VARIATION),
     expects,
 };
 

@@ -11,7 +11,7 @@ use marchland_node::config::GridConfig;
 use rand::RngExt;
 
 use super::borders::Wayfarer;
-use super::stack::{SHARDS, Variation, Weather, run_game};
+use super::stack::{SHARDS, Variation, Weather, run_demo};
 use super::standard::{self, SLEEP_POINTS};
 use super::{Expected, Scenario};
 use crate::fault::Fault;
@@ -24,7 +24,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: SLEEP_POINTS })
     },
-    run: |seed, plan, outcome| run_game::<Row>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_demo::<Row>(seed, plan, outcome, &VARIATION),
     expects,
 };
 

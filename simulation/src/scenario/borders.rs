@@ -8,18 +8,18 @@ use std::f32::consts::TAU;
 use std::time::Duration;
 
 use frontier::map::FrontierMap;
-use frontier::{Drop, Edition, Frontier, Gather, Gathered, PickUp, action, kind, open_parameters};
+use frontier::{Edition, Frontier, open_parameters};
 use marchland_node::config::GridConfig;
+use marchland_region_core::Game;
 use marchland_types::ItemId;
-use prost::Message;
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 
-use super::stack::{AWAY_MAX, SHARDS, Variation, Weather, installed_edition, run_game};
+use super::stack::{AWAY_MAX, Forager, SHARDS, Variation, Weather, installed_edition, run_demo};
 use super::standard::{self, BORDER_POINTS};
 use super::{Expected, Scenario};
 use crate::fault::Fault;
-use crate::studio::{Action, Code, Deeds, Moment, Move, Player, RegionInvariant, Reply, Seen, Served, Studio};
+use crate::studio::{Deeds, Moment, Move, Player, RegionInvariant, Reply, Seen, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "borders",
@@ -27,7 +27,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: BORDER_POINTS })
     },
-    run: |seed, plan, outcome| run_game::<Corner>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_demo::<Corner>(seed, plan, outcome, &VARIATION),
     expects,
 };
 
@@ -101,7 +101,7 @@ type Draw = Box<dyn FnMut([f32; 2], &mut Pcg64Mcg) -> [f32; 2]>;
 
 /// Goes from place to place, gathers what it passes, and drops and picks up on the way.
 pub(super) struct Wayfarer {
-    bag: Vec<u64>,
+    forager: Forager,
     /// Where to, and until when it tries.
     goal: Option<([f32; 2], Duration)>,
     within: Duration,
@@ -111,7 +111,7 @@ pub(super) struct Wayfarer {
 impl Wayfarer {
     /// Goes to places that are drawn one after the other, and tries for so long to reach each.
     pub(super) fn going(within: Duration, draw: impl FnMut([f32; 2], &mut Pcg64Mcg) -> [f32; 2] + 'static) -> Self {
-        Self { bag: Vec::new(), goal: None, within, draw: Box::new(draw) }
+        Self { forager: Forager::default(), goal: None, within, draw: Box::new(draw) }
     }
 }
 
@@ -131,48 +131,20 @@ impl Player for Wayfarer {
         let heading = (goal[1] - here[1]).atan2(goal[0] - here[0]);
         let (z, x) = heading.sin_cos();
         let step = Move { x, z, yaw: (heading.rem_euclid(TAU) / TAU * 256.0) as u32 & 255 };
-        Deeds { step, actions: self.next_action(moment, here).into_iter().collect() }
+        Deeds { step, ..self.forager.act(moment) }
     }
 
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
-        if code != Some(action::GATHER) || reply.code != Code::Ok as u32 {
-            return Ok(Vec::new());
-        }
-        let gathered = Gathered::decode(&*reply.body).map_err(|error| error.to_string())?;
-        self.bag.push(gathered.item);
-        Ok(vec![ItemId(gathered.item)])
+        self.forager.told(code, reply)
     }
 }
 
-impl Wayfarer {
-    fn next_action(&mut self, moment: &mut Moment<'_>, here: [f32; 2]) -> Option<Action> {
-        let near = |kind: u32, radius_m: f32| {
-            moment.view.others().filter(|(_, other)| other.kind == kind).any(|(_, other)| {
-                let [x, _, z] = other.position();
-                (x - here[0]).hypot(z - here[1]) < radius_m
-            })
-        };
-        let (ore, item) = (near(kind::ORE, 2.0), near(kind::ITEM, 2.0));
-        let random = &mut *moment.random;
-        if ore && random.random_bool(0.5) {
-            return Some(Action { code: action::GATHER, body: Gather {}.encode_to_vec().into() });
-        }
-        if random.random_bool(0.03)
-            && let Some(item) = self.bag.pop()
-        {
-            return Some(Action { code: action::DROP, body: Drop { item }.encode_to_vec().into() });
-        }
-        (item && random.random_bool(0.3))
-            .then(|| Action { code: action::PICK_UP, body: PickUp {}.encode_to_vec().into() })
-    }
-}
-
-impl RegionInvariant<Frontier> for Edition {
+impl<G: Game> RegionInvariant<G> for Edition {
     fn name(&self) -> &'static str {
         "migrated"
     }
 
-    fn look(&mut self, seen: &Seen<'_, Frontier>) -> Result<(), String> {
+    fn look(&mut self, seen: &Seen<'_, G>) -> Result<(), String> {
         self.check(seen.world)
     }
 }

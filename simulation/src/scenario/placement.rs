@@ -8,7 +8,7 @@ use rand::RngExt;
 
 use super::borders;
 use super::rebalance::Plain;
-use super::stack::{Fleet, LOAD_MS, Phases, Variation, run_game};
+use super::stack::{Fleet, LOAD_MS, Phases, Variation, run_demo};
 use super::standard::{self, PLACEMENT_POINTS};
 use super::{Expected, Scenario};
 use crate::fault::{Fault, FolderLoss, PowerLoss};
@@ -19,7 +19,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "placement",
     purpose: "full stack: 3 to 50 nodes, with replicas that move during play; standard faults",
     draw,
-    run: |seed, plan, outcome| run_game::<Plain>(seed, plan, outcome, &variation(seed)),
+    run: |seed, plan, outcome| run_demo::<Plain>(seed, plan, outcome, &variation(seed)),
     expects,
 };
 

@@ -8,7 +8,7 @@ use frontier::{Frontier, open_parameters};
 use rand::RngExt;
 
 use super::borders::{self, Wayfarer};
-use super::stack::{ONE_REGION, Variation, run_game};
+use super::stack::{ONE_REGION, Variation, run_demo};
 use super::standard::{self, OPERATION_POINTS};
 use super::{Expected, Scenario};
 use crate::studio::{Served, Studio};
@@ -17,7 +17,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "rebalance",
     purpose: "full stack: regions split, merge and move, and nodes join and leave, during play; standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 1, points: OPERATION_POINTS }),
-    run: |seed, plan, outcome| run_game::<Plain>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_demo::<Plain>(seed, plan, outcome, &VARIATION),
     expects,
 };
 

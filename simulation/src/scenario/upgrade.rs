@@ -4,7 +4,7 @@
 use marchland_node::config::GridConfig;
 
 use super::borders::{self, Corner};
-use super::stack::{Variation, run_game};
+use super::stack::{Variation, run_demo};
 use super::standard::{self, UPGRADE_POINTS};
 use super::{Expected, Scenario};
 
@@ -14,7 +14,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: UPGRADE_POINTS })
     },
-    run: |seed, plan, outcome| run_game::<Corner>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_demo::<Corner>(seed, plan, outcome, &VARIATION),
     expects,
 };
 

@@ -66,8 +66,10 @@ fn seeds_that_once_failed_hold() {
         if !plan.ends_with("-") {
             arguments.extend(["--plan", plan.to_str().expect("UTF-8")]);
         }
-        let report = json(&arguments);
-        assert_eq!(report["violations"], Value::Array(Vec::new()), "{cause}");
+        for world in ["classic", "shipped"] {
+            let report = json(&[&arguments[..], &["--world", world]].concat());
+            assert_eq!(report["violations"], Value::Array(Vec::new()), "{world}: {cause}");
+        }
         held += 1;
     }
     assert!(held > 0, "the list is empty");

@@ -45,7 +45,10 @@ use crate::seed::Seed;
 use crate::studio::{Studio, Watched};
 use crate::trace;
 use crate::world::{NetworkOptions, World};
+use crate::world_kind::WorldKind;
 
+#[cfg(feature = "demo")]
+pub(super) use self::demo::{Forager, run_demo};
 pub(super) use self::player::name_of;
 pub(super) use self::rollout::installed_edition;
 pub(super) use self::weather::Weather;
@@ -194,7 +197,7 @@ const REPLACE_PAUSE: Duration = Duration::from_millis(200);
 /// Runs a scenario on the demo world.
 #[cfg(feature = "demo")]
 pub(super) fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: &Variation) -> Result<(), Violation> {
-    run_game::<demo::Demo>(seed, plan, outcome, variation)
+    run_demo::<demo::Demo>(seed, plan, outcome, variation)
 }
 
 /// Runs a scenario on a world of a game.
@@ -206,7 +209,10 @@ pub(super) fn run_game<S: Studio>(
 ) -> Result<(), Violation> {
     let weather = (variation.weather)(seed);
     trace::world("weather", weather);
-    let fleet = variation.fleet;
+    let (fleet, kind) = (variation.fleet, WorldKind::current());
+    let is_placed = fleet.map_or(kind.is_placed(), |fleet| fleet.is_placed);
+    trace::world("kind", format_args!("{kind:?}"));
+    outcome.sometimes.insert("worlds that began placed".into(), is_placed.into());
     let shards = fleet.map_or(SHARDS, |fleet| fleet.founders + fleet.joiners);
     trace::world("machines", format_args!("{shards} nodes, {} edges, {} players", variation.edges, variation.players));
     let latency_max = Duration::from_millis(weather.latency_max_ms);
@@ -224,7 +230,7 @@ pub(super) fn run_game<S: Studio>(
         rollout::begin_with(seed.stream("edition").random_range(1..=3));
     }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
-    let has_accounts = variation.patrons > 0;
+    let has_accounts = variation.patrons > 0 || kind.is_app();
     let plot = move |number| node::Plot {
         number,
         seed: world_seed,
@@ -234,12 +240,14 @@ pub(super) fn run_game<S: Studio>(
         is_operated,
         awaits_rules,
         fleet,
+        is_placed,
         has_accounts,
     };
     let stage: Rc<Stage> = Rc::default();
-    stage.is_placed.set(fleet.is_some());
+    stage.is_placed.set(is_placed || fleet.is_some());
     stage.may_be_odd.set(variation.one_goes_wrong);
-    let grows = variation.is_rebalanced && seed.stream("growth").random_bool(0.5);
+    // The nodes of a placed world come and go in a fleet.
+    let grows = variation.is_rebalanced && !is_placed && seed.stream("growth").random_bool(0.5);
     for number in (1..=shards).chain(grows.then_some(NEWCOMER)) {
         let stage = stage.clone();
         world.add(&format!("n{number}"), move |boot| node::run_shard::<S>(boot, plot(number), stage.clone()));
@@ -268,7 +276,7 @@ pub(super) fn run_game<S: Studio>(
         let (notes, random) = (notes.clone(), seed.stream(&format!("stranger {number}")));
         world.add(&format!("s{number}"), move |boot| stranger::guess(boot, notes.clone(), doors, random.clone()));
     }
-    if has_accounts {
+    if variation.patrons > 0 {
         let (stage, count, random) = (stage.clone(), variation.patrons, seed.stream("patrons"));
         world.add("patrons", move |boot| patrons::visit(boot, stage.clone(), doors, count, random.clone()));
     }

@@ -160,6 +160,7 @@ pub(super) struct Plot {
     /// As `--await-rules`.
     pub(super) awaits_rules: bool,
     pub(super) fleet: Option<Fleet>,
+    pub(super) is_placed: bool,
     pub(super) has_accounts: bool,
 }
 
@@ -219,7 +220,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         seed,
         grid,
         vaults: marchland_node::config::DEFAULT_VAULTS,
-        replicas: fleet.filter(|fleet| fleet.is_placed).map(|_| 3),
+        replicas: plot.is_placed.then_some(3),
         world_exists: false,
         awaits_rules: plot.awaits_rules,
         checks_determinism: false,

@@ -88,6 +88,7 @@ impl Shape {
             is_operated: false,
             awaits_rules: false,
             fleet: None,
+            is_placed: self.replicas.is_some(),
             has_accounts: true,
         };
         let member =
