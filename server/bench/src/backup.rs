@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep};
 
 use super::failover::plan;
 use super::{Outcome, conclude, on_cluster, players};
+use crate::site::Site;
 
 const QUIET: Duration = Duration::from_secs(2);
 
@@ -38,10 +39,10 @@ pub(super) struct BackupArgs {
     rounds: u32,
 }
 
-pub(super) async fn run(args: &BackupArgs, dir: &Path) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &BackupArgs, dir: &Site) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GridConfig { columns: 2, rows: 2 }, ..plan("backup", dir)? };
     let (backups, copy) = (dir.join("backups"), dir.join("copy"));
-    let mut outcome = on_cluster((&plan).into(), async |servers| measure(args, servers, &backups).await).await?;
+    let mut outcome = on_cluster(dir.asked(&plan), async |servers| measure(args, servers, &backups).await).await?;
     let (began, mut restore) = (Instant::now(), Command::new(std::env::current_exe()?));
     restore.args(["restore", "--name", "copy", "--from"]).arg(&backups).arg("--data").arg(&copy).stdout(Stdio::null());
     ensure!(restore.status().await?.success(), "cannot restore the backup with matching hashes");

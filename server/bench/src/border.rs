@@ -3,8 +3,6 @@
 //! Everything but the number of regions is the same: players, their square, how they walk, how their frames are judged,
 //! processors. Both are measured in the same run, in turns, and who goes first changes with every round.
 
-use std::path::Path;
-
 use anyhow::ensure;
 use clap::Args;
 use marchland_node::config::GridConfig;
@@ -12,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::Outcome;
 use super::crowd::{CrowdArgs, Measured, Scene, measure};
+use crate::site::Site;
 
 /// Their square's middle is the corner of all of them.
 const FOUR: GridConfig = GridConfig { columns: 2, rows: 2 };
@@ -27,13 +26,13 @@ pub(super) struct BorderArgs {
     rounds: u32,
 }
 
-pub(super) async fn run(args: &BorderArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &BorderArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     ensure!((1..=100).contains(&args.rounds), "--rounds must be between 1 and 100");
     let plain = args.crowd.scene()?;
     let border = Scene { grid: FOUR, ..plain };
     let (mut on_border, mut in_one) = (Vec::new(), Vec::new());
     for round in 0..args.rounds {
-        let folder = |name: &str| dir.join(format!("{name}-{round}"));
+        let folder = |name: &str| dir.below(format!("{name}-{round}"));
         if round % 2 == 0 {
             in_one.push(measure(&plain, &folder("plain"), talk).await?);
         }

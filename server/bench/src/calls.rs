@@ -1,7 +1,6 @@
 //! Times calls of a service from the client's send to its reply. The same players also time an action that their region
 //! answers itself. Then the benchmark creates many keys, and compares the nodes' memory.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -26,6 +25,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use super::process::{rss_bytes, server_cpu_us};
 use super::social::{Client, call_service, join, send, world};
 use super::{Outcome, SETTLED_WITHIN, on_cluster};
+use crate::site::Site;
 
 const WARM_UP: Duration = Duration::from_secs(4);
 const REPLY_WITHIN: Duration = Duration::from_secs(10);
@@ -48,7 +48,7 @@ pub(super) struct CallsArgs {
     keys: u32,
 }
 
-pub(super) async fn run(args: &CallsArgs, dir: &Path) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &CallsArgs, dir: &Site) -> anyhow::Result<Outcome> {
     on_cluster(world(dir)?, async |servers| measure(args, servers).await).await
 }
 

@@ -4,7 +4,6 @@
 //!
 //! A line travels in a frame that is sent anyway. The report therefore also has the cost of a whole tick with a line.
 
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -26,6 +25,7 @@ use super::crowd::baseline::{BareLoad, bare};
 use super::process::{pin_apart, server_cpu_us};
 use super::social::{Client, join, send, world};
 use super::{Outcome, SETTLED_FOR};
+use crate::site::Site;
 
 const ROUNDS: u32 = 4;
 const TEXT_BYTES: usize = 60;
@@ -56,7 +56,7 @@ struct Room {
     delays_ms: Mutex<Histogram<u64>>,
 }
 
-pub(super) async fn run(args: &ChatArgs, dir: &Path) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &ChatArgs, dir: &Site) -> anyhow::Result<Outcome> {
     ensure!(u64::from(args.listeners) + 64 <= marchland_node::open_files::raise_limit()?, "raise the open file limit");
     let (servers_on, [said, heard, line_bytes]) = (pin_apart()?, Default::default());
     let (is_talking, delays_ms) = (AtomicBool::new(false), Mutex::new(histogram()));

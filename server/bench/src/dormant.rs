@@ -31,6 +31,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Outcome;
 use super::login_client::connect;
 use super::process::rss_bytes;
+use crate::site::Site;
 
 /// Beginning of the sleepers' names.
 const PREFIX: &str = "sleeper";
@@ -69,7 +70,7 @@ struct Measured {
     refused: bool,
 }
 
-pub(super) async fn run(args: &DormantArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &DormantArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     ensure!((1..=100_000_000).contains(&args.characters), "--characters must be between 1 and 100000000");
     ensure!(
         (1..=args.characters.min(100_000)).contains(&args.log_ins),
@@ -86,7 +87,7 @@ pub(super) async fn run(args: &DormantArgs, dir: &Path, talk: bool) -> anyhow::R
         base_port: free_base_port()?,
         tls: false,
     };
-    let layout = Layout::open(&plan, &SystemEntropy)?;
+    let layout = Layout::open(dir.asked(&plan), &SystemEntropy)?;
     let data = layout.data.clone();
     let mut servers = LocalCluster::start(layout, None, None)?;
     let measured = measure(args, &mut servers, &data, talk).await;

@@ -4,7 +4,6 @@
 //! What counts is each player's longest gap between two frames, in each round: with a fault, and in as much time
 //! without one before it.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -24,6 +23,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Outcome, owner};
+use crate::site::Site;
 
 /// The demo world's region.
 const REGION: RegionId = RegionId(1);
@@ -77,7 +77,7 @@ pub(super) struct MoveArgs {
     rounds: u32,
 }
 
-pub(super) async fn failover(args: &FailoverArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn failover(args: &FailoverArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     in_range(args.players, args.rounds)?;
     let fate = args.fate;
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {
@@ -106,10 +106,10 @@ pub(super) async fn failover(args: &FailoverArgs, dir: &Path, talk: bool) -> any
         anyhow::Ok(began.elapsed())
     };
     let params = json!({ "players": args.players, "rounds": args.rounds, "fate": format!("{fate:?}").to_lowercase(), "nodes": 3, "fsync": true });
-    measure("failover", params, args.players, args.rounds, start(&plan("failover", dir)?)?, talk, strike).await
+    measure("failover", params, args.players, args.rounds, start("failover", dir)?, talk, strike).await
 }
 
-pub(super) async fn relocate(args: &MoveArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn relocate(args: &MoveArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     in_range(args.players, args.rounds)?;
     let strike = async |_: &mut LocalCluster, cluster: &Cluster| {
         let began = Instant::now();
@@ -118,7 +118,7 @@ pub(super) async fn relocate(args: &MoveArgs, dir: &Path, talk: bool) -> anyhow:
         Ok(began.elapsed())
     };
     let params = json!({ "players": args.players, "rounds": args.rounds, "nodes": 3, "fsync": true });
-    measure("move", params, args.players, args.rounds, start(&plan("move", dir)?)?, talk, strike).await
+    measure("move", params, args.players, args.rounds, start("move", dir)?, talk, strike).await
 }
 
 pub(super) fn in_range(players: usize, rounds: u32) -> anyhow::Result<()> {
@@ -128,7 +128,7 @@ pub(super) fn in_range(players: usize, rounds: u32) -> anyhow::Result<()> {
 }
 
 /// One region on three nodes.
-pub(super) fn plan(name: &str, dir: &Path) -> anyhow::Result<ClusterPlan> {
+pub(super) fn plan(name: &str, dir: &Site) -> anyhow::Result<ClusterPlan> {
     Ok(ClusterPlan {
         data: dir.join("cluster"),
         nodes: 3,
@@ -142,8 +142,8 @@ pub(super) fn plan(name: &str, dir: &Path) -> anyhow::Result<ClusterPlan> {
     })
 }
 
-fn start(plan: &ClusterPlan) -> anyhow::Result<LocalCluster> {
-    LocalCluster::start(Layout::open(plan, &SystemEntropy)?, None, None)
+fn start(name: &str, dir: &Site) -> anyhow::Result<LocalCluster> {
+    LocalCluster::start(Layout::open(dir.asked(&plan(name, dir)?), &SystemEntropy)?, None, None)
 }
 
 /// Measures how long players wait while something is done to the servers, again and again.

@@ -7,7 +7,6 @@
 //! With `--kill-every` a node is killed again and again meanwhile, the next one each time, and the world is verified
 //! between two kills. It fails if anybody saw nothing for longer than a few failovers take.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -31,6 +30,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::Outcome;
+use crate::site::Site;
 
 /// How long all players may take to join.
 const JOIN_WITHIN: Duration = Duration::from_secs(60);
@@ -85,7 +85,7 @@ impl Seen {
     }
 }
 
-pub(super) async fn run(args: &HandoffArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &HandoffArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     ensure!((1..=2000).contains(&args.players), "--players must be between 1 and 2000");
     ensure!((1..=86_400).contains(&args.seconds), "--seconds must be between 1 and 86400");
     ensure!(args.grid.regions() > 1, "--grid must have more than one region: there is no border in {}", args.grid);
@@ -100,7 +100,7 @@ pub(super) async fn run(args: &HandoffArgs, dir: &Path, talk: bool) -> anyhow::R
         base_port: free_base_port()?,
         tls: false,
     };
-    let mut servers = LocalCluster::start(Layout::open(&plan, &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(Layout::open(dir.asked(&plan), &SystemEntropy)?, None, None)?;
     let seen = cross(args, &mut servers, talk).await;
     let clean = servers.stop().await;
     let seen = seen?;

@@ -6,7 +6,6 @@
 //! alone.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -32,6 +31,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::login_client::connect;
 use super::process::{cpu_us, rss_bytes};
 use super::{Outcome, owners_now, pass, settled_owners};
+use crate::site::Site;
 
 /// Side of a region, in metres: those around a player's are few.
 pub(super) const REGION_M: f32 = 200.0;
@@ -117,9 +117,9 @@ pub(super) fn grid_of(regions: u32) -> anyhow::Result<GridConfig> {
 }
 
 /// A new world of open ground, with so much of it for each region.
-pub(super) fn plan_of(dir: &Path, name: &str, grid: GridConfig) -> anyhow::Result<ClusterPlan> {
+pub(super) fn plan_of(dir: &Site, name: &str, grid: GridConfig) -> anyhow::Result<ClusterPlan> {
     Ok(ClusterPlan {
-        data: dir.to_owned(),
+        data: dir.to_path_buf(),
         nodes: 3,
         worlds: vec![name.into()],
         grid,
@@ -131,14 +131,15 @@ pub(super) fn plan_of(dir: &Path, name: &str, grid: GridConfig) -> anyhow::Resul
     })
 }
 
-pub(super) async fn run(args: &IdleArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &IdleArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let grid = grid_of(args.regions)?;
     ensure!(args.players <= 1000, "--players must be at most 1000");
     ensure!((1..=3600).contains(&args.seconds), "--seconds must be between 1 and 3600");
     ensure!((1..=1000).contains(&args.wakes), "--wakes must be between 1 and 1000");
-    let one = cluster(args, GridConfig::default(), &dir.join("one"), talk).await.context("with one region")?;
-    let many =
-        cluster(args, grid, &dir.join("many"), talk).await.with_context(|| format!("with {} regions", args.regions))?;
+    let one = cluster(args, GridConfig::default(), &dir.below("one"), talk).await.context("with one region")?;
+    let many = cluster(args, grid, &dir.below("many"), talk)
+        .await
+        .with_context(|| format!("with {} regions", args.regions))?;
     ensure!(many.asleep > 0, "no region slept: nothing was measured");
     let replicas_more = f64::from(args.regions - 1);
     let mut results = serde_json::to_value(&many)?;
@@ -166,9 +167,10 @@ fn params(args: &IdleArgs, grid: GridConfig) -> Value {
 }
 
 /// Measures one cluster, and stops it whatever happens.
-async fn cluster(args: &IdleArgs, grid: GridConfig, dir: &Path, talk: bool) -> anyhow::Result<Taken> {
+async fn cluster(args: &IdleArgs, grid: GridConfig, dir: &Site, talk: bool) -> anyhow::Result<Taken> {
     let began = Instant::now();
-    let mut servers = LocalCluster::start(Layout::open(&plan_of(dir, "idle", grid)?, &SystemEntropy)?, None, None)?;
+    let mut servers =
+        LocalCluster::start(Layout::open(dir.asked(&plan_of(dir, "idle", grid)?), &SystemEntropy)?, None, None)?;
     let taken = taken(args, grid, &mut servers, began, talk).await;
     let clean = servers.stop().await;
     let taken = taken?;

@@ -25,6 +25,7 @@ mod npc;
 mod process;
 mod rebalance;
 mod scale;
+mod site;
 mod sizing;
 mod social;
 mod spread;
@@ -54,6 +55,8 @@ use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use self::site::{Site, WorldKind};
+
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland bench crowd --players 500 --json")]
@@ -66,6 +69,9 @@ pub struct BenchArgs {
     /// Folder on the disk to benchmark. A temporary subfolder is created in it and removed afterwards.
     #[arg(long, global = true)]
     dir: Option<PathBuf>,
+    /// Kind of world to measure. [default: shipped]
+    #[arg(long, global = true, value_enum, value_name = "KIND")]
+    world: Option<WorldKind>,
 }
 
 #[derive(Subcommand, Clone, Debug)]
@@ -138,9 +144,9 @@ pub struct Outcome {
 struct Scratch(PathBuf);
 
 impl Scratch {
-    fn new(dir: Option<&PathBuf>, name: &str) -> std::io::Result<Self> {
+    fn new(dir: Option<&PathBuf>) -> std::io::Result<Self> {
         let base = dir.cloned().unwrap_or_else(std::env::temp_dir);
-        let path = base.join(format!("marchland-bench-{name}-{}", std::process::id()));
+        let path = base.join(format!("marchland-bench-{}", std::process::id()));
         std::fs::create_dir_all(&path)?;
         Ok(Self(path))
     }
@@ -156,79 +162,42 @@ impl Drop for Scratch {
 
 /// Runs `marchland bench`.
 pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
-    let outcome = match &args.what {
-        What::Bare(bare) => {
-            crowd::bare::run(bare)?;
-            return Ok(ExitCode::SUCCESS);
+    let has_world = !matches!(args.what, What::Log(_) | What::Commit(_) | What::Bare(_));
+    ensure!(has_world || args.world.is_none(), "--world does not apply: this benchmark runs no world");
+    let (scratch, talk) = (Scratch::new(args.dir.as_ref())?, !args.json);
+    let dir = &Site { path: scratch.0.clone(), world: args.world.unwrap_or(WorldKind::Shipped) };
+    let mut outcome = match &args.what {
+        What::Bare(it) => {
+            // It runs until it is killed.
+            drop(scratch);
+            return crowd::bare::run(it).map(|()| ExitCode::SUCCESS);
         }
-        What::Log(log) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "log")?;
-            log::run(log, &scratch.0)?
-        }
-        What::Commit(commit) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "commit")?;
-            commit::run(commit, &scratch.0).await?
-        }
-        What::Crowd(crowd) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "crowd")?;
-            crowd::run(crowd, &scratch.0, !args.json).await?
-        }
-        What::Border(border) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "border")?;
-            border::run(border, &scratch.0, !args.json).await?
-        }
-        What::Watchers(watchers) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "watchers")?;
-            watchers::run(watchers, &scratch.0, !args.json).await?
-        }
-        What::Failover(failover) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "failover")?;
-            failover::failover(failover, &scratch.0, !args.json).await?
-        }
-        What::Move(relocate) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "move")?;
-            failover::relocate(relocate, &scratch.0, !args.json).await?
-        }
-        What::Upgrade(changes) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "upgrade")?;
-            upgrade::run(changes, &scratch.0, !args.json).await?
-        }
-        What::Rebalance(orders) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "rebalance")?;
-            rebalance::run(orders, &scratch.0, !args.json).await?
-        }
-        What::Surge(crowd) => surge::run(crowd, &Scratch::new(args.dir.as_ref(), "surge")?.0).await?,
-        What::Backup(backups) => backup::run(backups, &Scratch::new(args.dir.as_ref(), "backup")?.0).await?,
-        What::Handoff(crossing) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "handoff")?;
-            handoff::run(crossing, &scratch.0, !args.json).await?
-        }
-        What::Dormant(dormant) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "dormant")?;
-            dormant::run(dormant, &scratch.0, !args.json).await?
-        }
-        What::Login(login) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "login")?;
-            login::run(login, &scratch.0, !args.json).await?
-        }
-        What::Idle(idle) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "idle")?;
-            idle::run(idle, &scratch.0, !args.json).await?
-        }
-        What::Spread(spread) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "spread")?;
-            spread::run(spread, &scratch.0, !args.json).await?
-        }
-        What::Scale(scale) => scale::run(scale, &Scratch::new(args.dir.as_ref(), "scale")?.0, !args.json).await?,
-        What::Sizing(sizing) => sizing::run(sizing, &Scratch::new(args.dir.as_ref(), "sizing")?.0, !args.json).await?,
-        What::Calls(calls) => calls::run(calls, &Scratch::new(args.dir.as_ref(), "calls")?.0).await?,
-        What::Chat(chat) => chat::run(chat, &Scratch::new(args.dir.as_ref(), "chat")?.0).await?,
-        What::Instances(visits) => instances::run(visits, &Scratch::new(args.dir.as_ref(), "instances")?.0).await?,
-        What::Npc(npc) => {
-            let scratch = Scratch::new(args.dir.as_ref(), "npc")?;
-            npc::run(npc, &scratch.0, !args.json).await?
-        }
+        What::Log(it) => log::run(it, dir)?,
+        What::Commit(it) => commit::run(it, dir).await?,
+        What::Crowd(it) => crowd::run(it, dir, talk).await?,
+        What::Border(it) => border::run(it, dir, talk).await?,
+        What::Watchers(it) => watchers::run(it, dir, talk).await?,
+        What::Failover(it) => failover::failover(it, dir, talk).await?,
+        What::Move(it) => failover::relocate(it, dir, talk).await?,
+        What::Upgrade(it) => upgrade::run(it, dir, talk).await?,
+        What::Rebalance(it) => rebalance::run(it, dir, talk).await?,
+        What::Surge(it) => surge::run(it, dir).await?,
+        What::Backup(it) => backup::run(it, dir).await?,
+        What::Handoff(it) => handoff::run(it, dir, talk).await?,
+        What::Dormant(it) => dormant::run(it, dir, talk).await?,
+        What::Login(it) => login::run(it, dir, talk).await?,
+        What::Idle(it) => idle::run(it, dir, talk).await?,
+        What::Spread(it) => spread::run(it, dir, talk).await?,
+        What::Scale(it) => scale::run(it, dir, talk).await?,
+        What::Sizing(it) => sizing::run(it, dir, talk).await?,
+        What::Calls(it) => calls::run(it, dir).await?,
+        What::Chat(it) => chat::run(it, dir).await?,
+        What::Instances(it) => instances::run(it, dir).await?,
+        What::Npc(it) => npc::run(it, dir, talk).await?,
     };
+    if has_world {
+        outcome.params["world"] = serde_json::json!(dir.world);
+    }
     match args.json {
         true => println!("{}", serde_json::to_string(&outcome)?),
         // These have printed their own tables.

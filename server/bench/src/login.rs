@@ -3,7 +3,6 @@
 //! Each player has a token and connects. If refused, it retries at the time it was given, as the protocol says.
 //! Admitted players keep reading frames until all are in. Players who were already connected are monitored throughout.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -30,6 +29,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Outcome;
 use super::login_client::{GIVEN_UP_AFTER, Met, connect, play};
+use crate::site::Site;
 
 /// Within this time everybody is to be in.
 const WANTED_WITHIN: Duration = Duration::from_secs(20);
@@ -61,7 +61,7 @@ pub(super) struct LoginArgs {
 }
 
 /// Sign-ins per second when a thousand players come at once.
-pub(super) async fn rate_per_s(dir: &Path) -> anyhow::Result<f64> {
+pub(super) async fn rate_per_s(dir: &Site) -> anyhow::Result<f64> {
     let outcome = run(
         &LoginArgs { players: 1_000, present: 20, grid: GridConfig { columns: 2, rows: 2 }, accounts: false },
         dir,
@@ -88,12 +88,12 @@ struct Present {
     time_rate_min: u32,
 }
 
-pub(super) async fn run(args: &LoginArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &LoginArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     ensure!((1..=10_000).contains(&args.players), "--players must be between 1 and 10000");
     ensure!(args.present <= 1_000, "--present must be at most 1000");
-    let mut outcome = one_run(&LoginArgs { accounts: false, ..args.clone() }, &dir.join("cluster"), talk).await?;
+    let mut outcome = one_run(&LoginArgs { accounts: false, ..args.clone() }, &dir.below("cluster"), talk).await?;
     if args.accounts {
-        let built_in = one_run(args, &dir.join("accounts"), talk).await?.results;
+        let built_in = one_run(args, &dir.below("accounts"), talk).await?.results;
         let rate = |results: &Value| results["log_ins_per_s"].as_f64().unwrap_or_default();
         outcome.ratios.insert("built_in_rate_to_development".into(), rate(&built_in) / rate(&outcome.results));
         outcome.results["built_in"] = built_in;
@@ -101,9 +101,9 @@ pub(super) async fn run(args: &LoginArgs, dir: &Path, talk: bool) -> anyhow::Res
     Ok(outcome)
 }
 
-async fn one_run(args: &LoginArgs, data: &Path, talk: bool) -> anyhow::Result<Outcome> {
+async fn one_run(args: &LoginArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan {
-        data: data.to_owned(),
+        data: dir.to_path_buf(),
         nodes: 3,
         worlds: vec!["login".into()],
         grid: args.grid,
@@ -113,7 +113,7 @@ async fn one_run(args: &LoginArgs, data: &Path, talk: bool) -> anyhow::Result<Ou
         base_port: free_base_port()?,
         tls: false,
     };
-    let mut servers = LocalCluster::start(Layout::open(&plan, &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(Layout::open(dir.asked(&plan), &SystemEntropy)?, None, None)?;
     let measured = measure(args, &mut servers, talk).await;
     let clean = servers.stop().await;
     let Measured { quiet_ms, wait_ms, took, met, present, passwords } = measured?;

@@ -6,8 +6,6 @@
 //! right. What counts is the processor time of the node that owns the region for one of its ticks. It is one of three
 //! nodes, and serves a third of the players as well.
 
-use std::path::Path;
-
 use anyhow::ensure;
 use clap::Args;
 use frontier::ANIMALS_MAX;
@@ -17,6 +15,7 @@ use serde_json::{Value, json};
 use super::Outcome;
 use super::crowd::{Measured, NODES, Scene, measure};
 use super::process::pin_apart;
+use crate::site::Site;
 
 /// Arguments of `marchland bench npc`.
 #[derive(Args, Clone, Debug)]
@@ -46,7 +45,7 @@ impl NpcArgs {
     }
 }
 
-pub(super) async fn run(args: &NpcArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &NpcArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     args.check()?;
     let without = Scene {
         players: args.players,
@@ -60,8 +59,8 @@ pub(super) async fn run(args: &NpcArgs, dir: &Path, talk: bool) -> anyhow::Resul
         servers_on: pin_apart()?,
     };
     let with = Scene { animals: args.npcs, ..without };
-    let baseline = measure(&without, &dir.join("without"), talk).await?;
-    let measured = measure(&with, &dir.join("with"), talk).await?;
+    let baseline = measure(&without, &dir.below("without"), talk).await?;
+    let measured = measure(&with, &dir.below("with"), talk).await?;
     let there = measured.entities.saturating_sub(baseline.entities);
     ensure!(there == u64::from(args.npcs), "found {there} animals, expected {}: the measurement is invalid", args.npcs);
     let mut params = with.params();

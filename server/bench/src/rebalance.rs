@@ -5,7 +5,6 @@
 //! or doubled, if an operation does not end, or if a connection ends whose edge was not killed or drained.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -30,6 +29,7 @@ use super::disk::{LongestSync, probed};
 use super::failover::plan;
 use super::handoff::kill;
 use super::{Outcome, conclude, on_cluster, players};
+use crate::site::Site;
 
 const GRID: GridConfig = GridConfig { columns: 2, rows: 2 };
 const REGIONS_MAX: usize = 8;
@@ -82,12 +82,12 @@ struct Slowest {
     fdatasync_ms: u64,
 }
 
-pub(super) async fn run(args: &RebalanceArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &RebalanceArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GRID, ..plan("rebalance", dir)? };
-    on_cluster((&plan).into(), async |servers| measure(args, servers, dir, talk).await).await
+    on_cluster(dir.asked(&plan), async |servers| measure(args, servers, dir, talk).await).await
 }
 
-async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     servers.start_newcomer()?;
     let cluster = Cluster::of(&servers.ready())?;
     let bots = players(servers, args.players, Behaviour::Cross).await?;

@@ -4,7 +4,6 @@
 //! pinned. If the machine is saturated, regions tick more slowly and nodes would seem to work less. CPU time and log
 //! bytes are therefore scaled up to the full tick rate. That overstates them, because players send as much as before.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -26,6 +25,7 @@ use tokio::time::{Instant, sleep};
 use super::idle::{READY_WITHIN, REGION_M, grid_of, plan_of};
 use super::process::{rss_bytes, server_cpu_us};
 use super::{Outcome, SETTLED_WITHIN, pass, print_table, settled_owners, spread};
+use crate::site::Site;
 
 pub(super) const REPLICAS: u32 = 3;
 /// Short, so that players are at the edges of their areas when the measurement begins.
@@ -112,7 +112,7 @@ pub(super) struct Run {
     ticks_per_region_s: f64,
 }
 
-pub(super) async fn run(args: &ScaleArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &ScaleArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let runs = args.measure_all(dir, talk).await?;
     let (first, last) = (&runs[0], &runs[runs.len() - 1]);
     let (fall, growth) = (first.busiest.with(last.busiest, |a, b| a / b), last.all.with(first.all, |a, b| a / b));
@@ -151,7 +151,7 @@ impl ScaleArgs {
     }
 
     /// Measures every cluster size, and prints the results if `talk`.
-    pub(super) async fn measure_all(&self, dir: &Path, talk: bool) -> anyhow::Result<Vec<Run>> {
+    pub(super) async fn measure_all(&self, dir: &Site, talk: bool) -> anyhow::Result<Vec<Run>> {
         let fits = |nodes: &u32| (REPLICAS..=NODES_MAX as u32).contains(nodes);
         ensure!(!self.nodes.is_empty() && self.nodes.iter().all(fits), "--nodes must be between 3 and {NODES_MAX}");
         ensure!((self.regions..=10_000).contains(&self.players), "--players must be between --regions and 10000");
@@ -172,9 +172,9 @@ impl ScaleArgs {
     }
 
     /// Measures one cluster, and stops it whatever happens.
-    pub(super) async fn measure(&self, shape: Shape, dir: &Path, talk: bool) -> anyhow::Result<Run> {
-        let plan = plan_of(&dir.join("cluster"), "scale", grid_of(shape.regions)?)?;
-        let asked = Asked { nodes: Some(shape.nodes), replicas: Some(REPLICAS), ..Asked::from(&plan) };
+    pub(super) async fn measure(&self, shape: Shape, dir: &Site, talk: bool) -> anyhow::Result<Run> {
+        let plan = plan_of(&dir.below("cluster"), "scale", grid_of(shape.regions)?)?;
+        let asked = Asked { nodes: Some(shape.nodes), replicas: Some(REPLICAS), ..dir.asked(&plan) };
         let mut layout = Layout::open(asked, &SystemEntropy)?;
         for (path, config) in &mut layout.nodes {
             config.edge.steer_after_s = (!self.no_steering).then_some(STEER_AFTER_S);

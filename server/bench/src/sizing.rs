@@ -3,8 +3,6 @@
 //! The model is linear: usage = nodes × node cost + regions × region cost + players × player cost. Three small worlds
 //! on three nodes give the three costs. The runs of `bench scale` take no part in the fit, so they can check it.
 
-use std::path::Path;
-
 use anyhow::ensure;
 use clap::Args;
 use marchland_admin::map::MAP_REGIONS_MAX;
@@ -15,6 +13,7 @@ use serde_json::json;
 
 use super::scale::{REPLICAS, ScaleArgs, Shape, USAGE_HEADER, Usage};
 use super::{Outcome, login, print_table};
+use crate::site::Site;
 
 const SIZES: [u32; 7] = [1_000, 3_000, 10_000, 30_000, 100_000, 300_000, 1_000_000];
 const SMALL: Shape = Shape { nodes: 3, regions: 4, players: 4 };
@@ -111,7 +110,7 @@ impl Costs {
     }
 }
 
-pub(super) async fn run(args: &SizingArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let runs = args.scale.measure_all(dir, talk).await?;
     let mut totals = [Usage::default(); 3];
     for (total, shape) in totals.iter_mut().zip([SMALL, WIDE, CROWDED]) {

@@ -1,6 +1,5 @@
 //! Shared setup for the benchmarks of the demo with its services: idle players, and calls from outside.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -8,7 +7,7 @@ use futures::{StreamExt, TryStreamExt};
 use marchland_admin::client::AdminCluster;
 use marchland_bots::fetch_token;
 use marchland_edge::client::{Login, PlayerClient};
-use marchland_node::config::{DemoEdition, GroundConfig};
+use marchland_node::config::GroundConfig;
 use marchland_proto::client::Action;
 use marchland_proto::client::input::What;
 use marchland_proto::cluster::outside_call::Target;
@@ -18,28 +17,22 @@ use marchland_proto::cluster::{
 use marchland_types::seam::Entropy;
 use marchland_up::LocalCluster;
 use marchland_up::layout::Asked;
-use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::login_client::connect;
+use crate::site::Site;
 
 pub(super) type Client = PlayerClient<TcpStream>;
 
 const SIGN_INS_AT_ONCE: usize = 32;
 
 /// Three nodes with one region, so large that players hardly see each other.
-pub(super) fn world(dir: &Path) -> anyhow::Result<Asked> {
-    Ok(Asked {
-        data: dir.join("cluster"),
-        ground: Some(GroundConfig::Open { side_m: 5_000.0 }),
-        edition: Some(DemoEdition::Classic),
-        social: Some(true),
-        base_port: Some(free_base_port()?),
-        ..Asked::default()
-    })
+pub(super) fn world(dir: &Site) -> anyhow::Result<Asked> {
+    let ground = Some(GroundConfig::Open { side_m: 5_000.0 });
+    Ok(Asked { ground, social: Some(true), ..dir.asked(&crate::failover::plan("aurora", dir)?) })
 }
 
 /// Signs players in across all edges, and runs `play` for each as soon as it is in.

@@ -12,7 +12,6 @@
 //! borders. Their final distribution is reported.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -34,6 +33,7 @@ use tokio::time::{Instant, sleep};
 use super::idle::{ABSENT, READY_WITHIN, REGION_M, grid_of, plan_of};
 use super::process::server_cpu_us;
 use super::{Outcome, pass, settled_owners};
+use crate::site::Site;
 
 /// Most players of a region at first; so many fifths there are.
 const MOST: u32 = 5;
@@ -70,12 +70,12 @@ struct Taken {
     cpu_percent: f64,
 }
 
-pub(super) async fn run(args: &SpreadArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &SpreadArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let grid = grid_of(args.regions)?;
     ensure!(args.regions.is_multiple_of(MOST), "--regions must be a multiple of {MOST}");
     ensure!((1..=3600).contains(&args.seconds), "--seconds must be between 1 and 3600");
-    let few = world(args, FEW, &dir.join("few"), talk).await?;
-    let many = world(args, grid, &dir.join("many"), talk).await?;
+    let few = world(args, FEW, &dir.below("few"), talk).await?;
+    let many = world(args, grid, &dir.below("many"), talk).await?;
     let ratio = many.cpu_us_per_region_tick / few.cpu_us_per_region_tick;
     Ok(Outcome {
         name: "spread",
@@ -91,8 +91,8 @@ pub(super) async fn run(args: &SpreadArgs, dir: &Path, talk: bool) -> anyhow::Re
 }
 
 /// Measures one world, and stops it whatever happens.
-async fn world(args: &SpreadArgs, grid: GridConfig, dir: &Path, talk: bool) -> anyhow::Result<Taken> {
-    let layout = Layout::open(&plan_of(dir, "spread", grid)?, &SystemEntropy)?;
+async fn world(args: &SpreadArgs, grid: GridConfig, dir: &Site, talk: bool) -> anyhow::Result<Taken> {
+    let layout = Layout::open(dir.asked(&plan_of(dir, "spread", grid)?), &SystemEntropy)?;
     let mut servers = LocalCluster::start(layout, None, None)?;
     let taken = taken(args, grid.regions(), &mut servers, talk).await;
     let clean = servers.stop().await;

@@ -3,7 +3,7 @@
 //! The run fails unless the corner's region is split until no part is overloaded, and is whole again at the end.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -24,6 +24,7 @@ use tokio::time::{Instant, sleep};
 
 use super::failover::plan;
 use super::{Outcome, conclude, on_cluster, players};
+use crate::site::Site;
 
 const REGION_M: f32 = 224.0;
 /// Goals keep so far from a region's borders, because players walk about them.
@@ -82,9 +83,9 @@ impl Watch<'_> {
     }
 }
 
-pub(super) async fn run(args: &SurgeArgs, dir: &Path) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &SurgeArgs, dir: &Site) -> anyhow::Result<Outcome> {
     let (grid, ground) = (GridConfig { columns: 2, rows: 2 }, GroundConfig::Open { side_m: 2.0 * REGION_M });
-    on_cluster((&ClusterPlan { grid, ground, ..plan("surge", dir)? }).into(), async |servers| {
+    on_cluster(dir.asked(&ClusterPlan { grid, ground, ..plan("surge", dir)? }), async |servers| {
         measure(args, servers).await
     })
     .await

@@ -3,7 +3,7 @@
 //! Each round brings the next edition of the demo's rules, with a migration, and a map with other trees. One node after
 //! the other is replaced, as in `docs/upgrading.md`, and a node is killed at some moment after the order.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::Outcome;
 use super::failover::{in_range, measure, plan};
+use crate::site::Site;
 
 const REGIONS: GridConfig = GridConfig { columns: 2, rows: 2 };
 /// A tree in a meadow, and the meadow without it, in the map's file.
@@ -46,7 +47,7 @@ pub(super) struct UpgradeArgs {
     rounds: u32,
 }
 
-pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &UpgradeArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     in_range(args.players, args.rounds)?;
     let maps = (1..=args.rounds as usize + 1).map(|edition| map(dir, edition)).collect::<anyhow::Result<Vec<_>>>()?;
     let content = format!("{:#018x}", FrontierMap::load(&maps[0])?.content_hash());
@@ -55,7 +56,7 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Path, talk: bool) -> anyhow::R
         map: Some(OwnMap { file: maps[0].clone(), content, reader: None }),
         ..plan("upgrade", dir)?
     };
-    let servers = LocalCluster::start_awaiting_rules(Layout::open(&plan, &SystemEntropy)?)?;
+    let servers = LocalCluster::start_awaiting_rules(Layout::open(dir.asked(&plan), &SystemEntropy)?)?;
     let round = std::cell::Cell::new(0);
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {
         let began = Instant::now();
@@ -111,7 +112,7 @@ async fn replace(servers: &mut LocalCluster, node: u32) -> anyhow::Result<()> {
 }
 
 /// The demo map for an edition of the rules. Every second one has fewer trees.
-fn map(dir: &Path, edition: usize) -> anyhow::Result<PathBuf> {
+fn map(dir: &Site, edition: usize) -> anyhow::Result<PathBuf> {
     let [(_, drawn), (tileset, tiles)] = FrontierMap::aurora_files();
     std::fs::write(dir.join(tileset), tiles)?;
     let property = format!(r#"<properties><property name="rules_version" type="int" value="{edition}"/>"#);

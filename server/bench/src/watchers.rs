@@ -5,13 +5,12 @@
 //! a node that does not own the region, two are those of both such nodes, and the third is the owner's. The judge's
 //! observer is a stream more in each case.
 
-use std::path::Path;
-
 use clap::Args;
 use serde_json::{Value, json};
 
 use super::Outcome;
 use super::crowd::{CrowdArgs, Measured, NODES, Scene, measure};
+use crate::site::Site;
 
 /// Arguments of `marchland bench watchers`.
 #[derive(Args, Clone, Debug)]
@@ -21,11 +20,11 @@ pub(super) struct WatchersArgs {
     crowd: CrowdArgs,
 }
 
-pub(super) async fn run(args: &WatchersArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &WatchersArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let scene = args.crowd.scene()?;
     let mut measured = Vec::new();
     for edges in 1..=NODES as usize {
-        measured.push(measure(&Scene { edges, ..scene }, &dir.join(format!("edges-{edges}")), talk).await?);
+        measured.push(measure(&Scene { edges, ..scene }, &dir.below(format!("edges-{edges}")), talk).await?);
     }
     let one = owner_us_per_s(&measured[0]);
     anyhow::ensure!(one > 0.0, "the owner used no CPU time: nothing was measured");

@@ -103,7 +103,7 @@ pub struct ClusterPlan {
     pub tls: bool,
 }
 
-/// Benchmarks start their clusters this way. They keep to the classic edition, so that their figures stay comparable.
+/// The classic edition, without placement.
 impl From<&ClusterPlan> for Asked {
     fn from(plan: &ClusterPlan) -> Self {
         Self {

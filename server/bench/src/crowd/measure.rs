@@ -1,7 +1,6 @@
 //! Runs a crowd against a dedicated cluster and measures the cost to its servers.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -33,6 +32,7 @@ use super::observer::{Observer, follow};
 use super::truth::{Shown, World, Wrong};
 use super::walker::{Counts, Walker, side_m};
 use crate::process::{cpu_us, rss_bytes};
+use crate::site::Site;
 use crate::spread::ticks;
 use crate::{pass, settled_owners};
 
@@ -182,9 +182,9 @@ impl Measured {
 }
 
 /// Makes a cluster in a folder, lets the crowd walk, and stops the cluster.
-pub(crate) async fn measure(scene: &Scene, dir: &Path, talk: bool) -> anyhow::Result<Measured> {
+pub(crate) async fn measure(scene: &Scene, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
     let plan = ClusterPlan {
-        data: dir.to_owned(),
+        data: dir.to_path_buf(),
         nodes: NODES,
         worlds: vec!["crowd".into()],
         grid: scene.grid,
@@ -194,7 +194,7 @@ pub(crate) async fn measure(scene: &Scene, dir: &Path, talk: bool) -> anyhow::Re
         base_port: free_base_port()?,
         tls: scene.tls,
     };
-    let layout = Layout::open(&plan, &SystemEntropy)?;
+    let layout = Layout::open(dir.asked(&plan), &SystemEntropy)?;
     let mut servers = LocalCluster::start(layout, None, scene.servers_on)?;
     let measured = walk(scene, &mut servers, talk).await;
     let clean = servers.stop().await;

@@ -14,8 +14,6 @@ mod track;
 mod truth;
 mod walker;
 
-use std::path::Path;
-
 use anyhow::ensure;
 use clap::Args;
 use marchland_node::config::GridConfig;
@@ -25,6 +23,7 @@ use serde_json::json;
 pub(super) use self::measure::{Measured, NODES, Scene, measure};
 use super::Outcome;
 use super::process::pin_apart;
+use crate::site::Site;
 
 /// Arguments of `marchland bench crowd`.
 #[derive(Args, Clone, Debug)]
@@ -63,9 +62,9 @@ impl CrowdArgs {
     }
 }
 
-pub(super) async fn run(args: &CrowdArgs, dir: &Path, talk: bool) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &CrowdArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let scene = args.scene()?;
-    let measured = measure(&scene, &dir.join("cluster"), talk).await?;
+    let measured = measure(&scene, &dir.below("cluster"), talk).await?;
     let frame_bytes = (measured.bytes_per_player_s * TICK_MS as f64 / 1000.0).round() as usize;
     let Scene { players, seconds, servers_on, .. } = scene;
     let bare = baseline::bare(

@@ -34,6 +34,7 @@ use super::handoff::kill;
 use super::process::{rss_bytes, server_cpu_us};
 use super::social::{call_service, world};
 use super::{Outcome, SETTLED_WITHIN};
+use crate::site::Site;
 
 const PARTY: usize = 4;
 /// Between the first entries of two parties.
@@ -80,7 +81,7 @@ struct Usage {
     cpu_percent: f64,
 }
 
-pub(super) async fn run(args: &InstancesArgs, dir: &Path) -> anyhow::Result<Outcome> {
+pub(super) async fn run(args: &InstancesArgs, dir: &Site) -> anyhow::Result<Outcome> {
     // The short measurements come first, so that their failure does not waste the long one.
     let mut sleeping = None;
     if args.sleepers > 0 {
@@ -114,7 +115,7 @@ pub(super) async fn run(args: &InstancesArgs, dir: &Path) -> anyhow::Result<Outc
 
 async fn on_placed<T>(
     args: &InstancesArgs,
-    dir: &Path,
+    dir: &Site,
     grid: GridConfig,
     measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {

@@ -1,0 +1,42 @@
+//! Where a benchmark puts its clusters, and which kind of world they run.
+
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+use marchland_up::layout::{Asked, ClusterPlan};
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum WorldKind {
+    /// A placed App with services, as `init` deploys it.
+    Shipped,
+    /// The demo's classic edition, with placement and services only where the benchmark needs them.
+    Classic,
+}
+
+/// A folder for clusters.
+pub(crate) struct Site {
+    pub(crate) path: PathBuf,
+    pub(crate) world: WorldKind,
+}
+
+impl Site {
+    pub(crate) fn below(&self, name: impl AsRef<Path>) -> Self {
+        Self { path: self.path.join(name), world: self.world }
+    }
+
+    pub(crate) fn asked(&self, plan: &ClusterPlan) -> Asked {
+        match self.world {
+            WorldKind::Shipped => Asked { edition: None, replicas: Some(3), ..plan.into() },
+            WorldKind::Classic => plan.into(),
+        }
+    }
+}
+
+impl Deref for Site {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        &self.path
+    }
+}
