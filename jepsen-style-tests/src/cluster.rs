@@ -4,10 +4,8 @@
 //! nothing outlives the run unseen. Every wait has an end; what ends it says what the processes said last.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -16,13 +14,14 @@ use marchland_admin::verify::{VerifyReport, verify};
 use marchland_proto::cluster::{GroupStatus, InspectReply, StatusReply};
 use marchland_proto::net::TokioTransport;
 use marchland_proto::role::ReplicaRole;
-use marchland_types::{CutNumber, GroupId, RegionId, WorldId};
-use serde::Deserialize;
+pub use marchland_server::up::ports::free_base_port;
+pub use marchland_server::up::ready::{ReadyFile, ReadyNode};
+use marchland_server::up::{Launch, NodeProcess};
+use marchland_types::{CutNumber, GroupId, GroupKind, RegionId, WorldId};
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::broken::GAME_VARIABLE;
-use crate::checker::{AtTheEnd, SessionAtTheEnd};
 use crate::wall::Wall;
 
 /// Longest time from the start to the ready file: longer than `up` itself waits, because it can say more.
@@ -33,46 +32,11 @@ const STOP_WITHIN: Duration = Duration::from_secs(40);
 const GONE_WITHIN: Duration = Duration::from_secs(10);
 /// Longest time for a verdict.
 const VERIFY_WITHIN: Duration = Duration::from_secs(60);
-/// Base ports are looked for from here, below the range from which the kernel takes ports by itself.
-const PORTS_FROM: u16 = 12_000;
-const PORTS_TO: u16 = 32_000;
-/// A cluster uses base + 101 to base + 309.
-const PORTS_APART: u16 = 400;
 
 /// The directory of the world.
 pub const DIRECTORY: GroupId = GroupId::directory(WorldId(1));
 /// The only region of a world.
 pub const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
-
-/// The ready file, as far as it is used here.
-#[derive(Clone, Debug, Deserialize)]
-pub struct Ready {
-    /// Every node.
-    pub nodes: Vec<ReadyNode>,
-}
-
-/// One node of a ready file.
-#[derive(Clone, Debug, Deserialize)]
-pub struct ReadyNode {
-    /// Its number.
-    pub id: u32,
-    /// Its process.
-    pub pid: u32,
-    /// Cluster address, `host:port`.
-    pub grpc: String,
-    /// Pages, `http://host:port`.
-    pub http: String,
-    /// Players, `ws://host:port`.
-    pub ws: String,
-}
-
-impl ReadyNode {
-    /// Where players connect, `host:port`.
-    #[must_use]
-    pub fn players(&self) -> &str {
-        self.ws.strip_prefix("ws://").unwrap_or(&self.ws)
-    }
-}
 
 /// The binary under test and where its clusters are.
 #[derive(Clone, Debug)]
@@ -114,6 +78,13 @@ impl Binary {
         command
     }
 
+    /// How a test starts it as a node.
+    #[must_use]
+    pub fn launch(&self) -> Launch {
+        let environment = Vec::from_iter(self.1.map(|game| (GAME_VARIABLE.into(), game.into())));
+        Launch { command: vec![self.0.clone().into()], environment, is_disposable: true, ..Launch::default() }
+    }
+
     /// Runs it to its end, within `within`; returns status and everything that it printed.
     pub async fn run(&self, arguments: &[&str], within: Duration) -> anyhow::Result<(ExitStatus, String)> {
         let output = self.command().args(arguments).output();
@@ -131,10 +102,11 @@ pub struct Cluster {
     folder: PathBuf,
     base_port: u16,
     options: Vec<String>,
+    is_placed: bool,
     up: Option<Child>,
     /// Nodes that were started one by one.
-    by_hand: BTreeMap<u32, Child>,
-    ready: Option<Ready>,
+    by_hand: BTreeMap<u32, NodeProcess>,
+    ready: Option<ReadyFile>,
 }
 
 impl Cluster {
@@ -145,10 +117,18 @@ impl Cluster {
             folder: folder.to_owned(),
             base_port: free_base_port()?,
             options: options.iter().map(ToString::to_string).collect(),
+            is_placed: true,
             up: None,
             by_hand: BTreeMap::new(),
             ready: None,
         })
+    }
+
+    /// Makes a new world with a replica of every group on every node, as a plain `up` does.
+    #[must_use]
+    pub fn unplaced(mut self) -> Self {
+        self.is_placed = false;
+        self
     }
 
     /// Starts, or resumes, and waits until every region has an owner. Returns how long that took.
@@ -171,9 +151,9 @@ impl Cluster {
             .stdout(log.try_clone()?)
             .stderr(log)
             .process_group(0);
-        // Three clusters of a development build share two cores, so only tests that ask for service groups get them.
-        if !self.data().exists() && !self.options.iter().any(|option| option == "--social") {
-            command.arg("--social=false");
+        // A new world is placed, like one of `init`, unless it has too few nodes or the test asks for an older kind.
+        if !self.data().exists() && self.is_placed && !self.options.iter().any(|option| option == "--nodes") {
+            command.args(["--replicas", "3"]);
         }
         let mut up = command.spawn().context("cannot start the binary")?;
         loop {
@@ -235,7 +215,7 @@ impl Cluster {
 
     /// The process of a node that was started by hand.
     pub fn pid(&self, number: u32) -> anyhow::Result<u32> {
-        self.by_hand.get(&number).and_then(Child::id).with_context(|| format!("node {number} does not run"))
+        self.by_hand.get(&number).and_then(NodeProcess::pid).with_context(|| format!("node {number} does not run"))
     }
 
     /// Stops all nodes that were started by hand, at once: there is nobody to hand anything to.
@@ -272,21 +252,14 @@ impl Cluster {
     /// The same, with more in its environment and more arguments.
     pub fn launch(&mut self, number: u32, environment: &[(&str, String)], arguments: &[&str]) -> anyhow::Result<()> {
         ensure!(!self.by_hand.contains_key(&number), "node {number} runs already");
-        let log = self.data().join(format!("node-{number}/node.log"));
-        let log = std::fs::OpenOptions::new().create(true).append(true).open(log)?;
-        let mut command = self.binary.command();
-        command
-            .args(["node", "--config"])
-            .arg(self.node_config(number))
-            .args(arguments)
-            .stdout(log.try_clone()?)
-            .stderr(log);
-        command.envs(environment.iter().map(|(name, value)| (name, value)));
-        let child = command.process_group(0).spawn().context("cannot start the binary")?;
+        let (config, mut launch) = (self.node_config(number), self.binary.launch());
+        launch.options.extend(arguments.iter().map(Into::into));
+        launch.environment.extend(environment.iter().map(|(name, value)| (name.to_string(), value.clone())));
+        let child = NodeProcess::launch(number, &config, &config.with_extension("log"), launch)?;
         let ready = self.ready.as_mut().context("the cluster does not run")?;
         // One that was added later is not in the ready file.
         if let Some(node) = ready.nodes.iter_mut().find(|node| node.id == number) {
-            node.pid = child.id().context("ended at once")?;
+            node.pid = child.pid().context("ended at once")?;
         }
         self.by_hand.insert(number, child);
         Ok(())
@@ -295,15 +268,14 @@ impl Cluster {
     /// Kills a node that was started by hand, without any warning, and waits until it is gone.
     pub async fn kill_node(&mut self, number: u32) -> anyhow::Result<()> {
         let mut child = self.by_hand.remove(&number).context("it does not run")?;
-        child.start_kill()?;
-        timeout(GONE_WITHIN, child.wait()).await.context("it does not go")??;
+        timeout(GONE_WITHIN, child.kill()).await.context("it does not go")??;
         Ok(())
     }
 
     /// Waits for the end of a node that was started by hand.
     pub async fn node_ended(&mut self, number: u32, within: Duration) -> anyhow::Result<ExitStatus> {
         let child = self.by_hand.get_mut(&number).context("it does not run")?;
-        let status = timeout(within, child.wait())
+        let status = timeout(within, child.ended())
             .await
             .with_context(|| format!("node {number} goes on after {within:?}"))??;
         self.by_hand.remove(&number);
@@ -312,14 +284,7 @@ impl Cluster {
 
     /// Asks a node for a clean stop and waits for it.
     pub async fn stop_node(&mut self, number: u32) -> anyhow::Result<()> {
-        let mut child = self.by_hand.remove(&number).context("it does not run")?;
-        let pid = child.id().context("it has ended by itself")?;
-        // SAFETY: plain system call; our own child, not yet waited for.
-        unsafe { libc::kill(pid as i32, libc::SIGTERM) };
-        let status =
-            timeout(STOP_WITHIN, child.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
-        ensure!(status.success(), "node {number} stopped with {status}:\n{}", self.last_words());
-        Ok(())
+        self.by_hand.remove(&number).context("it does not run")?.terminate(STOP_WITHIN).await
     }
 
     /// Waits until a node serves players.
@@ -377,7 +342,7 @@ impl Cluster {
     }
 
     /// The running cluster's ready file.
-    pub fn ready(&self) -> anyhow::Result<&Ready> {
+    pub fn ready(&self) -> anyhow::Result<&ReadyFile> {
         self.ready.as_ref().context("the cluster does not run")
     }
 
@@ -436,9 +401,7 @@ impl Cluster {
         }
         let mut up = self.up.take().context("the cluster does not run")?;
         self.ready = None;
-        let pid = up.id().context("up has ended by itself")?;
-        // SAFETY: plain system call; our own child, not yet waited for.
-        unsafe { libc::kill(pid as i32, libc::SIGTERM) };
+        signal(up.id().context("up has ended by itself")?, libc::SIGTERM)?;
         let status =
             timeout(STOP_WITHIN, up.wait()).await.with_context(|| format!("no stop:\n{}", self.last_words()))??;
         ensure!(status.success(), "stopped with {status}:\n{}", self.last_words());
@@ -467,12 +430,7 @@ impl Cluster {
 
     /// The region as its owner has it now.
     pub async fn region(&self) -> anyhow::Result<InspectReply> {
-        region(&self.admin()?).await
-    }
-
-    /// The region as the checker wants it.
-    pub async fn at_the_end(&self) -> anyhow::Result<AtTheEnd> {
-        Ok(at_the_end(self.region().await?))
+        regions(&self.admin()?).await?.remove(&REGION).context("there is no region 1")
     }
 
     /// The last lines of everything that the processes said.
@@ -507,34 +465,27 @@ impl Drop for Cluster {
     }
 }
 
-/// The only region of a world, as its owner has it now.
-pub async fn region(admin: &AdminCluster) -> anyhow::Result<InspectReply> {
-    let mut last = String::new();
+/// Every region, as its owner has it now.
+pub async fn regions(admin: &AdminCluster) -> anyhow::Result<BTreeMap<GroupId, InspectReply>> {
+    let mut regions = BTreeMap::new();
     for _ in 0..100 {
         for node in &admin.nodes {
-            let owner = node.status().await.is_ok_and(|s| s.groups.iter().any(|g| g.group == REGION.0 && g.owner));
-            if !owner {
-                continue;
+            for replica in node.status().await.map(|status| status.groups).unwrap_or_default() {
+                let group = GroupId(replica.group);
+                if group.kind() == Some(GroupKind::Region)
+                    && regions.entry(group).or_insert(None).is_none()
+                    && replica.owner
+                {
+                    regions.insert(group, node.inspect(group, CutNumber(0)).await.ok().filter(|it| it.code == 0));
+                }
             }
-            match node.inspect(REGION, CutNumber(0)).await {
-                Ok(reply) if reply.code == 0 => return Ok(reply),
-                Ok(reply) => last = format!("code {}: {}", reply.code, reply.reason),
-                Err(error) => last = error.to_string(),
-            }
+        }
+        if !regions.is_empty() && regions.values().all(Option::is_some) {
+            return Ok(regions.into_iter().filter_map(|(group, region)| Some((group, region?))).collect());
         }
         sleep(Duration::from_millis(100)).await;
     }
-    bail!("the region cannot be looked at: {last}")
-}
-
-/// A region as the checker wants it.
-#[must_use]
-pub fn at_the_end(region: InspectReply) -> AtTheEnd {
-    let sessions = region.sessions.into_iter().map(|session| {
-        let end = SessionAtTheEnd { epoch: session.epoch, applied: session.applied_seq, items: session.items };
-        (session.name, end)
-    });
-    AtTheEnd { sessions: sessions.collect(), items: region.items }
+    bail!("not every region has an owner that can be inspected")
 }
 
 /// Whether a process is there and not merely waiting to be reaped.
@@ -556,24 +507,5 @@ pub fn signal(pid: u32, signal: i32) -> anyhow::Result<()> {
 /// Kills a node. Its id comes from the ready file of a running `up`, which has not reaped it.
 pub fn kill(pid: u32) -> anyhow::Result<()> {
     ensure!(pid > 1, "no process id: {pid}");
-    // SAFETY: plain system call.
-    let failed = unsafe { libc::kill(pid as i32, libc::SIGKILL) } != 0;
-    ensure!(!failed, "cannot kill {pid}: {}", std::io::Error::last_os_error());
-    Ok(())
-}
-
-/// A base port whose whole block is free. Others may take one meanwhile; then `up` says so, and the run fails.
-pub fn free_base_port() -> anyhow::Result<u16> {
-    /// Clusters of this process. Each looks at a place of its own first: ports of another that is down for a moment look free.
-    static CLUSTERS: AtomicU16 = AtomicU16::new(0);
-    let blocks = (PORTS_TO - PORTS_FROM) / PORTS_APART;
-    // Runs that begin at the same time look at different places first, too.
-    let first =
-        (std::process::id() as u16).wrapping_mul(7).wrapping_add(CLUSTERS.fetch_add(1, Ordering::Relaxed)) % blocks;
-    let bases = (0..blocks).map(|i| PORTS_FROM + (first + i) % blocks * PORTS_APART);
-    let free = |base: &u16| {
-        let mut ports = [100, 200, 300].into_iter().flat_map(|offset| (1..=9).map(move |k| base + offset + k));
-        ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
-    };
-    bases.into_iter().find(free).context("no block of ports is free")
+    signal(pid, libc::SIGKILL)
 }

@@ -1,14 +1,11 @@
 #![doc = include_str!("../README.md")]
 
 pub mod broken;
-pub mod checker;
 pub mod cluster;
-pub mod history;
 pub mod host;
 pub mod load;
 mod nemesis;
 pub mod plant;
-pub mod player;
 pub mod power;
 pub mod run;
 pub mod runner;

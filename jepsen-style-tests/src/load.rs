@@ -1,109 +1,108 @@
-//! Players at work while something happens to their world, and the judgement at the end.
+//! The demo workload, for a test that injects its own faults.
 
-use std::collections::BTreeSet;
-use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
-use tokio::sync::watch;
-use tokio::task::JoinSet;
+use anyhow::ensure;
+use marchland_server::drill::history::{Fault, History, Line, Outcome, Plan, Recorder};
+use marchland_server::drill::report_unsoundness;
+use marchland_server::up::ready::ReadyNode;
 use tokio::time::{Instant, sleep};
 
-use crate::checker::{Verdict, check};
-use crate::cluster::{Cluster, ReadyNode};
-use crate::history::{Fact, History};
-use crate::player::{Door, Phase, play};
+use crate::cluster::Cluster;
+use crate::runner::players::Players;
+use crate::workload::{self, Course, demo};
 
-/// Players at work.
-pub struct Load {
-    /// What they noted.
-    pub history: History,
-    phase: watch::Sender<Phase>,
-    players: JoinSet<anyhow::Result<()>>,
-}
-
-/// Longest time for players to come to rest, a sign-in and an election included.
-const SETTLE_WITHIN: Duration = Duration::from_secs(60);
-/// Longest time for players to get on with it.
 const HAPPENS_WITHIN: Duration = Duration::from_secs(60);
 
+/// Players in a cluster. Dropping it stops them.
+pub struct Load {
+    recorder: Recorder,
+    players: Players,
+}
+
 impl Load {
-    /// `count` players spread over all edges.
-    pub fn start(cluster: &Cluster, count: usize, history: &Path) -> anyhow::Result<Self> {
-        let door = |node: &ReadyNode| Door { players: node.players().to_owned(), http: node.http.clone() };
-        Self::at(&cluster.ready()?.nodes.iter().map(door).collect::<Vec<_>>(), count, history)
+    /// Spreads `count` players over all edges. Their history is in the cluster's folder, below `players`.
+    pub fn start(cluster: &Cluster, count: usize) -> anyhow::Result<Self> {
+        let edges = cluster.ready()?.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+        let plan = Plan { workloads: vec![demo::WORKLOAD.name.into()], ..Plan::default() };
+        let recorder = Recorder::create(&cluster.data().with_file_name("players"), plan)?;
+        let players = Players::start(vec![&demo::WORKLOAD], count, Course::new(1, 1), edges, &recorder)?;
+        Ok(Self { recorder, players })
     }
 
-    /// The same for a cluster that is run in another way.
-    pub fn at(doors: &[Door], count: usize, history: &Path) -> anyhow::Result<Self> {
-        let history = History::create(history)?;
-        let (phase, told) = watch::channel(Phase::Play);
-        let mut players = JoinSet::new();
-        for number in 0..count as u64 {
-            let name = format!("player-{number:03}");
-            players.spawn(play(name, number + 1, doors.to_vec(), history.clone(), told.clone(), SETTLE_WITHIN));
-        }
-        Ok(Self { history, phase, players })
-    }
-
-    /// Notes a fault.
+    /// Marks a fault in the history, for a person who reads it.
     pub fn fault(&self, what: &str) {
-        self.history.note("nemesis", Fact::Fault { what: what.to_owned() });
+        let now_ns = self.recorder.now_ns();
+        self.recorder.add(Line::Fault(Fault {
+            what: what.into(),
+            start_ns: now_ns,
+            end_ns: now_ns,
+            ..Fault::default()
+        }));
     }
 
-    /// Notes that the cluster serves again.
+    /// Marks its end.
     pub fn healed(&self) {
-        self.history.note("nemesis", Fact::Healed);
+        self.fault("healed");
     }
 
-    /// Waits until the players noted `more` facts of some sort beyond those of now. How long that takes is the machine's affair; that
-    /// it happens is the cluster's.
-    pub async fn until(&self, what: &str, more: usize, sort: impl Fn(&Fact) -> bool) -> anyhow::Result<()> {
-        let (begun, enough) = (Instant::now(), self.history.count(&sort) + more);
-        while self.history.count(&sort) < enough {
+    /// Waits until `count` has grown by `more`.
+    async fn until(&self, what: &str, more: usize, count: impl Fn(&History) -> usize) -> anyhow::Result<()> {
+        let (begun, enough) = (Instant::now(), self.recorder.look(&count) + more);
+        while self.recorder.look(&count) < enough {
             ensure!(begun.elapsed() < HAPPENS_WITHIN, "not within {HAPPENS_WITHIN:?}: {what}");
             sleep(Duration::from_millis(50)).await;
         }
         Ok(())
     }
 
-    /// Waits until `more` acknowledgements came.
+    /// Waits until `more` operations are answered.
     pub async fn until_acknowledged(&self, more: usize) -> anyhow::Result<()> {
-        self.until("players are acknowledged something", more, |fact| matches!(fact, Fact::Applied { .. })).await
+        self.until("players are served", more, answered).await
     }
 
-    /// Players who were acknowledged something since there were `facts` of them.
+    /// Waits until `more` items are gathered.
+    pub async fn until_gathered(&self, more: usize) -> anyhow::Result<()> {
+        self.until("players reach ore", more, |history| succeeded(history, "gather")).await
+    }
+
+    /// The operations that have been answered.
     #[must_use]
-    pub fn served_since(&self, facts: usize) -> usize {
-        let mut served = BTreeSet::new();
-        self.history.look(facts, |event| {
-            if matches!(event.fact, Fact::Applied { .. }) {
-                served.insert(event.who.clone());
-            }
-        });
-        served.len()
+    pub fn acknowledged(&self) -> usize {
+        self.recorder.look(answered)
     }
 
-    /// Lets every player come to rest.
+    /// Lets the players make their final reads.
     pub async fn settle(&mut self) -> anyhow::Result<()> {
-        self.phase.send_replace(Phase::Settle);
-        while let Some(ended) = self.players.join_next().await {
-            ended.context("a player panicked")??;
-        }
-        Ok(())
+        self.players.finish().await
     }
 
-    /// Compares what the players noted with the world as it is, and all replicas with each other.
-    pub async fn judge(&self, cluster: &Cluster, required: &[&'static str]) -> anyhow::Result<Verdict> {
-        let report = cluster.verify().await?;
-        ensure!(report.sound(), "verify: {}", serde_json::to_string_pretty(&report)?);
-        let verdict = check(&self.history.events(), &cluster.at_the_end().await?, required);
-        ensure!(
-            verdict.violations.is_empty(),
-            "{} violations:\n{}",
-            verdict.violations.len(),
-            verdict.violations.join("\n")
-        );
-        Ok(verdict)
+    /// How often the players, who have settled, resumed a session.
+    #[must_use]
+    pub fn resumes(&self) -> u64 {
+        self.recorder
+            .look(|it| it.ops.iter().filter(|op| op.name == demo::SETTLED).flat_map(|op| op.input.as_u64()).sum())
     }
+
+    /// Checks the history and the replicas, and returns a summary. Each `required` operation must have succeeded.
+    pub async fn judge(&self, cluster: &Cluster, required: &[&str]) -> anyhow::Result<String> {
+        demo::inspect(&cluster.admin()?.current().await, &self.recorder).await?;
+        report_unsoundness(&self.recorder, &cluster.admin()?).await;
+        self.recorder.add(Line::End);
+        self.recorder.look(|history| {
+            let found = [history.anomalies.clone(), workload::check(history)].concat();
+            ensure!(found.is_empty(), "{} anomalies: {:#?}", found.len(), &found[..found.len().min(20)]);
+            let missing = Vec::from_iter(required.iter().filter(|name| succeeded(history, name) == 0));
+            ensure!(missing.is_empty(), "{missing:?} never succeeded");
+            Ok(format!("{} operations answered, {} items gathered", answered(history), succeeded(history, "gather")))
+        })
+    }
+}
+
+fn answered(history: &History) -> usize {
+    history.ops.iter().filter(|op| op.outcome != Outcome::Info).count()
+}
+
+fn succeeded(history: &History, name: &str) -> usize {
+    history.ops.iter().filter(|op| op.name == name && op.outcome == Outcome::Ok).count()
 }

@@ -129,7 +129,7 @@ pub async fn node_change(stage: &mut Stage<'_>) -> anyhow::Result<()> {
     let mut machine = bed.machine(node).await;
     machine.kill().await?;
     machine.wipe()?;
-    bed.configure(&machine, true)?;
+    machine.configure(toml::toml! { join = true })?;
     machine.start()?;
     drop(machine);
     let added = bed.insist(&format!("node add {node} --key add-{key}")).await?;

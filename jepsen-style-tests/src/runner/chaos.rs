@@ -5,27 +5,19 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
 
 use anyhow::ensure;
 use clap::Parser;
-use marchland_server::bots::Target;
 use marchland_server::command::{block_on, report};
-use marchland_server::drill::history::{Anomaly, Fault, Kind, Line, Op, Outcome, Recorder};
-use marchland_server::drill::report_unsoundness;
-use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use marchland_server::drill::history::Fault;
 
 use super::rounds::{self, Schedule};
-use super::{players, seed_or_time};
-use crate::checker::check;
-use crate::cluster::{Binary, at_the_end, region};
-use crate::load::Load;
+use super::seed_or_time;
+use crate::cluster::Binary;
 use crate::nemesis::{self, NAMED_WITHIN_S};
-use crate::player::Door;
-use crate::testbed::{PATIENCE, Setup, Testbed};
+use crate::testbed::Setup;
+use crate::workload::demo;
 
-pub(crate) const WORKLOAD: &str = "demo";
 /// The names that `--only` matches, and their nemeses.
 const FAULTS: [(&str, &[&str]); 10] = [
     ("disk full", &["full-disk"]),
@@ -76,7 +68,8 @@ async fn run(Args { minutes, seed, players, only, out }: Args) -> anyhow::Result
     let schedule = Schedule {
         command: format!("marchland-mishaps --minutes {minutes} --seed {seed} --players {players} --only {only:?}"),
         seed,
-        players: players::Kind::Demo(players),
+        workloads: vec![&demo::WORKLOAD],
+        clients: players,
         nemeses: nemesis::ALL.iter().filter(|nemesis| names.contains(&&nemesis.name)).collect(),
         may_skip: true,
         minutes: minutes as f64,
@@ -86,8 +79,7 @@ async fn run(Args { minutes, seed, players, only, out }: Args) -> anyhow::Result
         recover_within_s: 30,
         json: false,
     };
-    rounds::run(schedule, Setup { binary, nodes: 3, is_placed: false, grid: 1, plant: None, needs: [].into(), out })
-        .await
+    rounds::run(schedule, Setup { binary, nodes: 3, grid: 1, plant: None, needs: [].into(), out }).await
 }
 
 /// For each nemesis, the longest times until health named the cause, and until it found nothing after the repair.
@@ -102,60 +94,6 @@ pub(super) fn table(faults: &[Fault]) -> String {
     let rows =
         names.map(|it| row(it, &longest(it, |fault| fault.named_after_ms), &longest(it, |fault| fault.well_after_ms)));
     row("fault", "named after", "well after") + &String::from_iter(rows)
-}
-
-/// The demo's players. Their checker needs their sessions, so each round has new ones.
-pub(crate) struct Crowd {
-    count: usize,
-    load: Load,
-    /// Those that existed after the previous round.
-    items: BTreeSet<u64>,
-}
-
-impl Crowd {
-    pub(super) async fn start(count: usize, bed: &Testbed) -> anyhow::Result<Self> {
-        let door = |edge: &Target| Door { players: edge.address.clone(), http: edge.http.clone() };
-        let doors = Vec::from_iter(bed.edges().iter().map(door));
-        let crowd =
-            Self { count, load: Load::at(&doors, count, &bed.setup.out.join("players.jsonl"))?, items: [].into() };
-        ensure!(crowd.until_served(None).await, "not all players could sign in");
-        Ok(crowd)
-    }
-
-    /// Waits until every player has got a new acknowledgement, and records that as one operation.
-    pub(super) async fn until_served(&self, recorder: Option<&Recorder>) -> bool {
-        let (known, end, start_ns) =
-            (self.load.history.length(), Instant::now() + PATIENCE, recorder.map(Recorder::now_ns));
-        while self.load.served_since(known) < self.count {
-            if Instant::now() > end {
-                return false;
-            }
-            sleep(Duration::from_millis(100)).await;
-        }
-        if let Some((recorder, start_ns)) = recorder.zip(start_ns) {
-            let [workload, client, name] = [WORKLOAD, "every player", "all served"].map(str::to_owned);
-            let (end_ns, outcome, input, output) = (recorder.now_ns(), Outcome::Ok, Value::Null, Value::Null);
-            recorder.add(Line::Op(Op { workload, client, name, start_ns, end_ns, outcome, input, output }));
-        }
-        true
-    }
-
-    /// Compares what the players were told with the world, and signs in new ones.
-    pub(super) async fn check_and_replace(&mut self, bed: &Testbed, recorder: &Recorder) -> anyhow::Result<()> {
-        self.load.settle().await?;
-        let admin = bed.admin_cluster()?;
-        // At once, because players who have left do not stay in the region for long.
-        let end = at_the_end(region(&admin).await?);
-        report_unsoundness(recorder, &admin).await;
-        let (verdict, items) = (check(&self.load.history.events(), &end, &["move"]), BTreeSet::from_iter(end.items));
-        let gone = self.items.difference(&items).map(|item| (Kind::Lost, format!("item {item} is gone")));
-        let found = Vec::from_iter(verdict.violations.into_iter().map(|what| (Kind::Invariant, what)).chain(gone));
-        let has_failed = !found.is_empty();
-        found.into_iter().for_each(|(kind, what)| recorder.add(Line::Anomaly(Anomaly::new(WORKLOAD, kind, what))));
-        ensure!(!has_failed, "players.jsonl has the history of the last round");
-        *self = Self { items, ..Self::start(self.count, bed).await? };
-        Ok(())
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The command line of the runner. `docs/jepsen.md` is its manual.
 
 pub mod chaos;
-mod players;
+pub(crate) mod players;
 mod rounds;
 mod selftest;
 
@@ -118,7 +118,9 @@ fn seed_or_time(seed: Option<u64>) -> u64 {
 /// Runs the command line. With a server's command, the program is the server of the workloads' game.
 #[must_use]
 pub fn main() -> ExitCode {
-    if std::env::args_os().nth(1).is_some_and(|word| ["node", "admin", "verify", "replay"].iter().any(|it| word == *it))
+    if std::env::args_os()
+        .nth(1)
+        .is_some_and(|word| ["init", "node", "admin", "verify", "replay"].iter().any(|it| word == *it))
     {
         std::env::var(PLANT_VARIABLE).into_iter().for_each(marchland_types::planted::install_in_process);
         let version = std::env::var(RULES_VARIABLE).ok().and_then(|version| version.parse().ok());
@@ -139,7 +141,6 @@ async fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
     let setup = Setup {
         binary: Binary::at(program.to_str().context("the program's path is not UTF-8")?)?,
         nodes: args.nodes,
-        is_placed: true,
         grid: args.grid,
         plant: selftest::CASES.iter().map(|case| case.bug).find(|bug| args.plant.as_deref() == Some(*bug)),
         needs: [].into(),
@@ -151,10 +152,8 @@ async fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
             if args.seed.is_some() { String::new() } else { format!(" --seed {seed}") }
         ),
         seed,
-        players: players::Kind::Workloads(
-            workload::all().filter(|it| is_chosen(&args.workload, it.name)).collect(),
-            args.clients as usize,
-        ),
+        workloads: workload::all().filter(|it| is_chosen(&args.workload, it.name)).collect(),
+        clients: args.clients as usize,
         nemeses: nemesis::ALL.iter().filter(|it| is_chosen(&args.nemesis, it.name)).collect(),
         may_skip: args.nemesis.iter().any(|name| name == ALL),
         minutes: if args.rounds.is_some() { 0.0 } else { args.minutes },

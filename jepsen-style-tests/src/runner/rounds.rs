@@ -14,11 +14,11 @@ use marchland_server::drill::report_unsoundness;
 use marchland_server::drill::verdict::Verdict;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::players::{self, Players};
+use super::players::Players;
 use crate::nemesis::{Deck, Nemesis, Round};
 use crate::testbed::sandbox::{self, Place};
 use crate::testbed::{Setup, Testbed};
-use crate::workload;
+use crate::workload::{self, Course, Workload, demo};
 
 /// Between a recovery and the next round.
 const CALM: Duration = Duration::from_secs(1);
@@ -32,7 +32,9 @@ const LOG_BYTES: (u64, u64) = (100_000, 3_000);
 pub struct Schedule {
     pub command: String,
     pub seed: u64,
-    pub players: players::Kind,
+    pub workloads: Vec<&'static Workload>,
+    /// Of each workload.
+    pub clients: usize,
     pub nemeses: Vec<&'static Nemesis>,
     /// Whether a nemesis that the machine does not permit is skipped, instead of refusing the run.
     pub may_skip: bool,
@@ -47,7 +49,7 @@ pub struct Schedule {
 impl Schedule {
     /// A chaos test also checks what an operator sees, and runs for its time whether or not every nemesis has come.
     fn is_chaos(&self) -> bool {
-        matches!(self.players, players::Kind::Demo(_))
+        self.workloads.iter().any(|workload| workload.name == demo::WORKLOAD.name)
     }
 
     /// Drops the nemeses that cannot run, and notes what the others need. Returns the former, with the reasons.
@@ -76,13 +78,13 @@ pub async fn run(mut schedule: Schedule, mut setup: Setup) -> anyhow::Result<Exi
         let plan = Plan {
             command: schedule.command.clone(),
             seed: schedule.seed,
-            workloads: schedule.players.names(),
+            workloads: schedule.workloads.iter().map(|workload| workload.name.into()).collect(),
             nemeses: schedule.nemeses.iter().filter(|_| !schedule.is_chaos()).map(|it| it.name.into()).collect(),
             skipped,
             recover_within_ms: schedule.recover_within_s * 1000,
         };
         let recorder = Recorder::create(&setup.out, plan)?;
-        let bed = Testbed::start(&place.folder, setup)?;
+        let bed = Testbed::start(&place.folder, setup).await?;
         let result = tokio::select! {
             result = exercise(&schedule, &bed, &recorder) => result,
             error = bed.supervise(&recorder) => Err(error),
@@ -108,7 +110,9 @@ async fn exercise(schedule: &Schedule, bed: &Testbed, recorder: &Recorder) -> an
         well = bed.until_well() => well.map(drop).context("the cluster did not start")?,
         () = crash => bail!("the cluster did not start"),
     }
-    let mut players = Players::start(&schedule.players, schedule.seed, bed, recorder).await?;
+    let course = Course::new(schedule.seed, bed.setup.grid);
+    let mut players = Players::start(schedule.workloads.clone(), schedule.clients, course, bed.edges(), recorder)?;
+    players.until_served(recorder).await.context("before the first fault")?;
     let end = Instant::now() + Duration::from_secs_f64(schedule.minutes * 60.0);
     let is_due = |nemesis: &&Nemesis| {
         recorder.look(|history| {
@@ -127,7 +131,7 @@ async fn exercise(schedule: &Schedule, bed: &Testbed, recorder: &Recorder) -> an
             }
         }
         sleep(CALM).await;
-        result = play_round(&round, schedule, bed, recorder, &mut players).await;
+        result = play_round(&round, schedule, bed, recorder, &players).await;
         if result.is_err() {
             break;
         }
@@ -138,6 +142,9 @@ async fn exercise(schedule: &Schedule, bed: &Testbed, recorder: &Recorder) -> an
     // Even after a failure, the final reads may show what was lost.
     let finished = players.finish().await;
     result.and(finished)?;
+    if schedule.is_chaos() {
+        demo::inspect(&bed.admin_cluster()?, recorder).await?;
+    }
     report_unsoundness(recorder, &bed.admin_cluster()?).await;
     Ok(())
 }
@@ -147,7 +154,7 @@ async fn play_round(
     schedule: &Schedule,
     bed: &Testbed,
     recorder: &Recorder,
-    players: &mut Players,
+    players: &Players,
 ) -> anyhow::Result<()> {
     let log_bytes = bed.log_bytes().await;
     let faults = round.inject(bed, recorder, schedule.is_chaos()).await?;
@@ -176,6 +183,7 @@ async fn play_round(
         if well_after > WELL_WITHIN {
             recorder.alarm(Kind::Unhealthy, format!("health still had findings after {well_after:.1?}"));
         }
+        report_unsoundness(recorder, &bed.admin_cluster()?).await;
     }
-    players.end_round(bed, recorder).await
+    Ok(())
 }

@@ -1,16 +1,14 @@
 //! A machine with one node: its process, disk and clock.
 
 use std::path::{Path, PathBuf};
-use std::process::{ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use tokio::process::{Child, Command};
-use tokio::time::timeout;
+use marchland_server::up::NodeProcess;
 
 use super::network::namespace;
 use super::{Need, Setup};
-use crate::cluster::signal;
 use crate::host::libfaketime;
 use crate::power::Disk;
 use crate::workload::{PLANT_VARIABLE, RULES_VARIABLE};
@@ -26,7 +24,7 @@ pub struct Machine {
     folder: PathBuf,
     setup: Setup,
     disk: Option<Disk>,
-    node: Option<Child>,
+    node: Option<NodeProcess>,
 }
 
 impl Machine {
@@ -35,7 +33,7 @@ impl Machine {
         std::fs::create_dir_all(folder.join("data"))?;
         if setup.needs.contains(&Need::Disks) {
             // The node is root here, and would use reserved blocks of a full disk.
-            let image = folder.join(format!("../images/{number}"));
+            let image = folder.join(format!("../../images/{number}"));
             disk = Some(Disk::make_with(&image, &folder.join("data"), &["-m", "0"])?);
         }
         let machine = Self { number, rules: 1, may_exit: false, folder, setup: setup.clone(), disk, node: None };
@@ -55,56 +53,53 @@ impl Machine {
         self.disk.as_ref().context("the machine has no disk of its own")
     }
 
+    /// Replaces these keys and sections of the node's configuration.
+    pub fn configure(&self, changes: toml::Table) -> anyhow::Result<()> {
+        let mut settings: toml::Table = std::fs::read_to_string(self.file("node.toml"))?.parse()?;
+        settings.extend(changes);
+        Ok(std::fs::write(self.file("node.toml"), settings.to_string())?)
+    }
+
     pub fn start(&mut self) -> anyhow::Result<()> {
         ensure!(self.node.is_none(), "node {} is already running", self.number);
-        let mut command = Command::new("env");
+        let (mut launch, mut prefix) = (self.setup.binary.launch(), Vec::new());
         if self.setup.needs.contains(&Need::Network) {
             // `ip netns exec` would also copy the mounts, and keep other machines' disks mounted after a power cut.
-            command.args(["nsenter", &format!("--net=/run/netns/{}", namespace(self.number)), "env"]);
+            prefix.extend(["nsenter".into(), format!("--net=/run/netns/{}", namespace(self.number))]);
         }
         if self.setup.needs.contains(&Need::Clocks) {
             // Setting a real clock does not change how long a process sleeps.
-            command.args(["FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_CACHE_DURATION=1"]);
-            command.arg(format!("LD_PRELOAD={}", libfaketime().context("libfaketime is gone")?.display()));
-            command.arg(format!("FAKETIME_TIMESTAMP_FILE={}", self.file("clock").display()));
+            prefix.extend(["env", "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_CACHE_DURATION=1"].map(String::from));
+            prefix.push(format!("LD_PRELOAD={}", libfaketime().context("libfaketime is gone")?.display()));
+            prefix.push(format!("FAKETIME_TIMESTAMP_FILE={}", self.file("clock").display()));
         }
-        command.arg(self.setup.binary.path()).args(["node", "--config"]).arg(self.file("node.toml"));
-        command.args((self.rules > 1).then_some("--await-rules")).env(RULES_VARIABLE, self.rules.to_string());
-        command.envs(self.setup.plant.map(|bug| (PLANT_VARIABLE, bug)));
-        let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log())?;
-        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).kill_on_drop(true).process_group(0);
-        // SAFETY: the call is async-signal-safe. Outside a sandbox, nothing else would end the nodes of a killed run.
-        unsafe { command.pre_exec(|| Ok(_ = libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL))) };
-        self.node = Some(command.spawn().context("cannot start the node")?);
+        launch.command.splice(..0, prefix.into_iter().map(Into::into));
+        launch.options.extend((self.rules > 1).then(|| "--await-rules".into()));
+        launch.environment.push((RULES_VARIABLE.into(), self.rules.to_string()));
+        launch.environment.extend(self.setup.plant.map(|bug| (PLANT_VARIABLE.into(), bug.into())));
+        self.node = Some(NodeProcess::launch(self.number, &self.file("node.toml"), &self.log(), launch)?);
         Ok(())
     }
 
     pub fn pid(&self) -> anyhow::Result<u32> {
-        self.node.as_ref().and_then(Child::id).with_context(|| format!("node {} is not running", self.number))
+        self.node.as_ref().and_then(NodeProcess::pid).with_context(|| format!("node {} is not running", self.number))
     }
 
     /// How the node exited, if it has done so by itself since the last call.
-    pub fn exited(&mut self) -> anyhow::Result<Option<ExitStatus>> {
-        let status = self.node.as_mut().map(Child::try_wait).transpose()?.flatten();
-        self.node.take_if(|_| status.is_some());
-        Ok(status)
+    pub async fn exited(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+        let Some(mut node) = self.node.take_if(NodeProcess::has_ended) else { return Ok(None) };
+        Ok(Some(node.ended().await?))
     }
 
     /// Stops the node as its service manager would.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
-        signal(self.pid()?, libc::SIGTERM)?;
-        let (number, mut node) = (self.number, self.node.take().context("it is not running")?);
-        let status = timeout(STOP_WITHIN, node.wait()).await;
-        let status = status.with_context(|| format!("node {number} did not stop within {STOP_WITHIN:?}"))??;
-        ensure!(status.success(), "node {number} stopped with {status}");
-        Ok(())
+        self.node.take().context("it is not running")?.terminate(STOP_WITHIN).await
     }
 
     /// Returns whether the node was still running.
     pub async fn kill(&mut self) -> anyhow::Result<bool> {
         let Some(mut node) = self.node.take() else { return Ok(false) };
-        node.start_kill()?;
-        Ok(node.wait().await?.code().is_none())
+        Ok(node.kill().await?)
     }
 
     /// Empties the data folder, as if the disk had been replaced.

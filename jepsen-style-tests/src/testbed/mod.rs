@@ -1,4 +1,4 @@
-//! The cluster under test: nodes on machines of their own, set up by hand as in `docs/operations.md`.
+//! The cluster under test: nodes on machines of their own, with the folders that `init` writes.
 //!
 //! It has only the equipment that the run's nemeses [`Need`], so the simple ones also work without root.
 
@@ -13,14 +13,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
-use marchland_proto::net::{Authority, Lifetime, PeerIdentity, Role, make_authority, make_node_certificate_for};
+use anyhow::{Context, ensure};
+use marchland_proto::net::{Authority, Lifetime, PeerIdentity, Role, make_node_certificate_for};
 use marchland_server::bots::Target;
 use marchland_server::drill::history::{Kind, Recorder};
 use marchland_types::{NodeId, WorldId};
-use serde_json::json;
 use tokio::sync::{Mutex, MutexGuard};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 pub use self::machine::Machine;
 use self::network::Network;
@@ -52,8 +51,6 @@ pub enum Need {
 pub struct Setup {
     pub binary: Binary,
     pub nodes: u32,
-    /// Whether each group has three replicas, instead of one on every node.
-    pub is_placed: bool,
     /// Regions along each side.
     pub grid: u32,
     pub plant: Option<&'static str>,
@@ -77,7 +74,7 @@ impl Setup {
                 unless(limits.is_ok(), "the blkio controller of cgroup v1")
             }
             Need::Clocks => unless(libfaketime().is_some(), "libfaketime (Debian's package faketime)"),
-            Need::SpareNode => unless(self.is_placed && self.nodes > 3, "at least four nodes"),
+            Need::SpareNode => unless(self.nodes > 3, "at least four nodes"),
             Need::Borders => unless(self.grid > 1, "several regions"),
         }
     }
@@ -85,8 +82,8 @@ impl Setup {
 
 pub struct Testbed {
     pub setup: Setup,
-    ready_file: PathBuf,
-    authority: Authority,
+    /// The output of `init`.
+    deployment: PathBuf,
     base_port: u16,
     network: Option<Arc<Network>>,
     machines: Vec<Mutex<Machine>>,
@@ -94,83 +91,48 @@ pub struct Testbed {
 
 impl Testbed {
     /// Makes the machines, and starts their nodes.
-    pub fn start(folder: &Path, setup: Setup) -> anyhow::Result<Self> {
+    pub async fn start(folder: &Path, setup: Setup) -> anyhow::Result<Self> {
         let network = setup.needs.contains(&Need::Network).then(|| Network::make(setup.nodes)).transpose()?;
         if setup.needs.contains(&Need::Disks) {
             // Otherwise all nodes would wait for one real disk.
             sandbox::mount_memory(&folder.join("images"))?;
         }
-        let (authority, ready_file, base_port) =
-            (make_authority(CLUSTER)?, folder.join("ready.json"), free_base_port()?);
-        let mut testbed = Self { setup, ready_file, authority, base_port, network, machines: Vec::new() };
-        testbed.write_credentials(folder)?;
-        for node in testbed.nodes() {
-            let mut machine = Machine::make(node, &folder.join(format!("machine-{node}")), &testbed.setup)?;
-            testbed.certify(&machine, None)?;
-            testbed.configure(&machine, false)?;
-            machine.start()?;
-            testbed.machines.push(Mutex::new(machine));
+        let (deployment, base_port) = (folder.join("deployment"), free_base_port()?);
+        let mut bed = Self { setup, deployment, base_port, network, machines: Vec::new() };
+        let hosts = Vec::from_iter(bed.nodes().map(|node| bed.grpc(node))).join(",");
+        let (grid, out) = (format!("{0}x{0}", bed.setup.grid), bed.deployment.to_string_lossy());
+        let mut init = bed.setup.binary.command();
+        init.args(["init", "--cluster", CLUSTER, "--hosts", &hosts, "--grid", &grid, "--out", &out]);
+        if let Some(library) = libfaketime().filter(|_| bed.setup.needs.contains(&Need::Clocks)) {
+            // A node whose clock is a day behind would rightly refuse certificates that were issued today.
+            init.env("LD_PRELOAD", library).env("FAKETIME", "-2d");
         }
-        Ok(testbed)
-    }
-
-    fn write_credentials(&self, folder: &Path) -> anyhow::Result<()> {
-        let identity =
-            PeerIdentity { cluster: CLUSTER.into(), node: NodeId(0), roles: [Role::Admin].into(), worlds: None };
-        let (certificate, key) = make_node_certificate_for(&self.authority, &identity, None)?;
-        // They guard a test world that only this machine can reach.
-        let (admin_token, token_key) = ("0123456789abcdef".repeat(4), "fedcba9876543210".repeat(4));
-        let ready = json!({
-            "nodes": Vec::from_iter(self.nodes().map(|node| json!({ "grpc": self.grpc(node) }))),
-            "admin_token": admin_token,
-            "authority": folder.join("authority.pem"),
-            "admin_certificate": folder.join("admin.pem"),
-            "admin_key": folder.join("admin.key"),
-        });
-        let names = ["authority.pem", "admin.pem", "admin.key", "admin.token", "token.key", "ready.json"];
-        let texts =
-            [self.authority.certificate_pem.clone(), certificate, key, admin_token, token_key, ready.to_string()];
-        Ok(names.into_iter().zip(texts).try_for_each(|(name, text)| std::fs::write(folder.join(name), text))?)
+        let output = timeout(PATIENCE, init.output()).await??;
+        ensure!(output.status.success(), "init: {}", String::from_utf8_lossy(&output.stderr));
+        // It guards a test world that only this machine can reach.
+        std::fs::write(bed.deployment.join("token.key"), "fedcba9876543210".repeat(4))?;
+        for node in bed.nodes() {
+            let mut machine = Machine::make(node, &bed.deployment.join(format!("node-{node}")), &bed.setup)?;
+            // The disks are small, and clients sign in without passwords.
+            machine.configure(toml::toml! {
+                storage = { segment_mb = 8, retain_mb = 32, reserve_mb = 64 }
+                development = { token_key = "../token.key", tokens_for = "anyone" }
+            })?;
+            machine.start()?;
+            bed.machines.push(Mutex::new(machine));
+        }
+        Ok(bed)
     }
 
     /// Gives a node a new certificate for its next start. Without a lifetime it does not expire.
     pub fn certify(&self, machine: &Machine, lifetime: Option<Lifetime>) -> anyhow::Result<()> {
         let (roles, worlds) = ([Role::Shard, Role::Edge].into(), Some([WorldId(1)].into()));
         let identity = PeerIdentity { cluster: CLUSTER.into(), node: NodeId(machine.number), roles, worlds };
-        let (certificate, key) = make_node_certificate_for(&self.authority, &identity, lifetime)?;
+        let read = |name| std::fs::read_to_string(self.deployment.join(name));
+        let authority = Authority { certificate_pem: read("authority.pem")?, key_pem: read("authority.key")? };
+        let (certificate, key) = make_node_certificate_for(&authority, &identity, lifetime)?;
         std::fs::write(machine.file("node.pem"), certificate)?;
         Ok(std::fs::write(machine.file("node.key"), key)?)
-    }
-
-    /// Writes a node's configuration. Its small disk retains little history.
-    pub fn configure(&self, machine: &Machine, joins: bool) -> anyhow::Result<()> {
-        let (node, Setup { grid, is_placed, .. }) = (machine.number, &self.setup);
-        let [grpc, http, ws] = [100, 200, 300].map(|port| self.address(node, port));
-        let (join, replicas) = (if joins { "join = true" } else { "" }, if *is_placed { "replicas = 3" } else { "" });
-        let mut text = format!(
-            r#"cluster = "{CLUSTER}"
-node = {node}
-data = "data"
-{join}
-listen = {{ grpc = "{grpc}", http = "{http}", ws = "{ws}" }}
-tls = {{ authority = "../authority.pem", certificate = "node.pem", key = "node.key" }}
-storage = {{ segment_mb = 8, retain_mb = 32, reserve_mb = 64 }}
-admin = {{ token_file = "../admin.token" }}
-development = {{ token_key = "../token.key", tokens_for = "anyone" }}
-
-[world]
-id = 1
-name = "aurora"
-grid = {{ columns = {grid}, rows = {grid} }}
-{replicas}
-"#
-        );
-        for member in self.nodes() {
-            let (grpc, ws, http) = (self.grpc(member), self.address(member, 300), self.http(member));
-            text +=
-                &format!("\n[[members]]\nnode = {member}\ngrpc = \"{grpc}\"\nws = \"ws://{ws}\"\nhttp = \"{http}\"\n");
-        }
-        Ok(std::fs::write(machine.file("node.toml"), text)?)
     }
 
     pub fn nodes(&self) -> RangeInclusive<u32> {
@@ -211,7 +173,7 @@ grid = {{ columns = {grid}, rows = {grid} }}
             loop {
                 sleep(Duration::from_millis(200)).await;
                 let mut machine = machine.lock().await;
-                let Some(status) = machine.exited()? else { continue };
+                let Some(status) = machine.exited().await? else { continue };
                 if !machine.may_exit {
                     let log = std::fs::read_to_string(machine.log()).unwrap_or_default();
                     let last = Vec::from_iter(log.lines().rev().take(3)).join(" / ");

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use marchland_admin::client::{AdminCluster, AdminEndpoint, Worlds};
+use marchland_admin::client::AdminCluster;
+use marchland_admin::profile::Profile;
 use marchland_proto::net::TokioTransport;
 use serde::Deserialize;
 use serde_json::Value;
@@ -48,8 +49,8 @@ impl Health {
 
 impl Testbed {
     async fn run_admin(&self, line: &str) -> anyhow::Result<(bool, String)> {
-        let ready_file = self.ready_file.to_string_lossy();
-        let words = ["admin", "--ready-file", &ready_file, "--json"].into_iter().chain(line.split(' '));
+        let profile = self.deployment.to_string_lossy();
+        let words = ["admin", "--profile", &profile, "--json"].into_iter().chain(line.split(' '));
         let (status, output) = self.setup.binary.run(&Vec::from_iter(words), PATIENCE).await?;
         Ok((status.success(), output))
     }
@@ -112,7 +113,8 @@ impl Testbed {
 
     /// Clients of the nodes, for what no command shows.
     pub fn admin_cluster(&self) -> anyhow::Result<AdminCluster> {
-        Ok(AdminEndpoint::from_ready_file(&self.ready_file, Worlds::Only)?.connect(&TokioTransport)?)
+        let addresses = self.nodes().map(|node| self.grpc(node)).collect();
+        Ok(Profile::load(&self.deployment)?.endpoint(addresses)?.connect(&TokioTransport)?)
     }
 }
 

@@ -31,6 +31,12 @@ pub struct Course {
     pub is_over: AtomicBool,
 }
 
+impl Course {
+    pub fn new(seed: u64, grid: u32) -> Arc<Self> {
+        Arc::new(Self { seed, grid, is_over: false.into() })
+    }
+}
+
 pub struct Client {
     pub(super) session: Session,
     pub(super) number: usize,
@@ -94,7 +100,11 @@ impl Client {
             self.session.disconnect();
         }
         self.session.idle(Duration::from_millis(self.random.random_range(1..150))).await;
-        !self.course.is_over.load(Ordering::Relaxed)
+        !self.is_over()
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        self.course.is_over.load(Ordering::Relaxed)
     }
 
     /// True once in so many times.

@@ -6,6 +6,7 @@ mod append;
 mod bank;
 mod client;
 mod counter;
+pub mod demo;
 mod final_reads;
 mod instances;
 mod items;
@@ -28,6 +29,7 @@ pub const RULES_VARIABLE: &str = "MARCHLAND_JEPSEN_RULES";
 pub const PLANT_VARIABLE: &str = "MARCHLAND_JEPSEN_PLANT";
 const SIDE_M: f32 = 480.0;
 
+/// Those of the test game.
 pub fn all() -> impl Iterator<Item = &'static Workload> {
     [
         &register::IN_REGION,
@@ -88,10 +90,10 @@ fn describe(op: &Op) -> String {
 pub fn check(history: &History) -> Vec<Anomaly> {
     let mut anomalies = Vec::new();
     let doubt = if history.is_complete { "" } else { " (uncertain: the history lacks the end of the run)" };
-    for name in history.plan.workloads.iter().filter(|name| *name != crate::runner::chaos::WORKLOAD) {
+    for name in &history.plan.workloads {
         let mut ops = Ops(history.ops.iter().filter(|op| op.workload == *name).collect());
         ops.0.sort_by_key(|op| op.end_ns);
-        let found = match all().find(|workload| workload.name == name) {
+        let found = match all().chain([&demo::WORKLOAD]).find(|workload| workload.name == name) {
             Some(workload) => workload.judge(&ops),
             None => vec![(Kind::Undecided, "there is no such workload".into())],
         };
@@ -152,7 +154,7 @@ mod sample {
     #[test]
     fn an_empty_or_malformed_history_is_not_a_pass() {
         App::new("test").plugin(game).build().unwrap();
-        for workload in all() {
+        for workload in all().chain([&demo::WORKLOAD]) {
             assert!(workload.judge(&Ops(Vec::new())).iter().any(|(kind, _)| *kind == Kind::NeverSucceeded));
             let malformed =
                 Vec::from_iter(workload.required.iter().map(|name| op("a", name, 0, true.into(), true.into())));

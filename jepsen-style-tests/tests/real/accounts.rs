@@ -31,7 +31,7 @@ const ENDS_S: u64 = 4_102_444_800;
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(GOES_ON).await?;
 
     let (site, section) = new_site(&cluster)?;

@@ -12,7 +12,6 @@ use marchland_jepsen::host::limit_open_files;
 use marchland_proto::net::TokioTransport;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::kill_all::got_something;
 use crate::rules::token;
 use crate::scene::{Load, Outcome, Scene};
 
@@ -29,8 +28,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 3, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(3).await?;
 
     let first = cluster.leader(REGION).await?;
     load.fault("the owner has no file descriptor left");
@@ -44,7 +43,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     all_is_well(&cluster, &load).await?;
 
     load.settle().await?;
-    let verdict = load.judge(&cluster, &["move", "gather"]).await?;
+    let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.unharmed()?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("one node, then all, for {SHORT_FOR:?} each; {verdict}")))

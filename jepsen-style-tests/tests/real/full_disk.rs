@@ -8,12 +8,10 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
 use marchland_jepsen::cluster::{Cluster, DIRECTORY, REGION};
-use marchland_jepsen::history::Fact;
 use marchland_jepsen::power::{Disk, permitted};
 use marchland_proto::net::TokioTransport;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::kill_all::got_something;
 use crate::rules::token;
 use crate::scene::{Load, Outcome, Scene};
 
@@ -41,8 +39,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         .collect::<Result<_, _>>()?;
     let disk = |node: u32| &disks[node as usize - 1];
     cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 3, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(3).await?;
 
     let first = cluster.leader(REGION).await?;
     load.fault("the owner's disk is nearly full");
@@ -73,22 +71,21 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.fault("all disks are nearly full");
     disks.iter().try_for_each(|disk| disk.fill(SHORT_BYTES))?;
     sleep(Duration::from_secs(2)).await;
-    let acknowledged = || load.history.count(|fact| matches!(fact, Fact::Applied { .. }));
-    let before = acknowledged();
+    let before = load.acknowledged();
     sleep(Duration::from_secs(2)).await;
-    ensure!(acknowledged() == before, "with no room anywhere, something was acknowledged");
+    ensure!(load.acknowledged() == before, "with no room anywhere, something was acknowledged");
     let refusal = refused(&cluster).await?;
 
     load.fault("all are full to the last byte");
     disks.iter().try_for_each(|disk| disk.fill(FULL_BYTES))?;
     sleep(FULL_FOR).await;
-    ensure!(acknowledged() == before, "on full disks something was acknowledged");
+    ensure!(load.acknowledged() == before, "on full disks something was acknowledged");
 
     disks.iter().try_for_each(Disk::drain)?;
     load.healed();
     load.until_acknowledged(8 * PLAYERS).await?;
     load.settle().await?;
-    let verdict = load.judge(&cluster, &["move", "gather"]).await?;
+    let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.unharmed()?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("one disk, then all; whoever signs in is told: {refusal}; {verdict}")))

@@ -7,7 +7,6 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use anyhow::ensure;
-use marchland_jepsen::history::Fact;
 use tokio::time::sleep;
 
 use crate::scene::{Load, Outcome, Scene, setting};
@@ -18,8 +17,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let rounds = setting("MARCHLAND_ROUNDS", 2)?;
     let mut cluster = scene.cluster(&[])?;
     let first = cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 3, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(3).await?;
     let mut summary = format!("ready after {:.1} s", first.as_secs_f32());
     for round in 1..=rounds {
         // Under load, and never at the same place of a tick or a checkpoint.
@@ -34,13 +33,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.until_acknowledged(4 * PLAYERS).await?;
     load.settle().await?;
     cluster.unharmed()?;
-    let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
-    ensure!(verdict.attached.1 >= rounds, "nobody resumed a session");
+    let verdict = load.judge(&cluster, &["gather"]).await?;
+    ensure!(load.resumes() >= rounds, "nobody resumed a session");
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("{rounds} kills; {summary} s; {verdict}")))
-}
-
-/// An answer that names an item.
-pub fn got_something(fact: &Fact) -> bool {
-    matches!(fact, Fact::Reply { code: 0, items, .. } if !items.is_empty())
 }

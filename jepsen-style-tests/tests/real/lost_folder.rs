@@ -11,7 +11,6 @@ use marchland_proto::role::ReplicaRole;
 use marchland_types::{Incarnation, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
 
-use crate::kill_all::got_something;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 8;
@@ -19,8 +18,8 @@ const PLAYERS: usize = 8;
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 2, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(2).await?;
 
     let first = cluster.leader(REGION).await?;
     load.fault("the owner loses its data folder");
@@ -58,7 +57,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.until_acknowledged(4 * PLAYERS).await?;
     load.settle().await?;
     cluster.unharmed()?;
-    let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
+    let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.stop().await?;
 
     // The old name is gone for good: a folder that claims it is refused.

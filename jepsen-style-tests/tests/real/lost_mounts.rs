@@ -27,7 +27,7 @@ fn move_folder(from: &PathBuf, to: &PathBuf) -> anyhow::Result<()> {
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, 4, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, 4)?;
     load.until_acknowledged(40).await?;
     load.settle().await?;
     let tick = cluster.region().await?.tick;
@@ -113,7 +113,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let region = cluster.region().await?;
     ensure!(region.tick >= tick, "the old world went back: tick {} after {tick}", region.tick);
-    let verdict = load.judge(&cluster, &["move"]).await?;
+    let verdict = load.judge(&cluster, &[]).await?;
     ensure!(cluster.verify().await?.sound(), "the old world is damaged");
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("three nodes refused an empty world, two foundings stayed apart; {verdict}")))

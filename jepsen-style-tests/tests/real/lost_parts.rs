@@ -9,7 +9,6 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, REGION};
 
-use crate::kill_all::got_something;
 use crate::lost_folder::replaced;
 use crate::scene::{Load, Outcome, Scene};
 
@@ -19,8 +18,8 @@ const END_WITHIN: Duration = Duration::from_secs(30);
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 2, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(2).await?;
     let data = cluster.node_data(1);
 
     let keyed = data.join("keyed");
@@ -94,7 +93,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.healed();
     load.settle().await?;
     cluster.unharmed()?;
-    let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
+    let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!(
         "store gone, store unreadable, a checkpoint, all checkpoints, log gone, log rotten; {verdict}"

@@ -7,7 +7,6 @@ use anyhow::ensure;
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::plant;
 
-use crate::kill_all::got_something;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 8;
@@ -18,14 +17,14 @@ const NOBODY_KNOWS: &str = "no majority agrees on the correct state";
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 2, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(2).await?;
 
     load.fault("all nodes stop, and node 2 remembers another name");
     for node in 1..=3 {
         cluster.stop_node(node).await?;
     }
-    plant::rename(&cluster.node_data(2), "player-003", "plover-003")?;
+    plant::rename(&cluster.node_data(2), "demo-3", "dumo-3")?;
     for node in 1..=3 {
         cluster.start_node(node)?;
     }
@@ -48,7 +47,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     for node in 1..=2 {
         cluster.stop_node(node).await?;
     }
-    plant::rename(&cluster.node_data(odd), "player-003", "plover-003")?;
+    plant::rename(&cluster.node_data(odd), "demo-3", "dumo-3")?;
     cluster.start_node(odd)?;
     cluster.start_node(other)?;
     let mut tries = 0;
@@ -71,7 +70,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         let times = usize::from(node == 2) + usize::from(node == odd);
         ensure!(cluster.said(node)?.matches(FOUND).count() == times, "node {node} was not found odd {times} times");
     }
-    let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
+    let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!(
         "a replica was rebuilt, and leader {odd} ({tries} more attempts to make it one); {verdict}"

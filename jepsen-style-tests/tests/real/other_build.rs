@@ -68,7 +68,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         }
         ensure!(cluster.region().await?.tick >= tick, "the world went back");
     }
-    let verdict = load.judge(&cluster, &["move"]).await?;
+    let verdict = load.judge(&cluster, &[]).await?;
     ensure!(cluster.verify().await?.sound(), "the world is damaged");
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("{refused} starts with other rules touched nothing; {verdict}")))

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
 use marchland_jepsen::broken::RULES_FILE;
-use marchland_jepsen::cluster::{Binary, Cluster, Ready, kill};
+use marchland_jepsen::cluster::{Binary, Cluster, ReadyFile, kill};
 use marchland_proto::net::TokioTransport;
 use marchland_types::{GroupId, GroupKind};
 use serde_json::Value;
@@ -26,7 +26,7 @@ const TWO_TEAMS: [&str; 8] = ["--nodes", "6", "--replicas", "3", "--grid", "2x1"
 pub async fn grow_and_shrink(scene: &Scene) -> anyhow::Result<Outcome> {
     // A development build has no time for more on nine nodes.
     let (grid, players) = if setting("MARCHLAND_ROUNDS", 1)? > 1 { ("4x3", 120) } else { ("3x1", 4) };
-    let mut cluster = scene.cluster(&["--open-ground-m", "512", "--grid", grid])?;
+    let mut cluster = scene.cluster(&["--open-ground-m", "512", "--grid", grid])?.unplaced();
     cluster.start().await?;
     let desk = Desk::of(scene, &cluster);
     let mut bots = start_bots(scene, &cluster, "cross", players)?;
@@ -38,7 +38,7 @@ pub async fn grow_and_shrink(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.run("up --data ~/cluster --add-node 6").await?;
     let grown = until_even(&cluster, &[1, 2, 3, 4, 5, 6, 7, 8, 9]).await?;
 
-    let ready: Ready = serde_json::from_slice(&std::fs::read(cluster.ready_file())?)?;
+    let ready = ReadyFile::read(&cluster.ready_file())?;
     kill(ready.nodes[4].pid)?;
     until_even(&cluster, &[1, 2, 3, 4, 6, 7, 8, 9]).await?;
     // The bots know only the first three edges.

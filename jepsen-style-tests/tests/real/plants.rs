@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use marchland_admin::verify::VerifyReport;
-use marchland_jepsen::checker::check;
 use marchland_jepsen::cluster::{Cluster, REGION};
-use marchland_jepsen::history::Fact;
 use marchland_jepsen::plant;
 use marchland_proto::cluster::DeliverRequest;
 use marchland_proto::cluster::regions_client::RegionsClient;
@@ -27,7 +25,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 async fn lived_in(scene: &Scene) -> anyhow::Result<(Cluster, Vec<u64>)> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     let mut items = Vec::new();
     for _ in 0..60 {
         sleep(Duration::from_millis(500)).await;
@@ -56,8 +54,8 @@ async fn verdict(scene: &Scene, cluster: &Cluster, code: i32) -> anyhow::Result<
 /// A character has another name on each node: no majority can say whose is right, so no replica is rebuilt by itself.
 pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
     let (mut cluster, _) = lived_in(scene).await?;
-    plant::rename(&cluster.node_data(2), "player-003", "plover-003")?;
-    plant::rename(&cluster.node_data(3), "player-003", "pleyer-003")?;
+    plant::rename(&cluster.node_data(2), "demo-3", "dumo-3")?;
+    plant::rename(&cluster.node_data(3), "demo-3", "dimo-3")?;
     cluster.start().await?;
     let report = verdict(scene, &cluster, 1).await?;
     // Of equally many it compares with the first.
@@ -126,7 +124,7 @@ pub async fn rollback(scene: &Scene) -> anyhow::Result<Outcome> {
         copy(&cluster.node_data(node), &before(&cluster, node))?;
     }
     cluster.start().await?;
-    let load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(8 * PLAYERS).await?;
     load.fault("every disk as it was before");
     cluster.kill_all().await?;
@@ -135,13 +133,12 @@ pub async fn rollback(scene: &Scene) -> anyhow::Result<Outcome> {
         std::fs::rename(before(&cluster, node), cluster.node_data(node))?;
     }
     cluster.start().await?;
-    load.until("players come back", PLAYERS, |fact| matches!(fact, Fact::Attached { .. })).await?;
+    load.settle().await?;
     ensure!(verdict(scene, &cluster, 0).await?.sound(), "this damage is not for replicas to see");
-    let found = check(&load.history.events(), &cluster.at_the_end().await?, &[]).violations;
-    let lost = found.iter().filter(|violation| violation.contains("commands are lost")).count();
-    ensure!(lost > 0, "nobody noticed: {found:?}");
+    let found = load.judge(&cluster, &[]).await.unwrap_or_else(|error| error.to_string());
+    ensure!(found.contains("was acknowledged, but the server now expects"), "nobody noticed: {found}");
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!("{} contradictions, {lost} players whose commands were lost", found.len())))
+    Ok(Outcome::Shown("players found that acknowledged inputs were lost".into()))
 }
 
 fn before(cluster: &Cluster, node: u32) -> PathBuf {

@@ -8,7 +8,6 @@ use anyhow::ensure;
 use marchland_jepsen::power::{Disk, permitted};
 use tokio::time::sleep;
 
-use crate::kill_all::got_something;
 use crate::scene::{Load, Outcome, Scene, setting};
 
 const PLAYERS: usize = 12;
@@ -28,8 +27,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         .map(|k| Disk::make(&scene.folder.join(format!("disk-{k}.img")), &cluster.node_data(k)))
         .collect::<Result<_, _>>()?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody reaches ore", 3, got_something).await?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
+    load.until_gathered(3).await?;
     for round in 1..=rounds {
         load.until_acknowledged(4 * PLAYERS).await?;
         sleep(Duration::from_millis(500 + round * 337 % 1_000)).await;
@@ -47,8 +46,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     load.until_acknowledged(4 * PLAYERS).await?;
     load.settle().await?;
-    let verdict = load.judge(&cluster, &["move", "gather", "inventory"]).await?;
-    ensure!(verdict.attached.1 > 0, "nobody resumed a session");
+    let verdict = load.judge(&cluster, &["gather"]).await?;
+    ensure!(load.resumes() > 0, "nobody resumed a session");
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("{rounds} power cuts; {verdict}")))
 }

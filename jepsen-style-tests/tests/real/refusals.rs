@@ -17,7 +17,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
     // So that the log has a middle.
-    let mut load = Load::start(&cluster, 3, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, 3)?;
     load.until_acknowledged(60).await?;
     load.settle().await?;
     let tick = cluster.region().await?.tick;

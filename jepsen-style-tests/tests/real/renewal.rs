@@ -23,7 +23,7 @@ const TAKEN: &str = "reloaded the node's certificates";
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(GOES_ON).await?;
 
     // Both authorities everywhere, then the new one's certificates, then the new one alone.

@@ -27,7 +27,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let bytes_per_port = setting("MARCHLAND_RUBBISH_BYTES", 65_536)?;
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(2 * PLAYERS).await?;
     let mut random = Pcg64Mcg::seed_from_u64(1);
     let (mut connections, mut sent) = (0_u64, 0_u64);
@@ -56,8 +56,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.until_acknowledged(2 * PLAYERS).await?;
     load.settle().await?;
     cluster.unharmed()?;
-    let verdict = load.judge(&cluster, &["move"]).await?;
-    let lost = verdict.attached.0 - PLAYERS as u64;
+    let verdict = load.judge(&cluster, &[]).await?;
+    let lost = load.resumes();
     ensure!(lost == 0, "{lost} players lost their connections");
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("{sent} bytes over {connections} connections to 9 ports; meanwhile {verdict}")))

@@ -37,7 +37,7 @@ pub async fn begin(scene: &Scene) -> anyhow::Result<(Binary, Cluster, Load)> {
     let binary = Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?;
     let mut cluster = Cluster::new(&binary, &scene.folder, &[])?;
     cluster.start_by_hand().await?;
-    let load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(2 * PLAYERS).await?;
     Ok((binary, cluster, load))
 }
@@ -282,5 +282,5 @@ async fn say(cluster: &Cluster, name: &str, text: &str) -> anyhow::Result<u32> {
 
 pub async fn end(cluster: &mut Cluster, load: &mut Load) -> anyhow::Result<String> {
     load.settle().await?;
-    Ok(load.judge(cluster, &["move"]).await?.to_string())
+    load.judge(cluster, &[]).await
 }

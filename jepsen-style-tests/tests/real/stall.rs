@@ -27,7 +27,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     // Small, so that everybody sees many others.
     let mut cluster = scene.cluster(&["--open-ground-m", "60"])?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, CROWD, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, CROWD)?;
     let node = cluster.ready()?.nodes[0].clone();
     let (newest, told) = watch::channel(Newest::default());
     let reference = tokio::spawn(read_always(join(&node, "reference", None).await?, newest));
@@ -38,7 +38,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     reference.abort();
     load.settle().await?;
     cluster.unharmed()?;
-    load.judge(&cluster, &["move"]).await?;
+    load.judge(&cluster, &[]).await?;
     cluster.stop().await?;
     for (returned, buffers) in [(&usual, "usual"), (&small, "small")] {
         let Returned { behind, granted, frames, .. } = returned;

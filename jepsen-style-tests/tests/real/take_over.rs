@@ -31,7 +31,7 @@ type Client = PlayerClient<TcpStream>;
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
-    let mut load = Load::start(&cluster, PLAYERS, &scene.folder.join("history.jsonl"))?;
+    let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_acknowledged(2 * PLAYERS).await?;
     let mut own = sign_in(&cluster, 1).await??;
     let mut refused = 0;

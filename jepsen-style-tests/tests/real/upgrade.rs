@@ -15,7 +15,6 @@ use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::disk::RealDisk;
 use serde_json::Value;
 
-use crate::kill_all::got_something;
 use crate::rules;
 use crate::scene::{Load, Outcome, Scene};
 use crate::stored::V1;
@@ -170,8 +169,8 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     let binary = Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?;
     let mut cluster = Cluster::new(&binary, &scene.folder, &[])?;
     cluster.start().await?;
-    let mut load = Load::start(&cluster, 8, &scene.folder.join("history.jsonl"))?;
-    load.until("somebody has an item", 3, got_something).await?;
+    let mut load = Load::start(&cluster, 8)?;
+    load.until_gathered(3).await?;
     load.settle().await?;
     let (tick, before) = (cluster.region().await?.tick, cluster.verify().await?);
     cluster.stop().await?;
@@ -194,7 +193,7 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
 pub async fn slow_stop(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
-    let _players = Load::start(&cluster, 3, &scene.folder.join("history.jsonl"))?;
+    let _players = Load::start(&cluster, 3)?;
     let owner = cluster.leader(REGION).await?;
     let slow = cluster.ready()?.nodes.iter().find(|node| node.id != owner).context("no other node")?.pid;
     signal(slow, libc::SIGSTOP)?;

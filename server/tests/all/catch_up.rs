@@ -6,6 +6,7 @@ use std::time::Duration;
 use marchland_edge::client::{ClientOptions, Login, PlayerClient};
 use marchland_proto::client::{Move, input::What};
 use marchland_proto::net::TokioTransport;
+use marchland_server::up::ready::ReadyNode;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
@@ -42,10 +43,10 @@ struct Walker {
 }
 
 impl Walker {
-    async fn enter(node: &Value) -> Self {
-        let token = page(node["http"].as_str().expect("an address"), "/play/token?name=walker").expect("a token");
+    async fn enter(node: &ReadyNode) -> Self {
+        let token = page(node.http.as_str(), "/play/token?name=walker").expect("a token");
         let token = token["token"].as_str().expect("a token").to_owned();
-        let address = node["ws"].as_str().and_then(|ws| ws.strip_prefix("ws://")).expect("an address");
+        let address = node.players();
         let login = Login::SignIn { token, character_name: "Walker".into() };
         let client =
             PlayerClient::connect(&TokioTransport, address, &ClientOptions::default(), &login).await.expect("enters");
@@ -92,8 +93,8 @@ async fn a_character_catches_up_after_its_region_changed_its_owner() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start_with(folder.path(), &["--bots", "0"]);
     let ready = cluster.ready().expect("ready");
-    let nodes = ready["nodes"].as_array().expect("nodes");
-    let is_owner = |node: &Value| owns_a_region(node["http"].as_str().expect("an address"));
+    let nodes = ready.nodes;
+    let is_owner = |node: &ReadyNode| owns_a_region(node.http.as_str());
     let owner = wait("somebody owns the region", || nodes.iter().position(|node| is_owner(node) == Some(true)));
     let mut walker = Walker::enter(&nodes[(owner + 1) % nodes.len()]).await;
     walker.until("it walks", |waits_ms| waits_ms > 0).await;

@@ -19,7 +19,7 @@ fn the_browser_client_of_an_earlier_release_plays() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(folder.path());
     let ready = cluster.ready().expect("ready");
-    let http = ready["nodes"][0]["http"].as_str().expect("an address");
+    let http = &ready.nodes[0].http;
     let mut client = Command::new("node");
     // Node 20 has sockets like a browser's only when it is asked for them.
     client.args(["--no-warnings", "--experimental-websocket", CLIENT, http]).current_dir(top).stdin(Stdio::null());

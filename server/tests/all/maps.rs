@@ -60,7 +60,7 @@ fn the_demo_world_is_served_on_the_map() {
 /// Runs a world of one node, and returns whether it serves the town's wall, and what `up` printed.
 fn has_wall(folder: &Path, options: &[&str], meanwhile: impl FnOnce()) -> (bool, String) {
     let mut cluster = Cluster::start_with(folder, options);
-    let address = cluster.ready().unwrap()["nodes"][0]["http"].as_str().unwrap().replace("http://", "");
+    let address = cluster.ready().unwrap().nodes[0].http.replace("http://", "");
     let (mut page, mut stream) = (String::new(), std::net::TcpStream::connect(address).unwrap());
     stream.write_all(b"GET /play/map.json HTTP/1.0\r\n\r\n").unwrap();
     stream.read_to_string(&mut page).unwrap();

@@ -3,16 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::sleep;
 use std::time::Duration;
 
 use marchland_proto::storage::{RegionEntry, region_entry, stored_input};
 use marchland_server::seams::SystemClock;
+use marchland_server::up::ready::ReadyFile;
 use marchland_storage::disk::{ReadOnlyDisk, RealDisk};
 use marchland_storage::log::{History, LogOptions, SharedLog, Turn};
 use marchland_storage::raft_log::{LogEntry, LogOp, RaftLog};
@@ -85,7 +84,9 @@ impl Cluster {
         // Of a run before, if there was one.
         let _ = fs::remove_file(&ready);
         let log = fs::File::create(folder.join("up.log")).expect("a file");
+        let is_placed = !data.exists() && !options.contains(&"--nodes");
         let up = marchland(&["up", "--base-port", &port])
+            .args(is_placed.then_some("--replicas=3"))
             .args(options)
             .args(["--data".as_ref(), data.as_os_str(), "--ready-file".as_ref(), ready.as_os_str()])
             .stdout(log.try_clone().expect("a handle"))
@@ -101,8 +102,8 @@ impl Cluster {
         cluster
     }
 
-    pub(crate) fn ready(&self) -> Option<Value> {
-        serde_json::from_slice(&fs::read(self.folder.join("ready.json")).ok()?).ok()
+    pub(crate) fn ready(&self) -> Option<ReadyFile> {
+        ReadyFile::read(&self.folder.join("ready.json")).ok()
     }
 
     fn node(&self, number: u32) -> PathBuf {
@@ -110,12 +111,12 @@ impl Cluster {
     }
 
     /// Kills a node, which is started again. Returns its process id.
-    pub(crate) fn kill(&self, number: usize) -> i64 {
+    pub(crate) fn kill(&self, number: usize) -> u32 {
         self.signal(number, libc::SIGKILL)
     }
 
-    pub(crate) fn signal(&self, number: usize, signal: i32) -> i64 {
-        let pid = self.ready().expect("ready")["nodes"][number - 1]["pid"].as_i64().expect("a pid");
+    pub(crate) fn signal(&self, number: usize, signal: i32) -> u32 {
+        let pid = self.ready().expect("ready").nodes[number - 1].pid;
         // SAFETY: plain system call; a process that our own child started.
         assert_eq!(unsafe { libc::kill(pid as i32, signal) }, 0);
         pid
@@ -124,7 +125,7 @@ impl Cluster {
     fn kill_node(&self, number: usize) {
         let pid = self.kill(number);
         wait("the node is started again", || {
-            let now = self.ready()?["nodes"][number - 1]["pid"].as_i64()?;
+            let now = self.ready()?.nodes[number - 1].pid;
             (now != pid).then_some(())
         });
     }
@@ -154,12 +155,7 @@ impl Drop for Cluster {
 }
 
 pub(crate) fn free_base_port() -> u16 {
-    let ports = |base: u16| (1..=3).flat_map(move |node| [100, 200, 300].map(|offset| base + offset + node));
-    let is_free = |base: &u16| ports(*base).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok());
-    // Tests run side by side, and what one has found free is taken only when its nodes have started.
-    static GIVEN: AtomicU16 = AtomicU16::new(0);
-    let first = (std::process::id() % 20) as u16 + GIVEN.fetch_add(1, Ordering::Relaxed);
-    (0..20).map(|at| 21_000 + (first + at) % 20 * 400).find(is_free).expect("free ports")
+    marchland_server::up::ports::free_base_port().expect("free ports")
 }
 
 /// Hash of each tick that was replayed.

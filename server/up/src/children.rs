@@ -1,4 +1,4 @@
-//! The node processes of `up`: started, watched, restarted, and stopped cleanly.
+//! Starts, watches, restarts and stops a node's process, for `up`, drills, benchmarks and tests.
 
 use std::ffi::OsString;
 use std::fs::OpenOptions;
@@ -30,18 +30,32 @@ const CHOSEN_BY_UP: &[&str] = &[
     "admin",
 ];
 
+/// How a node is started.
+#[derive(Clone, Debug, Default)]
+pub struct Launch {
+    /// The server's program, after any wrapper such as `nsenter`. If it is empty, this program is the server.
+    pub command: Vec<OsString>,
+    /// Further options of the `node` command.
+    pub options: Vec<OsString>,
+    /// Further environment variables.
+    pub environment: Vec<(String, String)>,
+    /// The only processor that it may use.
+    pub pin: Option<usize>,
+    /// Kill it when it is dropped or its parent dies. A test's node may be paused, and then cannot stop cleanly.
+    pub is_disposable: bool,
+}
+
 /// One node process.
 pub struct NodeProcess {
     /// Its number.
     pub node: u32,
     config: PathBuf,
     log: PathBuf,
-    pin: Option<usize>,
-    options: Vec<OsString>,
+    launch: Launch,
     child: Child,
-    /// Where what it says begins in the log.
+    /// The length of the log at its latest start.
     begins: u64,
-    /// How often it was started anew.
+    /// How often it was restarted.
     pub restarts: u32,
 }
 
@@ -49,10 +63,30 @@ impl NodeProcess {
     /// Starts `marchland node` with these further options. Its output is appended to `log`. With `pin` it runs on that
     /// processor alone.
     pub fn start(node: u32, config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Self> {
-        let begins = length(log);
-        let child = spawn(config, log, pin, options)?;
-        let options = options.to_vec();
-        Ok(Self { node, config: config.to_owned(), log: log.to_owned(), pin, options, child, begins, restarts: 0 })
+        Self::launch(node, config, log, Launch { options: options.to_vec(), pin, ..Launch::default() })
+    }
+
+    /// The same for any program.
+    pub fn launch(node: u32, config: &Path, log: &Path, launch: Launch) -> io::Result<Self> {
+        let (begins, child) = (length(log), spawn(config, log, &launch)?);
+        Ok(Self { node, config: config.to_owned(), log: log.to_owned(), launch, child, begins, restarts: 0 })
+    }
+
+    /// Kills it, and waits until it is gone. Returns whether it was still running.
+    pub async fn kill(&mut self) -> io::Result<bool> {
+        self.signal(libc::SIGKILL)?;
+        Ok(self.ended().await?.code().is_none())
+    }
+
+    /// Stops it as a service manager would, and fails unless it exits cleanly in time.
+    pub async fn terminate(&mut self, within: Duration) -> anyhow::Result<()> {
+        self.signal(libc::SIGTERM)?;
+        let failure = match timeout(within, self.ended()).await.ok().transpose()? {
+            Some(status) if status.success() => return Ok(()),
+            Some(status) => format!("stopped with {status}"),
+            None => format!("did not stop within {within:?}"),
+        };
+        anyhow::bail!("node {} {failure}:\n{}", self.node, self.last_words())
     }
 
     /// Its process id; `None` when it has ended.
@@ -68,7 +102,7 @@ impl NodeProcess {
     /// Starts it again after it ended.
     pub fn restart(&mut self) -> io::Result<()> {
         self.begins = length(&self.log);
-        self.child = spawn(&self.config, &self.log, self.pin, &self.options)?;
+        self.child = spawn(&self.config, &self.log, &self.launch)?;
         self.restarts += 1;
         Ok(())
     }
@@ -135,15 +169,16 @@ fn length(log: &Path) -> u64 {
     std::fs::metadata(log).map_or(0, |log| log.len())
 }
 
-fn spawn(config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) -> io::Result<Child> {
+fn spawn(config: &Path, log: &Path, launch: &Launch) -> io::Result<Child> {
     let out = OpenOptions::new().create(true).append(true).open(log);
     let out = out.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
-    let mut command = Command::new(std::env::current_exe()?);
+    let mut command = Command::new(launch.command.first().map_or_else(std::env::current_exe, |it| Ok(it.into()))?);
     command
+        .args(launch.command.iter().skip(1))
         .arg("node")
         .arg("--config")
         .arg(config)
-        .args(options)
+        .args(&launch.options)
         .stdin(Stdio::null())
         .stdout(out.try_clone()?)
         .stderr(out)
@@ -154,8 +189,12 @@ fn spawn(config: &Path, log: &Path, pin: Option<usize>, options: &[OsString]) ->
     }
     // SAFETY: it makes only async-signal-safe calls.
     unsafe { command.pre_exec(marchland_node::signals::hold_node_signals) };
-    pin_child(&mut command, pin);
-    command.spawn()
+    pin_child(&mut command, launch.pin);
+    if launch.is_disposable {
+        // SAFETY: the call is async-signal-safe.
+        unsafe { command.pre_exec(|| Ok(_ = libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL))) };
+    }
+    command.envs(launch.environment.clone()).kill_on_drop(launch.is_disposable).spawn()
 }
 
 /// Makes a child stop with its parent, and keeps it on one processor if one is named.

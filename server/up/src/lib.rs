@@ -39,7 +39,7 @@ use marchland_types::output::println;
 use marchland_types::{WorldId, output};
 use tokio::time::{Instant, sleep};
 
-pub use self::children::{NodeProcess, pin_child};
+pub use self::children::{Launch, NodeProcess, pin_child};
 use self::figures::Figures;
 use self::first_start::{FirstStart, NotReadyYet};
 use self::layout::{Asked, Claimed, ClusterFile, OwnMap};

@@ -1,21 +1,23 @@
-//! Free ports for benchmarks and drills, so that several can run at once, next to a cluster of `up`.
+//! Free ports for benchmarks, drills and tests, so that several can run at once, next to a cluster of `up`.
 
 use std::net::{Ipv4Addr, TcpListener};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use anyhow::Context;
 
 /// Below the ports that Linux gives to outgoing connections, which could take one between the check and its use.
-const FROM: u16 = 17_000;
-const BLOCKS: u16 = 30;
+const FROM: u16 = 12_000;
+const BLOCKS: u16 = 50;
 /// Ports of a block. A cluster's node `k` listens on 100, 200 and 300 above its base port, plus `k`.
-const BLOCK: u16 = 500;
+const BLOCK: u16 = 400;
 /// Nodes of a measured cluster.
 const NODES: u16 = marchland_node::config::NODES_MAX as u16;
 
 /// A base port whose block is free: the port itself, and those of a cluster's nodes.
 pub fn free_base_port() -> anyhow::Result<u16> {
-    // Measurements that start at the same moment begin their search in different places.
-    let first = (std::process::id() % u32::from(BLOCKS)) as u16;
+    static CALLS: AtomicU32 = AtomicU32::new(0);
+    // The ports of a cluster that is starting or down look free, so each process and each call begins elsewhere.
+    let first = ((std::process::id() * 7 + CALLS.fetch_add(1, Ordering::Relaxed)) % u32::from(BLOCKS)) as u16;
     (0..BLOCKS)
         .map(|n| FROM + (first + n) % BLOCKS * BLOCK)
         .find(|base| is_free(*base))
@@ -37,7 +39,7 @@ mod tests {
         let base = free_base_port().unwrap();
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, base + 203)).unwrap();
         assert!(!is_free(base));
-        assert_ne!(free_base_port().unwrap(), base);
+        (0..BLOCKS).for_each(|_| assert_ne!(free_base_port().unwrap(), base));
         drop(taken);
         assert!(is_free(base));
     }

@@ -48,6 +48,12 @@ pub struct ReadyNode {
 }
 
 impl ReadyNode {
+    /// Where players connect, `host:port`.
+    #[must_use]
+    pub fn players(&self) -> &str {
+        self.ws.split_once("://").map_or(&self.ws, |(_, address)| address)
+    }
+
     /// Its edge, as players reach it.
     pub fn target(&self) -> anyhow::Result<Target> {
         Target::parse(&self.ws, Some(&self.http))
