@@ -14,6 +14,7 @@ use marchland_proto::client::{Action, Refused, Reply, Welcome};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use marchland_types::EntityId;
+use marchland_types::output::eprintln;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -194,7 +195,9 @@ impl Session {
         let (edges, account) = (&self.edges, &self.account);
         let ended = || ClientError::Refused(Refused { code: Code::Goodbye as u32, ..Refused::default() });
         let token = |edge: usize| async move { if signs_in { edges[edge].token(account).await } else { Err(ended()) } };
-        let client = self.connector.connect(token, |_| ()).await?;
+        let is_verbose = std::env::var_os("MARCHLAND_VERBOSE").is_some();
+        let failed = |error: &ClientError| _ = is_verbose.then(|| eprintln!("{account}: {error}"));
+        let client = self.connector.connect(token, failed).await?;
         let welcome = client.welcome().clone();
         if let Err((kind, what)) = self.promises.welcomed(&self.connector.character, &welcome) {
             self.alarm(kind, what);

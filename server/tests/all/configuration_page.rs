@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use marchland_accounts::{AccountsKey, BuiltIn};
 use marchland_server::config::{
     AccountsConfig, AdminConfig, DemoEdition, DevelopmentConfig, EdgeTlsConfig, GroundConfig, MemberConfig, NodeConfig,
     RaftConfig, RealmAddress, RealmConfig, RulesConfig, StorageConfig, TokensFor,
@@ -117,17 +118,40 @@ fn every_key_is_on_the_page_and_no_other() {
     assert_eq!(page_keys().into_keys().collect::<BTreeSet<_>>(), keys);
 }
 
+/// Whether a key with this value means the same as no key. Some defaults are not written, or their section is optional.
+fn changes_nothing(key: &str, value: &str) -> bool {
+    let [with, without] = [Some(value.parse::<Value>().expect("TOML")), None].map(|value| {
+        let (mut whole, mut path) = (Value::try_from(fullest()).expect("TOML"), key.split('.'));
+        let name = path.next_back().expect("a key");
+        let section = path.fold(&mut whole, |table, name| &mut table[name]).as_table_mut().expect("a section");
+        section.remove(name);
+        section.extend(value.map(|value| (name.to_owned(), value)));
+        keys_of(&whole.try_into().expect(key))
+    });
+    with == without
+}
+
 #[test]
 fn the_defaults_are_the_real_ones() {
     let config: NodeConfig = toml::from_str(smallest()).expect("the example is a configuration");
     assert_eq!(config.validate(), Ok(()));
     let mut given = BTreeMap::new();
     flatten("", &toml::from_str(smallest()).expect("the example is TOML"), &mut given);
-    let taken = keys_of(&config);
+    let (mut taken, built_in) = (keys_of(&config), BuiltIn::new(AccountsKey::new(&[0; 32])));
+    let built_in = toml::toml! {
+        sign_up = (built_in.sign_up)
+        guests = (built_in.guests)
+        sign_ups_per_minute = (built_in.sign_ups_per_minute)
+        guests_per_minute = (built_in.guests_per_minute)
+        token_life_s = (built_in.token_life.as_secs())
+        login_life_s = (built_in.login_life.as_secs())
+    };
+    flatten("built_in_accounts", &built_in.into(), &mut taken);
     for (key, default) in page_keys() {
         let real = match (given.contains_key(&key), taken.get(&key)) {
             (true, _) => Default::Required,
             (false, Some(value)) => Default::Value(value.clone()),
+            (false, None) if matches!(&default, Default::Value(value) if changes_nothing(&key, value)) => continue,
             (false, None) => Default::None,
         };
         assert_eq!(default, real, "default of {key}");

@@ -172,7 +172,8 @@ impl Hosting {
             }
         }
         let open: BTreeSet<_> = groups.iter().map(|group| group.id()).collect();
-        for &group in self.open.difference(&open) {
+        // A replica that has diverged is closed to be rebuilt, and keeps its vote.
+        for &group in self.open.difference(&open).filter(|_| !stage.may_be_odd.get()) {
             tell(&Fact::Closed { group, node: own });
             self.closed.insert(group);
         }
