@@ -47,7 +47,9 @@ impl Session {
     /// This edge reaches nobody who could serve the client; `other_edge` may.
     pub fn handle_cut_off(&mut self, other_edge: &str, out: &mut Vec<Effect>) {
         let refusal = Refusal::new(Code::Unavailable, "this edge cannot reach the world");
-        self.refuse(Refusal { other_edge: other_edge.to_owned(), ..refusal }, out);
+        // Waiting would only add to the outage of a player who can go elsewhere.
+        let retry_after_ms = if other_edge.is_empty() { refusal.retry_after_ms } else { 0 };
+        self.refuse(Refusal { other_edge: other_edge.to_owned(), retry_after_ms, ..refusal }, out);
     }
 
     /// Another connection of this edge presented the same session and attach number: it goes on there.

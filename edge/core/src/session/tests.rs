@@ -262,6 +262,15 @@ fn resumes_that_fail() {
 }
 
 #[test]
+fn a_player_of_a_cut_off_edge_waits_only_if_no_other_edge_is_named() {
+    for (other_edge, retry_after_ms) in [("ws://b:1", 0), ("", 1_000)] {
+        let effects = Driven::playing().effects(|session, _, _, out| session.handle_cut_off(other_edge, out));
+        let is_expected = |effect: &Effect| matches!(effect, Effect::Close(it) if it.retry_after_ms == retry_after_ms);
+        assert!(effects.iter().any(is_expected), "{effects:?}");
+    }
+}
+
+#[test]
 fn who_waits_in_the_queue_is_told_and_who_cannot_wait_is_told_when_to_come_back() {
     let signing_in = |can_wait| {
         let how = How::SignIn(SignIn { token: "t".into(), character_name: "ada".into() });
