@@ -55,7 +55,10 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
         findings.push(Finding::Outside);
     } else {
         // In a placed world the node's players are in regions all over it, so one that stops says nothing of the node.
-        let common = node.groups.iter().filter(|replica| !is_placed(node, replica) && !is_moving_realm(node, replica));
+        // That does not hold for the first node of a restored world, whose regions all wait for a second one.
+        let is_alone = is_alone(node);
+        let is_common = |replica: &&ReplicaFacts| !is_placed(node, replica) && !is_moving_realm(node, replica);
+        let common = node.groups.iter().filter(|replica| is_alone || is_common(replica));
         judge_groups(common, node.edge.as_ref().is_some_and(shows_regions), &mut findings);
         findings.extend(judge_placed(node, |_| true).into_iter().filter(|finding| finding.level() == Level::AtRisk));
         if node.realm.is_some_and(|realm| realm.running * 2 <= realm.voters) && !findings.contains(&Finding::RealmAway)
@@ -117,6 +120,10 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
     }
 }
 
+fn is_alone(node: &NodeFacts) -> bool {
+    node.groups.iter().all(|replica| matches!(replica.voters[..], [only] if only.node() == node.node))
+}
+
 fn is_placed(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
     node.is_placed && !matches!(replica.group.kind(), Some(GroupKind::Realm | GroupKind::Directory))
 }
@@ -135,7 +142,8 @@ fn is_moving_realm(node: &NodeFacts, replica: &ReplicaFacts) -> bool {
 
 /// What is wrong with some of a node's regions and vaults in a placed world.
 pub(super) fn judge_placed(node: &NodeFacts, is_meant: impl Fn(GroupId) -> bool) -> Vec<Finding> {
-    let placed = node.groups.iter().filter(|own| is_placed(node, own) && is_meant(own.group) && is_settled(node, own));
+    let groups = if is_alone(node) { &[] } else { &node.groups[..] };
+    let placed = groups.iter().filter(|own| is_placed(node, own) && is_meant(own.group) && is_settled(node, own));
     let mut findings = Vec::new();
     judge_groups(placed, false, &mut findings);
     findings
