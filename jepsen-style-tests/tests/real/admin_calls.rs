@@ -15,7 +15,8 @@ use crate::scene::{Outcome, Scene};
 const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
-    let mut cluster = scene.cluster(&["--open-ground-m", "256"])?;
+    // A placed world, or one with services, knows the versions of its nodes from the start.
+    let mut cluster = scene.cluster(&["--open-ground-m", "256", "--social=false"])?.unplaced();
     start_without_accounts(&mut cluster).await?;
     let desk = Desk::of(scene, &cluster);
     desk.until_well(&cluster, 3).await?;

@@ -24,7 +24,8 @@ const FRAME_WITHIN: Duration = Duration::from_secs(10);
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let (_, mut cluster, mut load) = begin(scene).await?;
-    let owner = cluster.leader(REGION).await?;
+    let owner = cluster.status(1).await?.placement.and_then(|table| Some(table.get(REGION)?.owner)).unwrap_or(0);
+    cluster.until("the preferred node owns the region", async || Ok(cluster.leader(REGION).await? == owner)).await?;
     let others: Vec<u32> = (1..=3).filter(|node| *node != owner).collect();
     // One that is slow holds up nobody.
     load.fault("one replica is slow");

@@ -139,10 +139,11 @@ impl Shown {
 }
 
 async fn strike(scene: &Scene, cluster: &mut Cluster, wall: &Wall, fate: Fate, node: u32) -> anyhow::Result<()> {
+    let term = cluster.replica(node, REGION).await?.term;
     match fate {
         Fate::Killed => {
             cluster.kill_node(node).await?;
-            replaced(cluster, node).await?;
+            replaced(cluster, term).await?;
             cluster.start_node(node)?;
         }
         Fate::Stopped => {
@@ -150,13 +151,13 @@ async fn strike(scene: &Scene, cluster: &mut Cluster, wall: &Wall, fate: Fate, n
             signal(pid, libc::SIGSTOP)?;
             sleep(AWAY).await;
             signal(pid, libc::SIGCONT)?;
-            replaced(cluster, node).await?;
+            replaced(cluster, term).await?;
         }
         Fate::CutOff => {
             wall.isolate(node, true);
             sleep(AWAY).await;
             wall.isolate(node, false);
-            replaced(cluster, node).await?;
+            replaced(cluster, term).await?;
         }
         Fate::Moved => {
             let ready_file = cluster.ready_file().display().to_string();
@@ -170,16 +171,17 @@ async fn strike(scene: &Scene, cluster: &mut Cluster, wall: &Wall, fate: Fate, n
         }
         Fate::AskedToGo => {
             cluster.stop_node(node).await?;
-            replaced(cluster, node).await?;
+            replaced(cluster, term).await?;
             cluster.start_node(node)?;
         }
     }
     Ok(())
 }
 
-async fn replaced(cluster: &Cluster, node: u32) -> anyhow::Result<()> {
-    let led = async || Ok(cluster.leader(REGION).await? != node);
-    cluster.until(&format!("another node than {node} owns the region"), led).await
+/// Compares terms, because a placed world hands the region back as soon as its preferred owner returns.
+async fn replaced(cluster: &Cluster, term: u64) -> anyhow::Result<()> {
+    let led = async || Ok(cluster.replica(cluster.leader(REGION).await?, REGION).await?.term > term);
+    cluster.until("the region has a new owner", led).await
 }
 
 fn judge(report: &Value, fate: Fate, waits: u64, on_its_edge: u64, patience: u64) -> anyhow::Result<()> {

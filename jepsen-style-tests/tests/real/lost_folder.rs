@@ -93,7 +93,7 @@ pub async fn replaced(cluster: &Cluster, node: u32, incarnation: u32) -> anyhow:
         }
     }
     let said = cluster.said(node)?;
-    ensure!(said.contains("not a bootstrap replica"), "node {node} does not say that it waits:\n{said}");
+    ensure!(said.contains(&format!("incarnation={incarnation}")), "node {node} does not log its incarnation:\n{said}");
     Ok(())
 }
 

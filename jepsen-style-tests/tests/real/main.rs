@@ -144,7 +144,8 @@ const TESTS: &[Test] = &[
         Box::pin(operations::run(scene))
     }),
     shared("copies: copies of a world are refused and reported", |scene| Box::pin(copies::run(scene))),
-    shared("nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene))),
+    shared("nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene, true))),
+    shared("nodes_unplaced: the same without placement", |scene| Box::pin(nodes::run(scene, false))),
     shared("stored_backup: a backup that an earlier version wrote is restored", |scene| {
         Box::pin(stored::backup(scene))
     }),

@@ -15,13 +15,14 @@ use crate::scene::{Outcome, Scene};
 
 const PLAYERS: usize = 12;
 
-pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
-    let mut cluster = scene.cluster(&["--open-ground-m", "256", "--grid", "2x1"])?;
+pub async fn run(scene: &Scene, is_placed: bool) -> anyhow::Result<Outcome> {
+    let cluster = scene.cluster(&["--open-ground-m", "256", "--grid", "2x1"])?;
+    let mut cluster = if is_placed { cluster } else { cluster.unplaced() };
     cluster.start_by_hand().await?;
     let desk = Desk::of(scene, &cluster);
     let mut bots = start_bots(scene, &cluster, "cross", PLAYERS)?;
     all_here(&cluster, PLAYERS).await?;
-    desk.refuses("node drain 3", "add a fourth").await?;
+    desk.refuses("node drain 3", if is_placed { "add another one" } else { "add a fourth" }).await?;
     desk.refuses("node add 4", "node 4 does not respond").await?;
 
     start_new(&desk, &mut cluster, 4).await?;

@@ -56,7 +56,7 @@ async fn configurations(scene: &Scene, cluster: &Cluster) -> anyhow::Result<Vec<
     let swapped = |from: &str, to: &str| good.replacen(from, to, 1);
     let cases: [(&str, String, &[&str]); 5] = [
         ("configuration with an unknown key", format!("colour = \"red\"\n{good}"), &[named, "colour"]),
-        ("configuration cut short", good[..good.len() / 2].to_owned(), &[named]),
+        ("configuration cut short", good[..good.find("127.0.0.1").unwrap_or(0)].to_owned(), &[named]),
         ("configuration that is no text", "\u{0}\u{1}\u{2}".to_owned(), &[named]),
         ("configuration of a node that is no member", swapped("node = 1\n", "node = 7\n"), &[named, "members"]),
         (

@@ -141,13 +141,11 @@ async fn halted(cluster: &Cluster, why: &str) -> anyhow::Result<u64> {
 async fn only_the_region(cluster: &Cluster, at: u64) -> anyhow::Result<()> {
     cluster.leader(REGION).await?;
     let before = cluster.replica(1, REGION).await?;
+    let findings = marchland_admin::client::ask_all(&cluster.admin()?).await.health().findings;
+    ensure!(findings.iter().any(|it| it.cause.contains(&format!("is halted at entry {at}"))), "{findings:?}");
     for (number, node) in cluster.ready()?.nodes.iter().enumerate() {
-        let (code, text) = web::get(&node.http, "/readyz").await?;
-        ensure!(
-            code == 503 && text.contains(&format!("is halted at entry {at}")),
-            "/readyz of node {}: {code} {text}",
-            node.id
-        );
+        // In a placed world, a node still serves the players of other regions.
+        ensure!(web::get(&node.http, "/readyz").await?.0 == 200, "node {} is not ready", node.id);
         ensure!(web::get(&node.http, "/healthz").await?.0 == 200, "node {} is not well", node.id);
         sign_in(cluster, &format!("newcomer-{at}-{number}")).await?;
     }

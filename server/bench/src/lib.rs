@@ -161,7 +161,12 @@ impl Drop for Scratch {
 }
 
 /// Runs `marchland bench`.
-pub async fn run(args: BenchArgs) -> anyhow::Result<ExitCode> {
+pub fn run(args: BenchArgs) -> futures::future::LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
+    // An `async fn` is compiled in the crate that polls it, and the server's crate is the last one to compile.
+    Box::pin(measure_and_print(args))
+}
+
+async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
     let has_world = !matches!(args.what, What::Log(_) | What::Commit(_) | What::Bare(_));
     ensure!(has_world || args.world.is_none(), "--world does not apply: this benchmark runs no world");
     let (scratch, talk) = (Scratch::new(args.dir.as_ref())?, !args.json);

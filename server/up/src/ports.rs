@@ -15,11 +15,11 @@ const NODES: u16 = marchland_node::config::NODES_MAX as u16;
 
 /// A base port whose block is free: the port itself, and those of a cluster's nodes.
 pub fn free_base_port() -> anyhow::Result<u16> {
-    static CALLS: AtomicU32 = AtomicU32::new(0);
+    static TRIED: AtomicU32 = AtomicU32::new(0);
     // The ports of a cluster that is starting or down look free, so each process and each call begins elsewhere.
-    let first = ((std::process::id() * 7 + CALLS.fetch_add(1, Ordering::Relaxed)) % u32::from(BLOCKS)) as u16;
+    let next = || (std::process::id() * 7 + TRIED.fetch_add(1, Ordering::Relaxed)) % u32::from(BLOCKS);
     (0..BLOCKS)
-        .map(|n| FROM + (first + n) % BLOCKS * BLOCK)
+        .map(|_| FROM + next() as u16 * BLOCK)
         .find(|base| is_free(*base))
         .with_context(|| format!("no free ports on loopback from {FROM} to {}", FROM + BLOCKS * BLOCK))
 }
