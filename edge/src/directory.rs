@@ -116,6 +116,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let _turn = place.take_turn();
         let Ok(reply) = self.ask_for(character).await else { return Whereabouts::Unknown };
         let (group, region) = (GroupId(reply.group), RegionId(reply.region));
+        if reply.code == Code::BadResume as u32 {
+            return Whereabouts::Erased;
+        }
         if reply.code == Code::Ok as u32 && group.kind() == Some(GroupKind::Vault) {
             return Whereabouts::Stored(reply.move_number);
         }

@@ -263,7 +263,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             let map = map.regions().iter().map(MapRegion::record).collect();
             return Ok(LocateReply { map, plans: self.view.plans().await?, ..reply });
         }
-        let Some(found) = self.view.character(character).await? else {
+        let Some(found) = self.view.character(character).await?.filter(|it| it.erased_index == 0) else {
             return Ok(LocateReply { code: Code::BadResume as u32, ..reply });
         };
         let plans = self.view.plan(GroupId(found.group)).await?.into_iter().collect();

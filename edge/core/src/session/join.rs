@@ -54,6 +54,8 @@ pub enum Whereabouts {
     At(Located),
     /// In a vault, with this move number.
     Stored(u64),
+    /// The directory has no such character, or not any more.
+    Erased,
     /// In none that the directory knows of.
     Nowhere,
     /// It does not answer.
@@ -299,6 +301,10 @@ impl Session {
             State::Playing(playing) if matches!(found, Whereabouts::Stored(number) if number > playing.move_number) => {
                 return self.refuse(Refusal::new(Code::BadResume, "the character left the world"), out);
             }
+            // The end of its session was lost in a failover, and no region keeps a trace of an erased character.
+            State::Playing(_) if matches!(found, Whereabouts::Erased) => {
+                return self.refuse(Refusal::new(Code::Kicked, "Your character was deleted."), out);
+            }
             State::Playing(playing) | State::Leaving { playing, .. } => return playing.located(now, found, out),
             State::Fresh { .. } | State::Closed => return,
         };
@@ -315,7 +321,7 @@ impl Session {
             (Whereabouts::Unknown, None) if joining.missed_since.is_none() => {
                 return self.refuse(Refusal::new(Code::Unavailable, "no region is responding for this character"), out);
             }
-            (Whereabouts::Stored(_) | Whereabouts::Nowhere | Whereabouts::Unknown, known) => {
+            (Whereabouts::Stored(_) | Whereabouts::Erased | Whereabouts::Nowhere | Whereabouts::Unknown, known) => {
                 return self.missed(now, who, known, out);
             }
         };

@@ -169,6 +169,14 @@ fn a_character_that_left_the_world_is_signed_in_anew() {
 }
 
 #[test]
+fn a_character_that_was_erased_during_a_failover_ends_the_session_at_once() {
+    let mut driven = playing();
+    assert_eq!(groups(&driven.attached(answer(Code::NotAdmitted, None))), [("locate", 0)]);
+    let effects = driven.effects(|s, now, _, out| s.handle_located(now, Whereabouts::Erased, out));
+    assert_eq!(closed_with(&effects), Some(Code::Kicked));
+}
+
+#[test]
 fn a_character_that_is_removed_on_its_way_ends_the_session_at_once() {
     let mut driven = playing();
     driven.moved(2, 5);
