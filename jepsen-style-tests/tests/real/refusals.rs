@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Cluster;
+use marchland_storage::folder::FOLDER_FORMAT_VERSION;
 use tokio::net::TcpListener;
 use tokio::process::Child;
 use tokio::time::sleep;
@@ -122,8 +123,10 @@ async fn folders(scene: &Scene, cluster: &Cluster) -> anyhow::Result<Vec<String>
     // A newer version, and a damaged record of whose it is.
     let record = data.join("node");
     let text = std::fs::read_to_string(&record)?;
-    std::fs::write(&record, text.replacen("format 1", "format 9", 1))?;
-    shown.push(refused(scene, &config, "data folder of a newer version", &["format 9"]).await?);
+    let [ours, newer] = [FOLDER_FORMAT_VERSION, FOLDER_FORMAT_VERSION + 1].map(|version| format!("format {version}"));
+    ensure!(text.contains(&ours), "a placed world's folder does not have {ours}:\n{text}");
+    std::fs::write(&record, text.replacen(&ours, &newer, 1))?;
+    shown.push(refused(scene, &config, "data folder of a newer version", &[&newer]).await?);
     std::fs::write(&record, text.replacen("node 1", "node 3", 1))?;
     shown.push(refused(scene, &config, "damaged data folder", &["data folder", "checksum"]).await?);
     std::fs::write(&record, &text)?;
