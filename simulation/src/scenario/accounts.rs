@@ -3,7 +3,7 @@
 
 use super::borders::{self, Corner};
 use super::stack::{Variation, run_demo};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "accounts",
@@ -30,5 +30,5 @@ fn expects() -> Vec<Expected> {
         "account requests without an answer",
         "verified",
     ];
-    names.map(|name| Expected { name: name.to_owned(), after_seeds: 30 }).into()
+    names.map(|name| expected(name, 30)).into()
 }

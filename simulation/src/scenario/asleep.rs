@@ -13,7 +13,7 @@ use rand::RngExt;
 use super::borders::Wayfarer;
 use super::stack::{SHARDS, Variation, Weather, run_demo};
 use super::standard::{self, SLEEP_POINTS};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::Fault;
 use crate::studio::{Served, Studio};
 
@@ -52,7 +52,6 @@ const VARIATION: Variation = Variation {
 };
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let faults = Fault::KINDS.iter().map(|kind| expected(kind, 500));
     let points = SLEEP_POINTS.iter().map(|point| expected(point.name, 500));
     let often = ["regions that fell asleep", "regions that woke", "goodbyes", "resumed sessions"];

@@ -15,10 +15,11 @@ use marchland_types::ItemId;
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 
-use super::stack::{AWAY_MAX, Forager, SHARDS, Variation, Weather, installed_edition, run_demo};
+use super::stack::{AWAY_MAX, Fleet, Forager, SHARDS, Variation, Weather, installed_edition, run_demo};
 use super::standard::{self, BORDER_POINTS};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::Fault;
+use crate::seed::Seed;
 use crate::studio::{Deeds, Moment, Move, Player, RegionInvariant, Reply, Seen, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -52,8 +53,14 @@ pub(super) const VARIATION: Variation = Variation {
     ..Variation::SMALL
 };
 
+/// The same world with fixed borders. In a quarter of the seeds, it gains a node and an operator moves replicas.
+pub(super) fn with_moves(seed: Seed, players: u64) -> Variation {
+    let moves = seed.stream("fleet").random_bool(0.25);
+    let fleet = moves.then_some(Fleet { founders: 4, joiners: 1, is_placed: true });
+    Variation { players, fleet, verified: !moves, borders_move: 0.0, ..VARIATION }
+}
+
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let faults = Fault::KINDS.iter().map(|kind| expected(kind, 500));
     let points = BORDER_POINTS.iter().map(|point| expected(point.name, 500));
     let often = [

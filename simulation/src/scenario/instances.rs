@@ -1,5 +1,5 @@
 //! Instances on four regions. Players spawn rooms, lead themselves and each other in, leave and close them, sign out
-//! inside, and machines fail. In a quarter of the seeds the world is placed, and its replicas move.
+//! inside, and machines fail. In a quarter of the seeds, replicas move.
 //!
 //! The rules keep a record in each character of what must never happen to it, and its player asks for that.
 
@@ -12,10 +12,9 @@ use marchland_rules::{Rules, code_of};
 use rand::RngExt;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
-use super::stack::{Fleet, Variation, run_game};
+use super::stack::run_game;
 use super::standard::{self, INSTANCE_POINTS};
-use super::{Expected, Scenario};
-use crate::seed::Seed;
+use super::{Expected, Scenario, expected};
 use crate::studio::{Action, Code, Deeds, Moment, Player, Reply, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -23,7 +22,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     purpose: "full stack: players spawn, enter, leave and close instances; standard faults",
     // Faults also aim at the first two regions for instances.
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 6, points: INSTANCE_POINTS }),
-    run: |seed, plan, outcome| run_game::<Rooms>(seed, plan, outcome, &variation(seed)),
+    run: |seed, plan, outcome| run_game::<Rooms>(seed, plan, outcome, &borders::with_moves(seed, PLAYERS)),
     expects,
 };
 
@@ -40,19 +39,7 @@ static VISITS: AtomicU64 = AtomicU64::new(0);
 static RETURNS: AtomicU64 = AtomicU64::new(0);
 static CLOSED: AtomicU64 = AtomicU64::new(0);
 
-fn variation(seed: Seed) -> Variation {
-    let is_placed = seed.stream("fleet").random_bool(0.25);
-    Variation {
-        players: PLAYERS,
-        fleet: is_placed.then_some(Fleet { founders: 4, joiners: 1, is_placed }),
-        verified: !is_placed,
-        borders_move: 0.0,
-        ..borders::VARIATION
-    }
-}
-
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let often =
         ["instances entered", "instances left", "instances despawned", "goodbyes", "replicas moved", "verified"];
     INSTANCE_POINTS.iter().map(|point| expected(point.name, 300)).chain(often.map(|name| expected(name, 30))).collect()

@@ -4,7 +4,7 @@
 use rand::RngExt;
 
 use super::stack::{LOAD_MS, SHARDS, Variation, run};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::{Fault, FaultKind, FolderLoss, Isolate, Kill, Pause, PowerLoss};
 use crate::plan::{Plan, Planned, Target, When};
 use crate::seed::Seed;
@@ -23,7 +23,6 @@ pub(super) const SCENARIO: Scenario = Scenario {
 const LOST_BEFORE_MS: u64 = LOAD_MS - 3_000;
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     vec![
         expected(FolderLoss::NAME, 5),
         expected("folders that were replaced", 10),

@@ -13,7 +13,7 @@ use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 
 use super::stack::{Phases, REGION, SHARDS, Variation, Weather, run};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::{
     DaysDown, Fault, FaultKind, FullDisk, HangingDisk, Isolate, Kill, MissingMounts, NoDescriptors, Pause, PowerLoss,
     StalledWorkers, WrongClock,
@@ -66,7 +66,6 @@ const KINDS: [&str; 8] = [
 ];
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let often = ["nodes that said they were not ready", "resumed sessions", "goodbyes"];
     let rare = ["nodes that missed their world", "nodes that were told to rejoin"];
     let kinds = KINDS.iter().map(|kind| expected(kind, 60));

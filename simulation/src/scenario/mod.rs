@@ -82,6 +82,10 @@ pub struct Expected {
     pub after_seeds: u64,
 }
 
+fn expected(name: &str, after_seeds: u64) -> Expected {
+    Expected { name: name.to_owned(), after_seeds }
+}
+
 /// Nothing in particular is expected.
 fn nothing() -> Vec<Expected> {
     Vec::new()

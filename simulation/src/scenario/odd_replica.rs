@@ -4,7 +4,7 @@
 use rand::RngExt;
 
 use super::stack::{LOAD_MS, SHARDS, Variation, run};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::{Fault, PowerLoss};
 use crate::plan::{Plan, Planned, Target, When};
 use crate::seed::Seed;
@@ -19,7 +19,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 
 fn expects() -> Vec<Expected> {
     ["owner's state went wrong", "follower's state went wrong", "odd state noticed"]
-        .map(|name| Expected { name: name.to_owned(), after_seeds: 20 })
+        .map(|name| expected(name, 20))
         .into()
 }
 

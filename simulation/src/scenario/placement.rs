@@ -10,7 +10,7 @@ use super::borders;
 use super::rebalance::Plain;
 use super::stack::{Fleet, LOAD_MS, Phases, Variation, run_demo};
 use super::standard::{self, PLACEMENT_POINTS};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::{Fault, FolderLoss, PowerLoss};
 use crate::plan::{Plan, Planned, Target, When};
 use crate::seed::Seed;
@@ -83,7 +83,6 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
 }
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let rare =
         ["replicas repaired", "replica moves cancelled", "worlds converted", "worlds of 50 nodes", "regions split"];
     let rare = PLACEMENT_POINTS.iter().map(|point| point.name).chain(rare);

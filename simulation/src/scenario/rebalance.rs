@@ -10,7 +10,7 @@ use rand::RngExt;
 use super::borders::{self, Wayfarer};
 use super::stack::{ONE_REGION, Variation, run_demo};
 use super::standard::{self, OPERATION_POINTS};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::studio::{Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -27,7 +27,6 @@ const VARIATION: Variation =
 const SIDE_M: f32 = 200.0;
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let rare = OPERATION_POINTS.iter().map(|point| point.name).chain([
         "operations cancelled",
         "operations of the balancer",

@@ -1,5 +1,5 @@
 //! The demo with its social features, on four regions. Players call services and whisper while they cross borders, sign
-//! out and in, and machines fail. In a quarter of the seeds the world is placed, and its replicas move.
+//! out and in, and machines fail. In a quarter of the seeds, replicas move.
 
 use std::sync::LazyLock;
 
@@ -7,20 +7,18 @@ use frontier::social::{self, Chatter, Ledger, Verdict};
 use frontier::{Frontier, open_parameters};
 use marchland_rules::Rules;
 use marchland_types::ItemId;
-use rand::RngExt;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
-use super::stack::{Fleet, Variation, name_of, run_game};
+use super::stack::{name_of, run_game};
 use super::standard::{self, SERVICE_POINTS};
-use super::{Expected, Scenario};
-use crate::seed::Seed;
+use super::{Expected, Scenario, expected};
 use crate::studio::{Action, Deeds, Moment, Player, Reply, Served, Studio};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "services",
     purpose: "full stack: players call services and whisper across four regions; standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 4, points: SERVICE_POINTS }),
-    run: |seed, plan, outcome| run_game::<Social>(seed, plan, outcome, &variation(seed)),
+    run: |seed, plan, outcome| run_game::<Social>(seed, plan, outcome, &borders::with_moves(seed, PLAYERS)),
     expects,
 };
 
@@ -29,19 +27,7 @@ const PLAYERS: u64 = 4;
 /// Each seed runs in its own process.
 static LEDGER: LazyLock<Ledger> = LazyLock::new(|| Ledger::new(1));
 
-fn variation(seed: Seed) -> Variation {
-    let is_placed = seed.stream("fleet").random_bool(0.25);
-    Variation {
-        players: PLAYERS,
-        fleet: is_placed.then_some(Fleet { founders: 4, joiners: 1, is_placed }),
-        verified: !is_placed,
-        borders_move: 0.0,
-        ..borders::VARIATION
-    }
-}
-
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let often = ["calls answered", "whispers heard", "borders crossed", "goodbyes", "replicas moved", "verified"];
     SERVICE_POINTS.iter().map(|point| expected(point.name, 300)).chain(often.map(|name| expected(name, 30))).collect()
 }

@@ -2,7 +2,7 @@
 //! and change edges and machines fail: nobody gets in, and no player loses a session over it.
 
 use super::stack::{Variation, run};
-use super::{Expected, Scenario, standard};
+use super::{Expected, Scenario, expected, standard};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "strangers",
@@ -16,7 +16,5 @@ const VARIATION: Variation =
     Variation { edges: standard::EDGES, strangers: 2, players_leave: true, players_wander: 0.3, ..Variation::SMALL };
 
 fn expects() -> Vec<Expected> {
-    ["strangers refused", "resumed sessions", "goodbyes"]
-        .map(|name| Expected { name: name.to_owned(), after_seeds: 20 })
-        .into()
+    ["strangers refused", "resumed sessions", "goodbyes"].map(|name| expected(name, 20)).into()
 }

@@ -2,7 +2,7 @@
 //! return. Its members and its state must be unaffected.
 
 use super::stack::{Variation, run};
-use super::{Expected, Scenario, lost_folder};
+use super::{Expected, Scenario, expected, lost_folder};
 use crate::plan::Plan;
 use crate::seed::Seed;
 
@@ -26,6 +26,6 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
 
 fn expects() -> Vec<Expected> {
     ["cloned twins", "restored twins", "machines with a number in use", "strangers reported"]
-        .map(|name| Expected { name: name.to_owned(), after_seeds: 40 })
+        .map(|name| expected(name, 40))
         .into()
 }

@@ -6,7 +6,7 @@ use marchland_node::config::GridConfig;
 use super::borders::{self, Corner};
 use super::stack::{Variation, run_demo};
 use super::standard::{self, UPGRADE_POINTS};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "upgrade",
@@ -23,7 +23,6 @@ const VARIATION: Variation =
     Variation { grid: GRID, players: 4, borders_move: 0.0, is_upgraded: true, ..borders::VARIATION };
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let points = UPGRADE_POINTS.iter().map(|point| expected(point.name, 200));
     points.chain(["upgrades", "upgrades ordered again", "borders crossed"].map(|name| expected(name, 20))).collect()
 }

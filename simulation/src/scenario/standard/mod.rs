@@ -15,7 +15,7 @@ pub(super) use self::points::{
 };
 use self::points::{Met, POINTS};
 use super::stack::{AWAY_MAX, DIRECTORY, LOAD_MS, ONE_REGION, REGION, SHARDS, Variation, Weather, region};
-use super::{Expected, Scenario};
+use super::{Expected, Scenario, expected};
 use crate::fault::{Befalls, Fault, FaultKind, FullDisk, Isolate, Kill, PassOn, Pause, PowerLoss};
 use crate::plan::{Plan, Planned, Target, When};
 use crate::point::Role;
@@ -64,7 +64,6 @@ const IN_VAIN_TIMES: usize = 3;
 const DELAY_MAX_MS: u64 = 40;
 
 fn expects() -> Vec<Expected> {
-    let expected = |name: &str, after_seeds| Expected { name: name.to_owned(), after_seeds };
     let faults = Fault::KINDS.iter().map(|kind| expected(kind, 500));
     let points = POINTS.iter().map(|point| expected(point.name, 2_000));
     let roles = POINTS.iter().flat_map(|point| point.roles.iter().map(|role| format!("{} ({role})", point.name)));
