@@ -7,16 +7,15 @@ use anyhow::{Context, bail, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signer, SigningKey};
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
+use marchland_edge::client::{ClientError, Login};
 use marchland_jepsen::cluster::Cluster;
 use marchland_jepsen::web;
 use marchland_proto::codes::Code;
-use marchland_proto::net::TokioTransport;
+use marchland_server::bots::fetch_token;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::timeout;
 
-use crate::rules::token;
+use crate::attempt::connect;
 use crate::scene::{Load, Outcome, Scene};
 
 const NODES: [u32; 3] = [1, 2, 3];
@@ -36,7 +35,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
     let (site, section) = new_site(&cluster)?;
     let of_site = signed(&site, "anna");
-    let of_world = token(&cluster.ready()?.nodes[0].http, "Ada").await?;
+    let of_world = fetch_token(&cluster.ready()?.nodes[0].http, "Ada").await?;
     ensure!(enter(&cluster, 1, &of_world, "Ada").await?.is_none(), "the world's own tokens do not count");
     ensure!(enter(&cluster, 1, &of_site, "Anna").await?.is_some(), "the site is not known yet");
 
@@ -141,11 +140,7 @@ fn signed(site: &SigningKey, subject: &str) -> String {
 async fn enter(cluster: &Cluster, node: u32, token: &str, name: &str) -> anyhow::Result<Option<Code>> {
     let address = cluster.ready()?.nodes[node as usize - 1].players();
     let login = Login::SignIn { token: token.to_owned(), character_name: name.to_owned() };
-    let options = ClientOptions::default();
-    match timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, &login))
-        .await
-        .context("no answer")?
-    {
+    match connect(address, &login, ANSWER_WITHIN).await? {
         Ok(mut client) => {
             client.goodbye().await?;
             Ok(None)

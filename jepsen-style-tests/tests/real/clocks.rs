@@ -6,14 +6,12 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
+use marchland_edge::client::{Heard, Login};
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::host::libfaketime;
-use marchland_proto::net::TokioTransport;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::rules::token;
+use crate::attempt::{self, Client};
 use crate::scene::{Outcome, Scene};
 
 const HOUR_S: i64 = 3_600;
@@ -24,8 +22,6 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 const WATCHED: Duration = Duration::from_secs(5);
 /// Region time may be off from the true time by this, in milliseconds: a tick, its commit, and a busy machine.
 const OFF_MAX_MS: i64 = 1_500;
-
-type Client = PlayerClient<TcpStream>;
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let Some(library) = libfaketime() else { return Ok(Outcome::Skipped("libfaketime is not installed".into())) };
@@ -94,16 +90,11 @@ async fn own_by_first(scene: &Scene, cluster: &Cluster) -> anyhow::Result<()> {
 
 async fn sign_in(cluster: &Cluster, name: &str) -> anyhow::Result<Client> {
     // The token is of the node whose clock is wrong.
-    let http = &cluster.ready()?.nodes[0].http;
-    connect(cluster, &Login::SignIn { token: token(http, name).await?, character_name: name.to_owned() }).await
+    connect(cluster, &attempt::login(&cluster.ready()?.nodes[0], name).await?).await
 }
 
 async fn connect(cluster: &Cluster, login: &Login) -> anyhow::Result<Client> {
-    let address = cluster.ready()?.nodes[1].players();
-    let options = ClientOptions::default();
-    Ok(timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, login))
-        .await
-        .context("no answer")??)
+    Ok(attempt::connect(cluster.ready()?.nodes[1].players(), login, ANSWER_WITHIN).await??)
 }
 
 #[allow(clippy::disallowed_methods, reason = "the true time, by which the nodes are judged")]

@@ -5,14 +5,12 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
-use marchland_edge::client::{ClientOptions, Login, PlayerClient};
+use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::host::limit_open_files;
-use marchland_proto::net::TokioTransport;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-use crate::rules::token;
+use crate::attempt::sign_in;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 10;
@@ -78,12 +76,7 @@ async fn all_is_well(cluster: &Cluster, load: &Load) -> anyhow::Result<()> {
         let written = async || Ok(cluster.replica(node.id, REGION).await?.durable_index >= now);
         cluster.until(&format!("node {} writes a checkpoint", node.id), written).await?;
         let name = format!("late-{}", node.id);
-        let login = Login::SignIn { token: token(&node.http, &name).await?, character_name: name.clone() };
-        let options = ClientOptions::default();
-        let connect = PlayerClient::connect(&TokioTransport, node.players(), &options, &login);
-        if let Err(error) = timeout(SIGN_IN_WITHIN, connect).await.with_context(|| format!("{name} is not answered"))? {
-            bail!("{name} cannot sign in: {error}");
-        }
+        sign_in(node, &name, SIGN_IN_WITHIN).await?.with_context(|| format!("{name} cannot sign in"))?;
     }
     Ok(())
 }

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
+use marchland_edge::client::Heard;
 use marchland_jepsen::broken::SLOW_FILE;
 use marchland_jepsen::cluster::{Cluster, REGION};
-use marchland_proto::net::TokioTransport;
 use tokio::time::{sleep, timeout};
 
-use crate::rules::{begin, end, token};
+use crate::attempt::sign_in;
+use crate::rules::{begin, end};
 use crate::scene::{Outcome, Scene};
 
 /// What a tick takes on a slow node: more than two are due in that time.
@@ -77,11 +77,7 @@ fn slow(cluster: &Cluster, node: u32, slow: bool) -> anyhow::Result<()> {
 
 /// The rate that a player hears of.
 async fn told(cluster: &Cluster) -> anyhow::Result<u32> {
-    let node = &cluster.ready()?.nodes[0];
-    let login = Login::SignIn { token: token(&node.http, "watch").await?, character_name: "watch".to_owned() };
-    let options = ClientOptions::default();
-    let connect = PlayerClient::connect(&TokioTransport, node.players(), &options, &login);
-    let mut client = timeout(FRAME_WITHIN, connect).await.context("no Welcome")??;
+    let mut client = sign_in(&cluster.ready()?.nodes[0], "watch", FRAME_WITHIN).await??;
     let heard = async {
         loop {
             if let Heard::Frame(_) = client.next().await? {

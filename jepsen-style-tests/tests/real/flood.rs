@@ -15,12 +15,13 @@ use marchland_jepsen::cluster::Cluster;
 use marchland_jepsen::web;
 use marchland_proto::client::{Move, input::What};
 use marchland_proto::net::{TokioTransport, Transport};
+use marchland_server::bots::fetch_token;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
-use crate::rules::token;
+use crate::attempt::Client;
 use crate::scene::{Outcome, Scene};
 use marchland_jepsen::host::limit_open_files;
 
@@ -103,11 +104,9 @@ async fn crowd(cluster: &Cluster, name: &'static str) -> anyhow::Result<Waits> {
     Ok(waits)
 }
 
-type Client = PlayerClient<TcpStream>;
-
 async fn play(http: &str, players: &str, name: &str, number: u8) -> anyhow::Result<(Client, [Duration; 4])> {
     let transport = Via(Ipv4Addr::new(127, 0, 1, number + 1));
-    let login = Login::SignIn { token: token(http, name).await?, character_name: name.to_owned() };
+    let login = Login::SignIn { token: fetch_token(http, name).await?, character_name: name.to_owned() };
     let (mut client, join) = arrive(&transport, players, &login).await.with_context(|| format!("{name} joins"))?;
     let first = walk(&mut client).await.with_context(|| format!("{name} walks"))?;
     let login = Login::Resume(client.resume_key());

@@ -5,14 +5,13 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient};
+use anyhow::{bail, ensure};
+use marchland_edge::client::ClientError;
 use marchland_jepsen::cluster::{Cluster, DIRECTORY, REGION};
 use marchland_jepsen::power::{Disk, permitted};
-use marchland_proto::net::TokioTransport;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-use crate::rules::token;
+use crate::attempt::sign_in;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 12;
@@ -93,11 +92,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 
 /// What somebody hears who signs in now.
 async fn refused(cluster: &Cluster) -> anyhow::Result<String> {
-    let node = &cluster.ready()?.nodes[0];
-    let login = Login::SignIn { token: token(&node.http, "late").await?, character_name: "late".to_owned() };
-    let options = ClientOptions::default();
-    let connect = PlayerClient::connect(&TokioTransport, node.players(), &options, &login);
-    match timeout(ANSWER_WITHIN, connect).await.context("no answer")? {
+    match sign_in(&cluster.ready()?.nodes[0], "late", ANSWER_WITHIN).await? {
         Ok(_) => bail!("somebody could sign in with no room anywhere"),
         Err(error @ ClientError::Refused(_)) if error.to_string().contains("bytes") => Ok(error.to_string()),
         Err(error) => bail!("no refusal that says why: {error}"),

@@ -2,18 +2,16 @@
 
 use anyhow::{Context, ensure};
 use marchland_admin::call::NAMED;
-use marchland_edge::client::{ClientOptions, Login, PlayerClient};
 use marchland_jepsen::cluster::{Binary, Cluster, REGION};
 use marchland_jepsen::web;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{CallAnswer, CallState, OperateRequest, RegionCall};
-use marchland_proto::net::TokioTransport;
 use marchland_proto::storage::AdminOrder;
 use marchland_server::config::NodeConfig;
 use serde_json::{Value, json};
 
-use crate::desk::Desk;
-use crate::rules::token;
+use crate::attempt::sign_in;
+use crate::desk::{Desk, WITHIN};
 use crate::scene::{Outcome, Scene};
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
@@ -100,9 +98,7 @@ async fn by_http(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
 
 async fn for_a_character(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
     desk.refuses("call add --character Ada", r#"character "Ada" is not online"#).await?;
-    let node = &cluster.ready()?.nodes[0];
-    let login = Login::SignIn { token: token(&node.http, "Ada").await?, character_name: "Ada".to_owned() };
-    let client = PlayerClient::connect(&TokioTransport, node.players(), &ClientOptions::default(), &login).await?;
+    let client = sign_in(&cluster.ready()?.nodes[0], "Ada", WITHIN).await??;
     ensure!(add(desk, r#"{"by":40} --character Ada"#).await? == json!([40]));
     ensure!(add(desk, r#"{"by":2} --character Ada"#).await? == json!([42]));
     drop(client);

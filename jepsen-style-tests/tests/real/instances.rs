@@ -10,8 +10,9 @@ use marchland_proto::client::input::What;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
+use crate::attempt::Client;
 use crate::desk::{Desk, WITHIN};
-use crate::patron::{Client, Patron};
+use crate::patron::Patron;
 use crate::scene::{Outcome, Scene};
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod admin_calls;
+mod attempt;
 mod backups;
 mod behaviour;
 mod busy;

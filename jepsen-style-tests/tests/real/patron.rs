@@ -1,19 +1,17 @@
 //! A player who uses the accounts API of one edge.
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientError, ClientOptions, Login, PlayerClient, auth_request};
+use marchland_edge::client::{ClientError, ClientOptions, Login, auth_request};
 use marchland_jepsen::cluster::Cluster;
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use serde_json::{Value, json};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use crate::attempt::{self, Attempt, Client};
 use crate::desk::WITHIN;
 
 pub const PASSWORD: &str = "correct hörse";
-
-pub type Client = PlayerClient<TcpStream>;
 
 #[derive(Clone)]
 pub struct Patron {
@@ -65,12 +63,11 @@ impl Patron {
         Ok(Self { tokens: self.does(route, body).await?, ..self.clone() })
     }
 
-    pub async fn connect(&self, login: &Login) -> anyhow::Result<Result<Client, ClientError>> {
-        Ok(timeout(WITHIN, PlayerClient::connect(&TokioTransport, &self.edge, &ClientOptions::default(), login))
-            .await?)
+    pub async fn connect(&self, login: &Login) -> Attempt {
+        attempt::connect(&self.edge, login, WITHIN).await
     }
 
-    pub async fn enter(&self, name: &str) -> anyhow::Result<Result<Client, ClientError>> {
+    pub async fn enter(&self, name: &str) -> Attempt {
         self.connect(&Login::SignIn { token: self.token().to_owned(), character_name: name.to_owned() }).await
     }
 
@@ -83,14 +80,7 @@ impl Patron {
 
 /// Reads until the server ends the session with this code and a reason that has this text.
 pub async fn is_thrown_out(client: &mut Client, code: Code, why: &str) -> anyhow::Result<()> {
-    let ended = async {
-        loop {
-            if let Err(error) = client.next().await {
-                return error;
-            }
-        }
-    };
-    let error = timeout(WITHIN, ended).await.context("the session goes on")?;
+    let error = attempt::ended(client, WITHIN).await?;
     ensure!(error.code() == Some(code) && error.to_string().contains(why), "{error}");
     Ok(())
 }

@@ -5,19 +5,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
+use marchland_edge::client::Heard;
 use marchland_jepsen::broken::RULES_FILE;
 use marchland_jepsen::cluster::{Binary, Cluster, ReadyFile, kill};
-use marchland_proto::net::TokioTransport;
 use marchland_types::{GroupId, GroupKind};
 use serde_json::Value;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use crate::attempt::{Client, sign_in};
 use crate::desk::{Desk, WITHIN};
 use crate::failover::{all_here, end_bots, start_bots};
 use crate::moving_borders::judge;
-use crate::rules::token;
 use crate::scene::{Outcome, Scene, setting};
 
 /// Region 1 is on nodes 1 to 3, and region 2 on nodes 4 to 6.
@@ -195,15 +193,12 @@ async fn replace_nodes(
     Ok(Outcome::Shown("six nodes were replaced one at a time".into()))
 }
 
-async fn join(cluster: &Cluster, name: &str) -> anyhow::Result<PlayerClient<TcpStream>> {
-    let node = &cluster.ready()?.nodes[0];
-    let login = Login::SignIn { token: token(&node.http, name).await?, character_name: name.to_owned() };
-    let options = ClientOptions::default();
-    Ok(timeout(WITHIN, PlayerClient::connect(&TokioTransport, node.players(), &options, &login)).await??)
+async fn join(cluster: &Cluster, name: &str) -> anyhow::Result<Client> {
+    Ok(sign_in(&cluster.ready()?.nodes[0], name, WITHIN).await??)
 }
 
 /// For how long the edge tells a player that their region has been stopped.
-async fn stalled_ms(player: &mut PlayerClient<TcpStream>) -> anyhow::Result<u32> {
+async fn stalled_ms(player: &mut Client) -> anyhow::Result<u32> {
     player.ping(0).await?;
     loop {
         if let Heard::Pong { stands_still_ms, .. } = timeout(WITHIN, player.next()).await?? {

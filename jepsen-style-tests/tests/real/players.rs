@@ -8,6 +8,7 @@ use marchland_edge::client::Login;
 use marchland_jepsen::cluster::Cluster;
 use marchland_jepsen::web;
 use marchland_proto::codes::Code;
+use marchland_server::bots::fetch_token;
 use serde_json::{Value, json};
 
 use crate::desk::Desk;
@@ -132,7 +133,7 @@ async fn races(cluster: &Cluster) -> anyhow::Result<()> {
     // Development tokens are those of another issuer.
     let mut others = Vec::new();
     for (node, mut racer) in cluster.ready()?.nodes.iter().zip(racers) {
-        racer.tokens = json!({ "token": crate::rules::token(&node.http, &format!("racer{}", node.id)).await? });
+        racer.tokens = json!({ "token": fetch_token(&node.http, &format!("racer{}", node.id)).await? });
         others.push(racer);
     }
     race(&others, "POST /characters", json!({ "name": "Winner" })).await

@@ -7,22 +7,20 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
-use frontier::{Say, action};
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
 use marchland_jepsen::broken::{LETTER_PANICS, SAY_PANIC, TICK_LOOPS, TICK_PANICS};
 use marchland_jepsen::cluster::{Binary, Cluster, REGION};
 use marchland_jepsen::web;
-use marchland_proto::client::{Action, input::What};
 use marchland_proto::cluster::directory_client::DirectoryClient;
 use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{DeliverRequest, GroupStatus, SignInRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterClient, Role, TokioTransport, cluster_channel};
 use marchland_proto::storage::{ChannelMessage, GameMessage, channel_message::Body};
+use marchland_server::bots::fetch_token;
 use marchland_types::{GroupId, RegionId, WorldId};
-use prost::Message;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::attempt;
 use crate::certificates::peer;
 use crate::scene::{Load, Outcome, Scene};
 
@@ -159,7 +157,7 @@ async fn only_the_region(cluster: &Cluster, at: u64) -> anyhow::Result<()> {
 async fn sign_in(cluster: &Cluster, name: &str) -> anyhow::Result<()> {
     let nodes = &cluster.ready()?.nodes;
     let security = peer(cluster, Role::Edge, 1)?;
-    let token = token(&nodes[0].http, name).await?;
+    let token = fetch_token(&nodes[0].http, name).await?;
     let request = SignInRequest {
         world: 1,
         token,
@@ -181,13 +179,6 @@ async fn sign_in(cluster: &Cluster, name: &str) -> anyhow::Result<()> {
         sleep(Duration::from_millis(100)).await;
     }
     bail!("the directory signs nobody in: {:?}", answers.last())
-}
-
-pub async fn token(http: &str, name: &str) -> anyhow::Result<String> {
-    let (code, body) = web::get(http, &format!("/play/token?name={name}")).await?;
-    ensure!(code == 200, "no token: {code} {body}");
-    let answer: serde_json::Value = serde_json::from_str(&body)?;
-    Ok(answer["token"].as_str().context("an answer without a token")?.to_owned())
 }
 
 /// Skips the entry by the command itself.
@@ -256,24 +247,8 @@ async fn post(cluster: &Cluster, seq: u64, code: u32) -> anyhow::Result<()> {
 
 /// Says something as a player of its own, and returns the code of the answer.
 async fn say(cluster: &Cluster, name: &str, text: &str) -> anyhow::Result<u32> {
-    let node = &cluster.ready()?.nodes[0];
-    let login = Login::SignIn { token: token(&node.http, name).await?, character_name: name.to_owned() };
-    let options = ClientOptions::default();
-    let connect = PlayerClient::connect(&TokioTransport, node.players(), &options, &login);
-    let mut client = timeout(ANSWER_WITHIN, connect).await.context("no Welcome")??;
-    let body = Say { text: text.to_owned() }.encode_to_vec();
-    let seq = client.input(What::Action(Action { code: action::SAY, body: body.into() }), 0)?;
-    client.flush().await?;
-    let answered = async {
-        loop {
-            if let Heard::Frame(_) = client.next().await?
-                && let Some(reply) = client.view.take_replies().into_iter().find(|reply| reply.command_seq == seq)
-            {
-                return anyhow::Ok(reply.code);
-            }
-        }
-    };
-    let code = timeout(ANSWER_WITHIN, answered).await.context("no answer")??;
+    let mut client = attempt::sign_in(&cluster.ready()?.nodes[0], name, ANSWER_WITHIN).await??;
+    let code = attempt::say(&mut client, text, ANSWER_WITHIN).await?;
     client.goodbye().await?;
     Ok(code)
 }

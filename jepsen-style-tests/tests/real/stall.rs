@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientOptions, Heard, Login, PlayerClient};
+use marchland_edge::client::{ClientOptions, Heard, PlayerClient};
 use marchland_jepsen::cluster::ReadyNode;
-use marchland_jepsen::web;
 use marchland_proto::net::{TokioTransport, Transport};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
+use crate::attempt::{Client, login};
 use crate::scene::{Load, Outcome, Scene};
 
 const CROWD: usize = 50;
@@ -54,17 +54,13 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     )))
 }
 
-async fn join(node: &ReadyNode, name: &str, buffer_bytes: Option<u32>) -> anyhow::Result<PlayerClient<TcpStream>> {
-    let (code, body) = web::get(&node.http, &format!("/play/token?name={name}")).await?;
-    ensure!(code == 200, "{code} {body}");
-    let answer: serde_json::Value = serde_json::from_str(&body)?;
-    let token = answer["token"].as_str().context("no token")?.to_owned();
-    let login = Login::SignIn { token, character_name: name.to_owned() };
+async fn join(node: &ReadyNode, name: &str, buffer_bytes: Option<u32>) -> anyhow::Result<Client> {
+    let login = login(node, name).await?;
     Ok(PlayerClient::connect(&Buffered(buffer_bytes), node.players(), &ClientOptions::default(), &login).await?)
 }
 
 /// Reads every frame at once and says which is the newest, with its region time.
-async fn read_always(mut client: PlayerClient<TcpStream>, newest: watch::Sender<Newest>) {
+async fn read_always(mut client: Client, newest: watch::Sender<Newest>) {
     let mut before = Instant::now();
     while let Ok(heard) = client.next().await {
         if let Heard::Frame(info) = heard {

@@ -4,17 +4,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use frontier::{Say, action};
-use marchland_edge::client::{ClientError, ClientOptions, Heard, Login, PlayerClient, ResumeKey};
+use marchland_edge::client::{Login, ResumeKey};
 use marchland_jepsen::cluster::{Cluster, REGION};
-use marchland_proto::client::{Action, input::What};
 use marchland_proto::codes::Code;
-use marchland_proto::net::TokioTransport;
-use prost::Message;
-use tokio::net::TcpStream;
-use tokio::time::timeout;
 
-use crate::rules::{end, token};
+use crate::attempt::{self, Attempt, Client};
+use crate::rules::end;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 6;
@@ -25,8 +20,6 @@ const SIGN_INS: u64 = 6;
 const NAME: &str = "contested";
 /// A sign-in, an election, and the time that a session is tried for.
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
-
-type Client = PlayerClient<TcpStream>;
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -103,51 +96,22 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     )))
 }
 
-async fn sign_in(cluster: &Cluster, node: u32) -> anyhow::Result<Result<Client, ClientError>> {
-    let http = &cluster.ready()?.nodes[node as usize - 1].http;
-    let login = Login::SignIn { token: token(http, NAME).await?, character_name: NAME.to_owned() };
-    connect(cluster, node, &login).await
+async fn sign_in(cluster: &Cluster, node: u32) -> Attempt {
+    attempt::sign_in(&cluster.ready()?.nodes[node as usize - 1], NAME, ANSWER_WITHIN).await
 }
 
-async fn resume(cluster: &Cluster, node: u32, key: ResumeKey) -> anyhow::Result<Result<Client, ClientError>> {
-    connect(cluster, node, &Login::Resume(key)).await
+async fn resume(cluster: &Cluster, node: u32, key: ResumeKey) -> Attempt {
+    attempt::connect(cluster.ready()?.nodes[node as usize - 1].players(), &Login::Resume(key), ANSWER_WITHIN).await
 }
 
-async fn connect(cluster: &Cluster, node: u32, login: &Login) -> anyhow::Result<Result<Client, ClientError>> {
-    let address = cluster.ready()?.nodes[node as usize - 1].players();
-    let options = ClientOptions::default();
-    timeout(ANSWER_WITHIN, PlayerClient::connect(&TokioTransport, address, &options, login)).await.context("no answer")
-}
-
-/// Says something, and waits until that is answered.
 async fn answered(client: &mut Client, number: u64) -> anyhow::Result<()> {
-    let body = Say { text: format!("here, {number}") }.encode_to_vec();
-    let seq = client.input(What::Action(Action { code: action::SAY, body: body.into() }), 0)?;
-    client.flush().await?;
-    let answer = async {
-        loop {
-            if let Heard::Frame(_) = client.next().await?
-                && let Some(reply) = client.view.take_replies().into_iter().find(|reply| reply.command_seq == seq)
-            {
-                return anyhow::Ok(reply.code);
-            }
-        }
-    };
-    let code = timeout(ANSWER_WITHIN, answer).await.context("no answer")??;
+    let code = attempt::say(client, &format!("here, {number}"), ANSWER_WITHIN).await?;
     ensure!(code == Code::Ok as u32, "answered with code {code}");
     Ok(())
 }
 
-/// Its socket ends, and it is told that somebody else has the session.
 async fn superseded(mut client: Client) -> anyhow::Result<()> {
-    let ended = async {
-        loop {
-            if let Err(error) = client.next().await {
-                return error;
-            }
-        }
-    };
-    let error = timeout(ANSWER_WITHIN, ended).await.context("two clients play the same character")?;
-    ensure!(error.code() == Some(Code::Superseded), "whoever was replaced is told {error}");
+    let error = attempt::ended(&mut client, ANSWER_WITHIN).await.context("two clients play the same character")?;
+    ensure!(error.code() == Some(Code::Superseded), "the replaced client gets {error}");
     Ok(())
 }
