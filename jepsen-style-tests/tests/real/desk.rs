@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use marchland_jepsen::cluster::Cluster;
+use marchland_jepsen::cluster::{Cluster, DIRECTORY};
+use marchland_proto::cluster::{GroupStatus, StatusReply};
 use serde_json::Value;
 
 use crate::scene::Scene;
@@ -55,16 +56,17 @@ impl<'a> Desk<'a> {
         Ok(self.admin("region list").await?["regions"].as_array().context("no regions")?.len())
     }
 
-    /// Waits until `health` finds nothing, and so many nodes vote in every group.
+    /// Waits until `health` finds nothing, and every group has its voters on so many nodes.
     pub async fn until_well(&self, cluster: &Cluster, nodes: usize) -> anyhow::Result<()> {
         let is_well = async || {
             let admin = cluster.admin()?.current().await;
             for node in &admin.nodes {
-                let groups = node.status().await?.groups;
-                ensure!(
-                    groups.iter().all(|group| group.voters.len() == nodes && group.learners.is_empty()),
-                    "{groups:?}"
-                );
+                let StatusReply { groups, placement, .. } = node.status().await?;
+                let voters = placement.as_ref().map_or(nodes, |table| nodes.min(table.replicas as usize));
+                // A placed world's directory has a learner on each further node.
+                let learners = |group| if group == DIRECTORY.0 { nodes - voters } else { 0 };
+                let is_seated = |it: &GroupStatus| (it.voters.len(), it.learners.len()) == (voters, learners(it.group));
+                ensure!(groups.iter().all(is_seated), "{groups:?}");
             }
             Ok(self.admin("health").await?["serving"] == nodes)
         };

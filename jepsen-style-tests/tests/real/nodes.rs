@@ -27,10 +27,11 @@ pub async fn run(scene: &Scene, is_placed: bool) -> anyhow::Result<Outcome> {
 
     start_new(&desk, &mut cluster, 4).await?;
     desk.admin("node add 4").await?;
-    desk.admin("region move --region 1 --to 4 --reason new").await?;
     let drained = desk.admin("node drain 3 --key once").await?;
     ensure!(drained["note"] == "0 regions led, 0 players; safe to stop", "{drained}");
     ensure!(desk.admin("node drain 3 --key once").await? == drained, "the same order began another operation");
+    // Only now does a placed world have every region on the new node.
+    desk.admin("region move --region 1 --to 4 --reason new").await?;
     let http = cluster.ready()?.nodes[2].http.clone();
     cluster
         .until("node 3 says why it is not ready", async || Ok(web::get(&http, "/readyz").await?.1.contains("drained")))
@@ -58,7 +59,10 @@ pub async fn run(scene: &Scene, is_placed: bool) -> anyhow::Result<Outcome> {
 
     start_new(&desk, &mut cluster, 5).await?;
     cluster.kill_node(2).await?;
-    desk.refuses("node replace 1 --with 5", "node 2 does not respond").await?;
+    match is_placed {
+        true => drop(desk.admin("node replace 1 --with 5 --dry-run").await?),
+        false => desk.refuses("node replace 1 --with 5", "node 2 does not respond").await?,
+    }
     desk.admin("node replace 2 --with 5").await?;
     cluster.stop_node(4).await?;
     configure(&cluster, 4, 6)?;
