@@ -96,7 +96,9 @@ impl Disk {
 
     /// Makes room again.
     pub fn drain(&self) -> anyhow::Result<()> {
-        drain_disk(&self.filler())
+        drain_disk(&self.filler())?;
+        // Otherwise a power cut in the next seconds would bring the filler back.
+        Ok(File::open(self.mount.join("lost+found"))?.sync_all()?)
     }
 
     /// On the disk, beside the data folder, which takes nothing that is not its own.
