@@ -53,6 +53,12 @@ impl AccountsKey {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
     }
 
+    /// Lets nodes compare their keys without revealing them. Never 0.
+    #[must_use]
+    pub fn fingerprint(&self) -> u32 {
+        u32::from_le_bytes(hmac::sign(&self.0, b"fingerprint").as_ref().as_chunks().0[0]).max(1)
+    }
+
     pub(crate) fn seal(&self, kind: Kind, Credential { number, salt, login, value }: Credential) -> String {
         let fields = [number, salt, login, value].map(u64::to_le_bytes).concat();
         let tag = hmac::sign(&self.0, &[kind.prefix().as_bytes(), &fields].concat());

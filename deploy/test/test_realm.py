@@ -57,6 +57,13 @@ def test_other_worlds_and_edges_follow_replaced_machines(site):
     assert "no node 7" in site.admin("node safe-to-stop 7", 1)
 
 
+def test_health_names_a_node_with_another_accounts_key(site):
+    stop(launch(site, 3)[2])
+    site.run("openssl rand -hex 32 > live-2/accounts.key")
+    site.node(2, "10.0.0.2")
+    eventually(lambda: "node 2: sign-ins from other nodes are refused" in site.admin("health", 1))
+
+
 @pytest.mark.skipif("MARCHLAND_RELEASED_BIN" not in os.environ, reason="needs a build of commit 2e1813f")
 def test_the_realm_spreads_after_a_rolling_update(site):
     nodes = launch(site, 6, ZONES, os.environ["MARCHLAND_RELEASED_BIN"])

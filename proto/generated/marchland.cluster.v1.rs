@@ -1648,6 +1648,9 @@ pub struct StatusReply {
     /// the certificates with which operators have last called
     #[prost(message, repeated, tag = "55")]
     pub operators: ::prost::alloc::vec::Vec<SeenCertificate>,
+    /// its fingerprint, or 0 without built-in accounts; absent from edges
+    #[prost(fixed32, optional, tag = "56")]
+    pub accounts_key: ::core::option::Option<u32>,
 }
 /// The realm, as a node of another world finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

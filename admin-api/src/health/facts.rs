@@ -77,6 +77,8 @@ pub struct NodeFacts {
     pub rules: Option<RulesId>,
     /// Whether its players sign in through the realm.
     pub has_built_in_accounts: bool,
+    /// The fingerprint of its accounts key, or 0 without built-in accounts. `None` for an edge or an earlier release.
+    pub accounts_key: Option<u32>,
     /// The realm, if nodes of another world host it.
     pub realm: Option<RealmStatus>,
     /// The edges that report to it. Only its status has them, and the operators.
@@ -267,6 +269,7 @@ impl From<&StatusReply> for NodeFacts {
             replica: said.groups.first().map(|group| ReplicaId(group.replica)),
             rules: said.rules,
             has_built_in_accounts: said.built_in_accounts(),
+            accounts_key: said.accounts_key,
             realm: said.realm,
             edges: said.edges.iter().filter_map(ReportedEdge::of).collect(),
             operators: said.operators.clone(),

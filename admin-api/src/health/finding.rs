@@ -202,6 +202,11 @@ pub enum Finding {
     Stranger(Refusal),
     /// The realm has no majority, or cannot be reached. Players in the world are not affected.
     RealmAway,
+    /// The node refuses the sign-ins of other nodes, because its `[built_in_accounts]` differs from theirs.
+    AccountsDiffer {
+        /// It lacks the section. Otherwise it has another key.
+        missing: bool,
+    },
     /// An edge-only process no longer reports.
     EdgeGone {
         /// Since its last report.
@@ -364,6 +369,7 @@ impl Finding {
             | Self::MixedLineages { .. }
             | Self::NotReady { .. } => Level::NotServed,
             Self::RealmAway
+            | Self::AccountsDiffer { .. }
             | Self::EdgeGone { .. }
             | Self::OperatorCertificateEnds { .. }
             | Self::Muted { .. }
@@ -419,6 +425,7 @@ impl Finding {
             Self::Stranger(Refusal { peer, by_peer: true, .. }) => format!("node {peer} takes a node for a stranger"),
             Self::Stranger(Refusal { peer, .. }) => format!("a stranger answers in place of node {peer}"),
             Self::RealmAway => "the realm has no majority".into(),
+            Self::AccountsDiffer { .. } => "the nodes have different settings for accounts".into(),
             Self::EdgeGone { .. } => "an edge no longer reports".into(),
             Self::OperatorCertificateEnds { .. } => "an operator's certificate expires soon".into(),
             Self::Muted { .. } => "a webhook or background task is off in this copy".into(),
@@ -484,6 +491,12 @@ impl Finding {
             }
             Self::MixedLineages { lineages } => lineages.to_string(),
             Self::Stranger(refusal) => refusal.cause(),
+            Self::AccountsDiffer { missing: true } => {
+                "players cannot sign in here: [built_in_accounts] is missing, but other nodes have it".into()
+            }
+            Self::AccountsDiffer { missing: false } => {
+                "sign-ins from other nodes are refused here: the key in built_in_accounts.key_file differs".into()
+            }
             Self::RealmAway => {
                 "the realm has no majority, or cannot be reached: worlds keep running, but nobody can sign in to a \
                  built-in account, and lost data folders cannot be replaced"
@@ -621,12 +634,16 @@ impl Finding {
                 "Run `marchland admin certs renew` in the folder of `init`, or issue a new one with `marchland certs`."
                     .into()
             }
+            Self::AccountsDiffer { .. } => {
+                "Give every node with replicas the same key in [built_in_accounts], and restart those that changed."
+                    .into()
+            }
             Self::Muted { setting, .. } => {
                 format!("If it cannot reach the original's systems, add {setting:?} to copy_may_use on every node.")
             }
             Self::Silent { .. } => {
                 "Start the node, or repair the network between it and this machine. If it has moved or was replaced, \
-                 correct --endpoint or the profile instead."
+                 or its invitation will not be used, correct --endpoint or the profile's admin.toml instead."
                     .into()
             }
             Self::Refused { rejection, .. } => rejection.remedy().into(),

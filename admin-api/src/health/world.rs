@@ -132,7 +132,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         }
     }
     quorums.findings().filter(|_| !is_mixed).for_each(|finding| tell(&mut told, None, finding));
-    for (node, finding) in behind(&facts).into_iter().filter(|_| !is_mixed).chain(clocks(words)) {
+    for (node, finding) in
+        behind(&facts).into_iter().chain(odd_accounts(&facts)).filter(|_| !is_mixed).chain(clocks(words))
+    {
         // Its own word counts more: it knows its leader, or whose clock it is.
         let is_known = |told: &Told| {
             told.nodes.contains(&node.0) && std::mem::discriminant(&told.finding) == std::mem::discriminant(&finding)
@@ -241,6 +243,21 @@ fn behind(facts: &[&NodeFacts]) -> Vec<(NodeId, Finding)> {
         Some((node.node, Finding::Behind { groups: Groups(lags.into_keys().collect()), entries }))
     };
     facts.iter().filter_map(lag).collect()
+}
+
+/// Nodes without the most common accounts key. A world may have no built-in accounts at all.
+fn odd_accounts(facts: &[&NodeFacts]) -> Vec<(NodeId, Finding)> {
+    let world = |node: &NodeFacts| node.lineage.map(|(world, _)| world);
+    let keys =
+        Vec::from_iter(facts.iter().filter_map(|it| Some((world(it), it.accounts_key.filter(|key| *key != 0)?))));
+    let count = |key: &u32| keys.iter().filter(|(_, other)| other == key).count();
+    let common = keys.iter().rev().map(|(_, key)| *key).max_by_key(count);
+    let odd = |node: &&NodeFacts| {
+        let missing = node.accounts_key.filter(|key| Some(*key) != common && !node.is_outside)? == 0;
+        let is_needed = !missing || keys.iter().any(|(other, _)| *other == world(node));
+        is_needed.then_some((node.node, Finding::AccountsDiffer { missing }))
+    };
+    facts.iter().filter_map(odd).collect()
 }
 
 /// Clocks that are far from the middle one of all nodes that told the time.

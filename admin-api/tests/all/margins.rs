@@ -5,7 +5,7 @@ use std::time::Duration;
 use marchland_admin::health::facts::{DiskFacts, NodeFacts, ReplicaState, ReportedEdge, Seen};
 use marchland_admin::health::{NodeWord, WorldHealth, is_served, judge_node, judge_stop, judge_world};
 use marchland_proto::cluster::{RealmStatus, SeenCertificate};
-use marchland_types::{Incarnation, LogIndex, NodeId, ReplicaId};
+use marchland_types::{Incarnation, LogIndex, NodeId, ReplicaId, WorldId};
 
 use crate::health::{NOW_MS, well};
 
@@ -31,6 +31,24 @@ fn the_realm_counts_wherever_it_is_hosted() {
             assert!(is_served(&judge_node(node)), "players in the world must stay");
         });
         assert!(found.line.starts_with(line) && found.may_fail == may_fail, "{found:?}");
+    }
+}
+
+#[test]
+fn a_node_with_other_settings_for_accounts_is_named() {
+    for (keys, last_world, named) in [
+        ([Some(7), Some(7), None], 1, vec![]),
+        ([Some(0); 3], 1, vec![]),
+        ([Some(8), Some(7), Some(7)], 1, vec![1]),
+        ([Some(0), Some(0), Some(7)], 1, vec![1, 2]),
+        ([Some(7), Some(7), Some(0)], 2, vec![]),
+        ([Some(7), Some(7), Some(8)], 2, vec![3]),
+    ] {
+        let found = health(|node| {
+            node.accounts_key = keys[node.node.0 as usize - 1];
+            node.lineage = Some((WorldId(if node.node == NodeId(3) { last_world } else { 1 }), 0));
+        });
+        assert_eq!(Vec::from_iter(found.findings.iter().flat_map(|it| it.nodes.clone())), named, "{found:?}");
     }
 }
 

@@ -60,6 +60,7 @@ impl<C: Clock> NodeAdmin<C> {
             replica: groups.map(|groups| groups.raft.replica()),
             rules: self.groups.get().map(|groups| groups.rules),
             has_built_in_accounts: self.has_built_in_accounts,
+            accounts_key: self.accounts_key,
             realm: *self.realm.borrow(),
             edges: Vec::new(),
             operators: Vec::new(),

@@ -129,6 +129,8 @@ pub struct NodeAdmin<C> {
     pub(crate) failures: Failures,
     pub(crate) http_address: Option<SocketAddr>,
     has_built_in_accounts: bool,
+    /// As in [`marchland_admin::health::facts::NodeFacts::accounts_key`].
+    accounts_key: Option<u32>,
     /// If nodes of another world host it.
     realm: watch::Sender<Option<RealmStatus>>,
 }
@@ -154,6 +156,7 @@ impl<C: Clock> NodeAdmin<C> {
             api_keys: OnceLock::new(),
             site_keys: settings.accounts.as_ref().map(|accounts| accounts.keys().clone()),
             has_built_in_accounts: settings.built_in.is_some(),
+            accounts_key: settings.shard.then(|| settings.built_in.as_ref().map_or(0, |it| it.key.fingerprint())),
             realm: watch::Sender::default(),
             dial: OnceLock::new(),
             failures: Failures::default(),
