@@ -213,3 +213,21 @@ def test_a_copy_leaves_the_original_alone(site):
     site.start("local", "marchland up --data local")
     assert eventually(lambda: account("127.0.0.1", "ada")) == ada
     eventually(lambda: site.run("marchland verify --profile local"))
+
+
+def test_a_staging_deployment_with_the_same_names(site):
+    nodes = launch(site, 1, "--cluster prod")
+    second_world(site)
+    eventually(lambda: "borealis" in (site.folder / "live-1/node.world").read_text())
+    site.admin("backup --out backups")
+    site.run("marchland init --out staging --cluster prod --hosts 10.0.0.41")
+    configure(site, "staging/node-1", WEBHOOK)
+    assert "webhooks are off" in site.run("marchland restore --from backups --config staging/node-1/node.toml 2>&1")
+    site.node(1, "10.0.0.41", cluster="staging")
+    eventually(lambda: site.run("marchland admin --profile staging backup --out backups"))
+    assert "aurora (copy)" in site.run("marchland admin backup list --from backups")
+
+    # The copy's newer backup knows nothing of the second world.
+    kill(nodes[1])
+    site.run("rm -r live-1/data live-1/node.world")
+    assert "--keep-accounts" in restore(site, 1, code=1)

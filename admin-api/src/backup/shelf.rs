@@ -48,8 +48,8 @@ pub enum ShelfError {
     #[error("{0} has format {1}, but this version only supports formats up to {FORMAT}")]
     Newer(PathBuf, u32),
     #[error(
-        "{0} contains backups of several worlds, among them {1} and {2}: choose one with --config, or with --backup \
-         NUMBER from `marchland admin backup list`"
+        "{0} contains backups of several worlds, among them {1} and {2}: choose one with --backup NUMBER from \
+         `marchland admin backup list`, or with the --config of one of its own nodes"
     )]
     SeveralWorlds(PathBuf, String, String),
 }

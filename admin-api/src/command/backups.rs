@@ -105,7 +105,7 @@ pub(super) fn list(folder: &Path, json: bool, out: &mut impl Write) -> Ended {
                     backup.to_string().as_str(),
                     &manifest.taken(),
                     source.cluster.as_deref().unwrap_or("not recorded"),
-                    &source.name,
+                    &format!("{}{}", source.name, if manifest.is_copy { " (copy)" } else { "" }),
                     &source.id.to_string(),
                     source.lineage.as_deref().unwrap_or("not recorded"),
                     &nodes.join(","),

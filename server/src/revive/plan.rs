@@ -72,13 +72,14 @@ impl Choices {
     ) -> anyhow::Result<RestorePlan> {
         let mut plan = RestorePlan { is_copy: !self.take_over, nodes: self.nodes.clone(), ..RestorePlan::default() };
         let (target, all) = (configured(config), readable(shelf)?);
-        let is_target = |other: &&Manifest| !other.source().is_named_otherwise(&target);
+        let is_other = self.copy || backup.source().is_named_otherwise(&target) || runs_elsewhere(config, backup)?;
+        plan.is_copy &= is_other || backup.is_copy;
+        // A copy can have the original's names, but not its machines or its other worlds.
+        let is_target = |it: &&Manifest| !it.source().is_named_otherwise(&target) && it.is_copy == plan.is_copy;
         let newest = all.iter().map(|(_, it)| it).filter(is_target).max_by_key(|it| it.taken_ms);
         let noted = note::last_known(file, config);
         plan.is_noted = noted.is_some();
         plan.last_known = noted.unwrap_or_else(|| from_backups(newest.unwrap_or(backup), &all));
-        let is_other = self.copy || backup.source().is_named_otherwise(&target) || runs_elsewhere(config, backup)?;
-        plan.is_copy &= is_other || backup.is_copy;
         if plan.is_copy {
             config.check_for_copy()?;
         }
@@ -133,10 +134,12 @@ impl Choices {
         let all = readable(shelf)?;
         let usable = related(backup, &all).filter(|(_, other)| other.accounts.is_some());
         let (newest, manifest) = usable.max_by_key(|(_, it)| it.taken_ms).map_or((number, backup), |(n, it)| (*n, it));
+        let may_be_staging = !plan.is_copy && config.is_some_and(|config| has_moved(config, backup));
+        let or_copy = if may_be_staging { "\nFor a staging copy, use --copy instead." } else { "" };
         bail!(
             "{problem}. Choose what happens to them:\n  \
              --keep-accounts DIR      keeps the current accounts, from the old data folders\n  \
-             --accounts-of-backup {newest}   goes back to the {} accounts of {}, in every world",
+             --accounts-of-backup {newest}   goes back to the {} accounts of {}, in every world{or_copy}",
             manifest.accounts.unwrap_or(0),
             manifest.taken()
         )
@@ -192,7 +195,8 @@ fn runs_elsewhere(config: &NodeConfig, backup: &Manifest) -> anyhow::Result<bool
     };
     let answers = async |Member { node, grpc }: &Member| {
         let stream = timeout(ANSWER_WITHIN, TokioTransport.connect(grpc)).await.ok()?.ok()?;
-        let said = security.probe(stream, Callee::Shard(NodeId(*node))).await.ok()?;
+        // A staging deployment has its own certificates, so the original refuses them.
+        let Ok(said) = security.probe(stream, Callee::Shard(NodeId(*node))).await else { return Some(()) };
         (said.stage() == Stage::Settled && said.world_name == config.world.name).then_some(())
     };
     let running = block_on(async { Ok(join_all(backup.members.iter().map(&answers)).await.iter().flatten().count()) })?;
