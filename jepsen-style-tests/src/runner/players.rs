@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use anyhow::{Context, ensure};
 use futures::future::join_all;
 use marchland_server::bots::Target;
-use marchland_server::drill::history::Recorder;
+use marchland_server::drill::history::{Kind, Recorder};
 use marchland_server::drill::session::Session;
 use marchland_server::drill::verdict::until_served;
 use tokio::sync::oneshot;
@@ -53,6 +53,7 @@ impl Players {
 
     pub async fn until_served(&self, recorder: &Recorder) -> anyhow::Result<()> {
         let is_served = until_served(recorder, self.clients, recorder.now_ns(), PATIENCE).await;
+        (!is_served).then(|| recorder.alarm(Kind::Unavailable, "a client is no longer served"));
         ensure!(is_served, "not all clients were served within {PATIENCE:?}");
         Ok(())
     }

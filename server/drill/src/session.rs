@@ -25,6 +25,9 @@ use super::promises::Promises;
 /// Between two movement inputs.
 pub const STEP: Duration = Duration::from_millis(100);
 const GOODBYE_WITHIN: Duration = Duration::from_secs(2);
+/// Once a run has failed, a connection without frames for this long is dropped, so that the final reads can show the
+/// damage. Before that, reconnecting would hide a stuck session.
+const STUCK_AFTER: Duration = Duration::from_secs(2);
 /// Steps beyond this many unacknowledged inputs are left out, so that a call always fits the window.
 const UNACKED_STEPS_MAX: usize = 16;
 /// The oldest events are dropped if nobody takes them.
@@ -60,6 +63,7 @@ pub struct Session {
     resumes: u64,
     reply: Option<Reply>,
     stepped_at: Instant,
+    shown_at: Instant,
 }
 
 impl Session {
@@ -81,6 +85,7 @@ impl Session {
             resumes: 0,
             reply: None,
             stepped_at: Instant::now(),
+            shown_at: Instant::now(),
             workload,
             name,
             recorder,
@@ -204,6 +209,7 @@ impl Session {
             self.end();
             return Err(ended());
         }
+        self.shown_at = Instant::now();
         self.resumes += u64::from(!signs_in);
         (self.entity, self.client) = (EntityId(welcome.self_entity), Some(client));
         Ok(welcome)
@@ -229,6 +235,9 @@ impl Session {
     async fn exchange(&mut self, end: Instant) -> Result<(), ClientError> {
         let Some(client) = &mut self.client else { return Ok(()) };
         let now = Instant::now();
+        if now >= self.shown_at + STUCK_AFTER && self.recorder.look(|history| !history.anomalies.is_empty()) {
+            return Err(ClientError::Lost("no frames arrive".into()));
+        }
         if now >= self.stepped_at + STEP {
             self.stepped_at = now;
             if self.heading != [0.0; 2] && client.unacked() < UNACKED_STEPS_MAX {
@@ -247,6 +256,7 @@ impl Session {
         if let Some(fault) = client.view.faults().first() {
             return Err(ClientError::Protocol(format!("{fault:?}")));
         }
+        self.shown_at = Instant::now();
         let (frame, replies) = (client.view.newest(), client.view.take_replies());
         self.events.extend(client.view.take_area_events().into_iter().map(|event| (event.kind, event.body)));
         let mut broken = Vec::from_iter(self.promises.shown(frame.region, frame.tick).err());
