@@ -64,6 +64,14 @@ pub(super) fn join(world: &mut World, notes: &[Rc<Notes>]) -> Result<(), Violati
     })
 }
 
+/// Players can join before every replica has its first entry, and `fork` refuses a disk from that time.
+pub(super) fn await_founding(world: &mut World, stage: &Stage) -> Result<(), Violation> {
+    let is_founded = || stage.unfounded.borrow().is_empty();
+    until(world, JOIN_WITHIN_MS, is_founded, || {
+        Violation::new("served-at-start", format!("nodes {:?} have empty replicas", stage.unfounded.borrow()))
+    })
+}
+
 /// Runs the remaining phases.
 pub(super) fn drive(
     world: &mut World,

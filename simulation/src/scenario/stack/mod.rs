@@ -310,6 +310,7 @@ pub(super) fn run_game<S: Studio>(
     stage.has_twin.set(variation.has_twin);
     let result = drive::join(&mut world, &notes).and_then(|()| {
         if variation.has_twin {
+            drive::await_founding(&mut world, &stage)?;
             twin::start::<S>(&mut world, seed, plot, &stage);
         }
         drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired)?;

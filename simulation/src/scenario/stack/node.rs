@@ -73,6 +73,8 @@ pub(super) struct Stage {
     pub(super) owners: RefCell<BTreeSet<u32>>,
     /// Nodes that have led the realm.
     pub(super) realm_leaders: RefCell<BTreeSet<u32>>,
+    /// Nodes on which some group has not applied its first entry yet.
+    pub(super) unfounded: RefCell<BTreeSet<u32>>,
     /// How often a node came back with a new data folder.
     pub(super) replaced: Cell<u64>,
     /// Nodes that have been part of the world: each leaves a note of that beside its configuration.
@@ -338,7 +340,11 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
                 }
             }
         }
-        // A node's whole status is dear, and seldom changes unless a group has.
+        match progress.iter().any(|(_, applied)| applied.is_none_or(|index| index.0 == 0)) {
+            true => stage.unfounded.borrow_mut().insert(number),
+            false => stage.unfounded.borrow_mut().remove(&number),
+        };
+        // A node's whole status is expensive, and seldom changes unless a group has.
         if progress == before && !look.is_multiple_of(LOOKS_AT_FOLDERS) && !stage.cut_wanted.get() {
             continue;
         }
