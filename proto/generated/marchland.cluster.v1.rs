@@ -323,6 +323,32 @@ pub struct ClockReply {
     pub greeting: ::core::option::Option<Greeting>,
     #[prost(message, optional, tag = "3")]
     pub load: ::core::option::Option<LoadSample>,
+    /// its busy replicas of regions, as of `load`
+    #[prost(message, repeated, tag = "4")]
+    pub replicas: ::prost::alloc::vec::Vec<ReplicaLoad>,
+    /// of this process
+    #[prost(message, optional, tag = "5")]
+    pub started: ::core::option::Option<NodeEvent>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReplicaLoad {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    #[prost(uint64, tag = "2")]
+    pub tick: u64,
+    #[prost(uint32, tag = "3")]
+    pub players: u32,
+    #[prost(uint32, tag = "4")]
+    pub handoffs_per_min: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct NodeEvent {
+    #[prost(uint64, tag = "1")]
+    pub at_ms: u64,
+    #[prost(uint32, tag = "2")]
+    pub node: u32,
+    #[prost(enumeration = "NodeEventKind", tag = "3")]
+    pub kind: i32,
 }
 /// The load of the regions that one node owns, or the sum over a world's nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -359,6 +385,8 @@ pub struct Journal {
     pub backups: ::prost::alloc::vec::Vec<BackupNote>,
     #[prost(message, optional, tag = "4")]
     pub verified: ::core::option::Option<VerifyNote>,
+    #[prost(message, repeated, tag = "5")]
+    pub node_events: ::prost::alloc::vec::Vec<NodeEvent>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HandlerFailure {
@@ -603,6 +631,9 @@ pub struct CellEvent {
     pub body: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "5")]
     pub audience: ::core::option::Option<Audience>,
+    /// not for the subscribers of these topics
+    #[prost(bytes = "bytes", repeated, tag = "6")]
+    pub unless: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SessionBatch {
@@ -779,11 +810,14 @@ pub struct Publication {
     pub code: u32,
     #[prost(bytes = "bytes", tag = "5")]
     pub body: ::prost::bytes::Bytes,
+    /// nor for those of this one
+    #[prost(bytes = "bytes", tag = "6")]
+    pub unless_account: ::prost::bytes::Bytes,
 }
 /// From outside the game: the studio's website, an operator or a background task.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServiceRequest {
-    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4")]
+    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4, 5, 6")]
     pub what: ::core::option::Option<service_request::What>,
 }
 /// Nested message and enum types in `ServiceRequest`.
@@ -800,7 +834,66 @@ pub mod service_request {
         /// describes the calls that the game has
         #[prost(bool, tag = "4")]
         List(bool),
+        #[prost(message, tag = "5")]
+        Export(super::CharacterExport),
+        #[prost(message, tag = "6")]
+        Webhook(super::WebhookRequest),
     }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WebhookRequest {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// the names of all webhooks; the group's leader fills them in
+    #[prost(string, repeated, tag = "2")]
+    pub configured: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(oneof = "webhook_request::What", tags = "3, 4, 5, 6, 7")]
+    pub what: ::core::option::Option<webhook_request::What>,
+}
+/// Nested message and enum types in `WebhookRequest`.
+pub mod webhook_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        #[prost(bool, tag = "3")]
+        List(bool),
+        /// the event that the receiver refuses
+        #[prost(uint64, tag = "4")]
+        Skip(u64),
+        #[prost(uint64, tag = "5")]
+        Resend(u64),
+        /// from its task, with a checksum of its URL: returns the events to post now
+        #[prost(uint32, tag = "6")]
+        Next(u32),
+        /// from its task, after a failure or a resend
+        #[prost(message, tag = "7")]
+        Attempt(super::WebhookAttempt),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WebhookAttempt {
+    #[prost(uint64, tag = "1")]
+    pub event: u64,
+    /// empty: the receiver has accepted it
+    #[prost(string, tag = "2")]
+    pub error: ::prost::alloc::string::String,
+    /// the receiver has asked for this pause
+    #[prost(uint64, tag = "3")]
+    pub retry_after_ms: u64,
+    /// the receiver wants no more events
+    #[prost(bool, tag = "4")]
+    pub is_gone: bool,
+}
+/// One page of what a service group stores about a character. The reply is {"parts": \[...\], "next": TEXT or null}.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CharacterExport {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    /// from 1
+    #[prost(uint32, tag = "2")]
+    pub group: u32,
+    /// `next` of the previous page; empty for the first
+    #[prost(string, tag = "3")]
+    pub after: ::prost::alloc::string::String,
 }
 /// Repeating it with the same actor and idempotency key returns its progress, and runs nothing again.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -952,6 +1045,9 @@ pub struct AuthRequest {
     /// the client's IP address
     #[prost(string, tag = "5")]
     pub address: ::prost::alloc::string::String,
+    /// from the query: the same for all tries of one call, or empty
+    #[prost(string, tag = "6")]
+    pub request: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AuthReply {
@@ -968,10 +1064,13 @@ pub struct AuthReply {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AccountRequest {
-    /// with `put`: a `guess` at this handle was right, and does not count
+    /// alone or with `put`: a `guess` at this handle was not wrong, and does not count
     #[prost(string, tag = "8")]
     pub forgive: ::prost::alloc::string::String,
-    #[prost(oneof = "account_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 9, 10")]
+    /// with `put`: the account's name in the worlds, which must act on the change
+    #[prost(string, tag = "12")]
+    pub notify: ::prost::alloc::string::String,
+    #[prost(oneof = "account_request::What", tags = "1, 2, 3, 4, 5, 6, 7, 9, 10, 11")]
     pub what: ::core::option::Option<account_request::What>,
 }
 /// Nested message and enum types in `AccountRequest`.
@@ -1003,6 +1102,9 @@ pub mod account_request {
         /// from a node of a world that hosts the realm
         #[prost(uint32, tag = "10")]
         RemoveWorld(u32),
+        /// the next few handles with the same first word; they may be out of date
+        #[prost(string, tag = "11")]
+        HandlesAfter(::prost::alloc::string::String),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1023,6 +1125,8 @@ pub struct AccountReply {
     /// in the answer to an empty request: this host knows that entry
     #[prost(bool, tag = "7")]
     pub removes_worlds: bool,
+    #[prost(string, repeated, tag = "8")]
+    pub handles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldStatus {
@@ -1170,6 +1274,9 @@ pub struct RenewalReply {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CharacterQuery {
+    /// instead of `what`
+    #[prost(message, optional, tag = "5")]
+    pub list: ::core::option::Option<PlayerQuery>,
     #[prost(oneof = "character_query::What", tags = "1, 2, 3, 4")]
     pub what: ::core::option::Option<character_query::What>,
 }
@@ -1342,6 +1449,33 @@ pub struct OperateReply {
     /// including removed ones
     #[prost(message, repeated, tag = "16")]
     pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
+    #[prost(message, optional, tag = "17")]
+    pub players: ::core::option::Option<PlayerPage>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PlayerQuery {
+    #[prost(enumeration = "PlayerFilter", tag = "1")]
+    pub filter: i32,
+    /// `next` of the previous page; empty for the first
+    #[prost(string, tag = "2")]
+    pub after: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct PlayerPage {
+    /// may be empty before the end
+    #[prost(message, repeated, tag = "1")]
+    pub players: ::prost::alloc::vec::Vec<ListedPlayer>,
+    /// empty at the end
+    #[prost(string, tag = "2")]
+    pub next: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListedPlayer {
+    /// only `account`, if that has no character
+    #[prost(message, optional, tag = "1")]
+    pub character: ::core::option::Option<super::super::storage::v1::DirectoryCharacter>,
+    #[prost(message, optional, tag = "2")]
+    pub account: ::core::option::Option<super::super::storage::v1::DirectoryAccount>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct WorldLook {
@@ -2346,6 +2480,41 @@ impl RaftRefusal {
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
+pub enum NodeEventKind {
+    Unspecified = 0,
+    Started = 1,
+    StartedAfterCrash = 2,
+    Silent = 3,
+    Responds = 4,
+}
+impl NodeEventKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "NODE_EVENT_KIND_UNSPECIFIED",
+            Self::Started => "NODE_EVENT_KIND_STARTED",
+            Self::StartedAfterCrash => "NODE_EVENT_KIND_STARTED_AFTER_CRASH",
+            Self::Silent => "NODE_EVENT_KIND_SILENT",
+            Self::Responds => "NODE_EVENT_KIND_RESPONDS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "NODE_EVENT_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "NODE_EVENT_KIND_STARTED" => Some(Self::Started),
+            "NODE_EVENT_KIND_STARTED_AFTER_CRASH" => Some(Self::StartedAfterCrash),
+            "NODE_EVENT_KIND_SILENT" => Some(Self::Silent),
+            "NODE_EVENT_KIND_RESPONDS" => Some(Self::Responds),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
 pub enum CompareCode {
     Known = 0,
     /// the replica has not applied that tick yet
@@ -2462,6 +2631,35 @@ impl CallState {
             "CALL_STATE_DONE" => Some(Self::Done),
             "CALL_STATE_REFUSED" => Some(Self::Refused),
             "CALL_STATE_PANICKED" => Some(Self::Panicked),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum PlayerFilter {
+    Online = 0,
+    Banned = 1,
+    Muted = 2,
+}
+impl PlayerFilter {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Online => "PLAYER_FILTER_ONLINE",
+            Self::Banned => "PLAYER_FILTER_BANNED",
+            Self::Muted => "PLAYER_FILTER_MUTED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "PLAYER_FILTER_ONLINE" => Some(Self::Online),
+            "PLAYER_FILTER_BANNED" => Some(Self::Banned),
+            "PLAYER_FILTER_MUTED" => Some(Self::Muted),
             _ => None,
         }
     }

@@ -407,9 +407,22 @@ pub struct Point {
 pub struct CharacterNews {
     #[prost(uint64, tag = "1")]
     pub character: u64,
-    /// its new one; empty: it was erased
+    /// its present one; empty: it was erased
     #[prost(string, tag = "2")]
     pub name: ::prost::alloc::string::String,
+    /// The other fields need orders of version 9.
+    ///
+    /// of a character that was renamed
+    #[prost(string, tag = "3")]
+    pub old_name: ::prost::alloc::string::String,
+    /// its grace period has begun
+    #[prost(bool, tag = "4")]
+    pub deleted: bool,
+    #[prost(bool, tag = "5")]
+    pub undeleted: bool,
+    /// of an erased character: its account was not erased with it
+    #[prost(bool, tag = "6")]
+    pub account_remains: bool,
 }
 /// Directory to region: a newer session epoch lives elsewhere.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -532,7 +545,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -579,6 +592,9 @@ pub mod directory_entry {
         /// adds the realm to the placement, on the hosts that it has
         #[prost(bool, tag = "21")]
         PlaceRealm(bool),
+        /// the first one enables version 9 of the orders
+        #[prost(message, tag = "22")]
+        Upkeep(super::UpkeepOrder),
     }
 }
 /// Creates regions for instances. Needs orders of version 6.
@@ -609,7 +625,7 @@ pub struct CharacterOrder {
     pub by_player: bool,
     #[prost(
         oneof = "character_order::What",
-        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
+        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
     )]
     pub what: ::core::option::Option<character_order::What>,
 }
@@ -659,7 +675,55 @@ pub mod character_order {
         /// like `enable`, for version 7
         #[prost(bool, tag = "21")]
         EnableMaintenance(bool),
+        /// by the leader; needs orders of version 9
+        #[prost(message, tag = "22")]
+        EndLogin(super::EndLogin),
+        /// the same; to the services, the account's characters are deleted or undeleted with it
+        #[prost(bool, tag = "23")]
+        AccountDeleted(bool),
     }
+}
+/// Progress of the leader's background work. What is left out stays as it is.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UpkeepOrder {
+    /// of characters from before version 9, ascending
+    #[prost(message, repeated, tag = "1")]
+    pub names: ::prost::alloc::vec::Vec<IndexedName>,
+    /// digests of kept answers from before version 9, whose reasons name a character
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub requests: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// there are no more of either
+    #[prost(bool, tag = "3")]
+    pub is_migrated: bool,
+    #[prost(string, tag = "4")]
+    pub followed: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IndexedName {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    #[prost(fixed64, repeated, tag = "2")]
+    pub skeletons: ::prost::alloc::vec::Vec<u64>,
+}
+/// One record. While it is absent, orders apply as they did before version 9.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DirectoryUpkeep {
+    /// the last character whose name was added to the index of skeletons afterwards
+    #[prost(uint64, tag = "1")]
+    pub indexed: u64,
+    #[prost(bool, tag = "2")]
+    pub is_migrated: bool,
+    /// the last of the realm's notices that this world has carried out
+    #[prost(string, tag = "3")]
+    pub followed: ::prost::alloc::string::String,
+}
+/// Ends the character's session, if this login began it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EndLogin {
+    #[prost(fixed64, tag = "1")]
+    pub login: u64,
+    #[prost(string, tag = "2")]
+    pub notice: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CharacterName {
@@ -670,6 +734,9 @@ pub struct CharacterName {
     pub folded_name: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub options: ::prost::alloc::string::String,
+    /// set by the leader, as in SignInOrder
+    #[prost(fixed64, repeated, tag = "4")]
+    pub skeletons: ::prost::alloc::vec::Vec<u64>,
 }
 /// Sign-ins that came at once. Each is decided for itself, in this order.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -791,6 +858,14 @@ pub struct SignInOrder {
     /// a free name is refused. Needs orders of version 5
     #[prost(bool, tag = "7")]
     pub existing_only: bool,
+    /// Ignored before version 9:
+    ///
+    /// hashes; two names look alike if they have one in common
+    #[prost(fixed64, repeated, tag = "8")]
+    pub skeletons: ::prost::alloc::vec::Vec<u64>,
+    /// of a built-in account
+    #[prost(fixed64, tag = "9")]
+    pub login: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SignInAnswer {
@@ -938,8 +1013,17 @@ pub struct DirectoryCharacter {
     /// log index of the entry that erased it. It then has no name and no account
     #[prost(uint64, tag = "19")]
     pub erased_index: u64,
+    /// of its name, once they are in the index
+    #[prost(fixed64, repeated, tag = "20")]
+    pub skeletons: ::prost::alloc::vec::Vec<u64>,
+    /// that began its newest session; 0: none or unknown
+    #[prost(fixed64, tag = "21")]
+    pub login: u64,
+    /// a game master has renamed it, and its player may not until then
+    #[prost(uint64, tag = "22")]
+    pub name_locked_until_ms: u64,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DirectoryAccount {
     /// in order of creation
     #[prost(uint64, repeated, tag = "1")]
@@ -960,6 +1044,24 @@ pub struct DirectoryAccount {
     /// may play during maintenance
     #[prost(bool, tag = "7")]
     pub staff: bool,
+    /// oldest first
+    #[prost(message, repeated, tag = "8")]
+    pub former_names: ::prost::alloc::vec::Vec<FormerName>,
+    /// as the services were last told
+    #[prost(bool, tag = "9")]
+    pub is_deleted: bool,
+}
+/// A name that a character had before a rename.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FormerName {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    /// of the folded name and its skeletons
+    #[prost(fixed64, repeated, tag = "2")]
+    pub hashes: ::prost::alloc::vec::Vec<u64>,
+    /// a game master took it away
+    #[prost(bool, tag = "3")]
+    pub is_forbidden: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DirectoryNode {
@@ -1622,10 +1724,10 @@ pub struct StoredAccount {
     /// 1 when it is created
     #[prost(uint64, tag = "2")]
     pub revision: u64,
-    /// by which it is found. None: it was erased
+    /// by which it is found
     #[prost(string, repeated, tag = "3")]
     pub handles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// an AccountBody
+    /// an AccountBody. Empty: it was erased
     #[prost(bytes = "bytes", tag = "4")]
     pub body: ::prost::bytes::Bytes,
 }
@@ -1649,13 +1751,24 @@ pub struct AccountBody {
     pub reset_hash: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "7")]
     pub reset_until_ms: u64,
+    /// A node of an earlier release drops these, and fields 8 and above of a login, when it changes the account.
+    ///
+    /// keyed hashes of the last addresses that knew the password
+    #[prost(fixed64, repeated, tag = "8")]
+    pub addresses: ::prost::alloc::vec::Vec<u64>,
+    /// the last logins that were revoked
+    #[prost(fixed64, repeated, tag = "9")]
+    pub revoked: ::prost::alloc::vec::Vec<u64>,
+    /// the last ones whose late tries would do harm
+    #[prost(fixed64, repeated, tag = "10")]
+    pub requests: ::prost::alloc::vec::Vec<u64>,
 }
 /// One device's sign-in: a family of refresh tokens.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Login {
     #[prost(fixed64, tag = "1")]
     pub id: u64,
-    /// of the only refresh token that is valid
+    /// of the newest refresh token
     #[prost(uint64, tag = "2")]
     pub generation: u64,
     /// of the refresh that raised it, so that the node's own retry is not taken for a reuse
@@ -1669,6 +1782,21 @@ pub struct Login {
     pub refreshed_ms: u64,
     #[prost(uint64, tag = "7")]
     pub expires_ms: u64,
+    /// the generation that was exchanged last. Absent: the one before `generation`
+    #[prost(uint64, optional, tag = "8")]
+    pub used: ::core::option::Option<u64>,
+    /// so many generations before the newest also succeed `used`, and are valid too
+    #[prost(uint64, tag = "9")]
+    pub repeats: u64,
+    /// keyed hash of the address
+    #[prost(fixed64, tag = "10")]
+    pub refreshed_from: u64,
+    /// identifies the request, to recognise a repetition; 0: it had no id
+    #[prost(fixed64, tag = "11")]
+    pub begun_by: u64,
+    /// the same, if this login set the present password
+    #[prost(fixed64, optional, tag = "12")]
+    pub password_set_by: ::core::option::Option<u64>,
 }
 /// One record. Absent until accounts are enabled.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -5,9 +5,10 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, RecordQuery};
-use marchland_proto::storage::{CharacterOrder, DirectoryCharacter, character_order};
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{CharacterOrder, DirectoryCharacter, UpkeepOrder, character_order};
 use marchland_router::Records;
-use marchland_router_core::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION};
+use marchland_router_core::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION, UPKEEP_VERSION};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CharacterId, GroupId, GroupKind};
 use tokio::time::timeout;
@@ -43,11 +44,27 @@ impl<S: Seams> Operations<S> {
                 enabling.what = Some(character_order::What::EnableMaintenance(true));
             }
             self.directory.change_characters(enabling).await?;
+            // So that a first rename is already remembered.
+            self.migrate_characters().await;
         }
         let answer = self.directory.change_characters(order).await?;
         let changed = |character| DirectoryCharacter { character, ..DirectoryCharacter::default() };
         let characters = Vec::from_iter(answer.sign_in.map(|answer| changed(answer.character)));
         Ok(OperateReply { code: answer.code, reason: answer.reason, characters, ..OperateReply::default() })
+    }
+
+    /// Enables [`UPKEEP_VERSION`] if all nodes know it, and takes a step of its migration. Returns whether it did.
+    pub(crate) async fn migrate_characters(&self) -> bool {
+        let step = async {
+            let upkeep = self.directory.upkeep().await?;
+            if upkeep.is_none() {
+                self.check_versions(UPKEEP_VERSION).await?;
+                // An entry of its own, so that the migration reads every name that was stored before it.
+                self.commit(Body::Upkeep(UpkeepOrder::default())).await?;
+            }
+            self.commit(Body::Upkeep(self.directory.migration(&upkeep.unwrap_or_default()).await?)).await
+        };
+        step.await.inspect_err(|why| tracing::debug!(%why, "cannot migrate the characters yet")).is_ok()
     }
 
     /// The order that only records that all replicas know such orders.

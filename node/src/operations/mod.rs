@@ -233,7 +233,10 @@ impl<S: Seams> Operations<S> {
             What::Services(setup) => self.set_services(setup).await?,
             What::Pool(wanted) => self.grow_pool(wanted).await?,
             What::Characters(order) => return self.change_characters(order).await,
-            What::Find(CharacterQuery { what: Some(query) }) => {
+            What::Find(CharacterQuery { list: Some(query), .. }) => {
+                reply.players = Some(self.directory.players(&query).await?)
+            }
+            What::Find(CharacterQuery { what: Some(query), .. }) => {
                 let (characters, account) = self.directory.find_characters(query).await?;
                 (reply.characters, reply.account) = (characters, Some(account));
             }

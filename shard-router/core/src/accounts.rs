@@ -6,6 +6,10 @@ pub use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 /// Longest name of an account, in bytes of UTF-8. Long enough for an address or another system's id.
 pub const ACCOUNT_MAX_BYTES: usize = 64;
 
+/// Starts the handle `notice POSITION ACCOUNT`, which tells all worlds to look at a built-in account again. Positions
+/// sort in the order of their commits.
+pub const NOTICE_HANDLE: &str = "notice ";
+
 /// Why a text cannot be an account.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadAccount {

@@ -67,6 +67,7 @@ struct State {
     names: BTreeMap<String, u64>,
     accounts: BTreeMap<String, DirectoryAccount>,
     doomed: BTreeSet<(u64, u64)>,
+    skeletons: BTreeMap<u64, u64>,
     nodes: Nodes,
     requests: BTreeMap<RequestDigest, u64>,
     orders: BTreeMap<u64, RequestDigest>,
@@ -227,7 +228,9 @@ impl State {
             | Key::Operations
             | Key::Operation(_)
             | Key::OperationKey(_)
+            | Key::Upkeep
             | Key::Maintenance => {}
+            Key::Skeleton(hash) => drop(self.skeletons.insert(*hash, read(key, value)?)),
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),
             Key::Character(id) => {
                 let record: DirectoryCharacter = read(key, value)?;
@@ -334,6 +337,11 @@ fn is_complete<T>(records: &BTreeMap<u64, T>, last: u64, skipped: u64) -> bool {
 fn names_and_accounts(state: &State, counters: &DirectoryCounters) -> Result<(), Violation> {
     let last = counters.last_character;
     hold!(is_complete(&state.characters, last, counters.skipped_characters), "characters are not 1 to {last}");
+    let mut skeletons = BTreeMap::new();
+    for hash in state.characters.values().flat_map(|character| &character.skeletons) {
+        *skeletons.entry(*hash).or_insert(0) += 1;
+    }
+    hold!(skeletons == state.skeletons, "the index of skeletons differs from the characters' names");
     let named: Vec<_> = state.characters.iter().filter(|(_, character)| character.erased_index == 0).collect();
     for &(&id, character) in &named {
         let holder = state.names.get(&character.folded_name);

@@ -83,6 +83,10 @@ pub enum Key {
     Maintenance,
     /// When a world of the realm was removed, in milliseconds since 1970, as a `UInt64Value`.
     RemovedWorld(WorldId),
+    /// Progress of the background work of a directory's leader (`DirectoryUpkeep`).
+    Upkeep,
+    /// How many characters' names have a skeleton with this hash, as a `UInt64Value`.
+    Skeleton(u64),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -130,6 +134,8 @@ impl Key {
             Self::Handle(_) => 33,
             Self::Maintenance => 34,
             Self::RemovedWorld(_) => 35,
+            Self::Upkeep => 36,
+            Self::Skeleton(_) => 37,
         }
     }
 
@@ -147,6 +153,7 @@ impl Key {
             | Self::Operations
             | Self::Progress
             | Self::Maintenance
+            | Self::Upkeep
             | Self::Users => {}
             Self::Service(key) => out.put_slice(key),
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
@@ -177,6 +184,7 @@ impl Key {
                 out.put_u64(*seq);
             }
             Self::Cut(number) => out.put_u64(number.0),
+            Self::Skeleton(hash) => out.put_u64(*hash),
         }
         out.freeze()
     }
@@ -193,7 +201,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 | 34 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 | 34 | 36 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -231,6 +239,8 @@ impl Key {
             33 => text(rest).map(Self::Handle),
             34 => Some(Self::Maintenance),
             35 => short(rest).map(|n| Self::RemovedWorld(WorldId(n))),
+            36 => Some(Self::Upkeep),
+            37 => number(rest).map(Self::Skeleton),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -294,6 +304,8 @@ mod tests {
             (Key::Handle("a".into()), 33),
             (Key::Maintenance, 34),
             (Key::RemovedWorld(WorldId(1)), 35),
+            (Key::Upkeep, 36),
+            (Key::Skeleton(1), 37),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -351,7 +363,7 @@ mod tests {
         #[test]
         fn bytes_are_a_key_in_one_spelling_or_refused(
             bytes in proptest::collection::vec(any::<u8>(), 0..24),
-            ordinal in 0u8..37,
+            ordinal in 0u8..39,
         ) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {

@@ -38,7 +38,6 @@ mod keys;
 mod map;
 #[cfg(test)]
 mod model;
-mod names;
 pub mod operation;
 pub mod placement;
 mod rate;
@@ -53,13 +52,13 @@ mod txn;
 mod vault;
 
 pub use accounts::{
-    ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, check_account, exceeds_slots, excluding, in_force,
-    slots_of,
+    ACCOUNT_MAX_BYTES, BadAccount, CHARACTERS_PER_ACCOUNT_MAX, NOTICE_HANDLE, check_account, exceeds_slots, excluding,
+    in_force, slots_of,
 };
 pub use check::{Violation, check, check_realm, check_vault};
 pub use directory::{
     REQUESTS_KEPT, SEED_COUNT_MAX, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX, VAULTS_MAX, apply,
-    check_entry, encode_entry,
+    check_entry, encode_entry, skeleton_hashes,
 };
 pub use group::inbox::SET_ASIDE_MAX;
 pub use group::plan::REPLICAS_MAX;
@@ -69,7 +68,7 @@ pub use jwt::{
 };
 pub use keys::{BadKey, Key, RequestDigest};
 pub use map::{BadChange, BadMap, MapCache, MapRegion, NEIGHBOURS_WITHIN_M, RegionMap, grid};
-pub use names::{BadName, FOLDED_NAME_MAX_BYTES, Name, fold};
+pub use marchland_types::names::{BadName, FOLDED_NAME_MAX_BYTES, Name, fold};
 pub use rate::RateLimit;
 pub use realm::{WORLD_NODES_MAX, apply_realm, encode_realm_entry};
 pub use records::{KEYED_FORMAT, record_hash};

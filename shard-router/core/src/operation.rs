@@ -16,7 +16,7 @@ use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
-pub const ORDERS_VERSION: u32 = 8;
+pub const ORDERS_VERSION: u32 = 9;
 /// The version that has placement. Every node of a placed world must know it.
 pub const PLACEMENT_VERSION: u32 = 3;
 /// The version that has service groups. Every node of a world with services must know it.
@@ -29,6 +29,9 @@ pub const POOL_VERSION: u32 = 6;
 pub const MAINTENANCE_VERSION: u32 = 7;
 /// The version that places the realm, and has eras.
 pub const REALM_VERSION: u32 = 8;
+/// The version that knows lookalike names, former names and the login of each session. A world uses it once its
+/// directory has the record [`Key::Upkeep`](crate::Key::Upkeep).
+pub const UPKEEP_VERSION: u32 = 9;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.

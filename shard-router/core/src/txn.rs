@@ -137,6 +137,11 @@ impl<'a> Txn<'a> {
         Ok(self.message(&Key::Operations)?.unwrap_or_default())
     }
 
+    /// Whether orders apply as of [`UPKEEP_VERSION`](crate::operation::UPKEEP_VERSION).
+    pub(crate) fn has_upkeep(&self) -> Result<bool, Abort> {
+        Ok(self.get(&Key::Upkeep)?.is_some())
+    }
+
     pub(crate) fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, Abort> {
         self.message(&Key::Plan(group))
     }

@@ -5,7 +5,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter, Maintenance};
-use marchland_router_core::{Key, Name, excluding, fold};
+use marchland_router_core::{Key, Name, excluding, fold, skeleton_hashes};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
 use marchland_types::seam::Clock;
@@ -37,6 +37,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
                     return Ok(DirectoryAnswer { code: Code::BadName as u32, reason, ..DirectoryAnswer::default() });
                 }
             }
+            new.skeletons = skeleton_hashes(&new.name);
         }
         let Some(_call) = self.orders.call().await else { return Err(OrderError::Busy("too many calls".into())) };
         self.order(Body::Characters(order)).await

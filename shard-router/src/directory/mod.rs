@@ -3,10 +3,12 @@
 pub(crate) mod accounts;
 pub(crate) mod characters;
 pub(crate) mod client;
+mod players;
 pub(crate) mod server;
 pub(crate) mod service;
 pub(crate) mod sign_ins;
 pub(crate) mod stored_names;
+mod upkeep;
 
 use std::sync::Arc;
 

@@ -18,7 +18,7 @@ use marchland_proto::storage::{
     ChannelAck, CharacterSeed, Cut, DirectoryAnswer, MapOrder, NodeRegistration, RealmNode, SignInOrder,
 };
 use marchland_raft::BoxFuture;
-use marchland_router_core::{MapRegion, TOKEN_PREFIX, TokenVerifier, encode_entry, roster};
+use marchland_router_core::{MapRegion, TOKEN_PREFIX, TokenVerifier, encode_entry, roster, skeleton_hashes};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, CutNumber, GroupId, Incarnation, NodeId, ReplicaId, WorldId};
@@ -54,6 +54,8 @@ pub struct DirectoryService<G, K, C> {
 pub struct Terms {
     /// The account that the token proves, or why it proves none. `None` leaves the token to the directory.
     pub account: Option<Result<String, (Code, String)>>,
+    /// The login of a built-in account that the token belongs to, or 0.
+    pub login: u64,
     /// Why the sign-in must not create a character.
     pub no_creation: Option<(Code, String)>,
     /// The default number of slots. `None` until every node knows the orders that have it.
@@ -175,7 +177,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         if let Err(error) = self.orders.leading() {
             return failed(&error);
         }
-        let Terms { account, no_creation, slots } = terms.await;
+        let Terms { account, login, no_creation, slots } = terms.await;
         let account = match account {
             Some(account) => Ok(account),
             None => self.account_of(&request.token).await,
@@ -204,6 +206,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             slots: slots.unwrap_or(0),
             existing_only: slots.is_some() && no_creation.is_some(),
             account,
+            login,
+            skeletons: skeleton_hashes(&name.shown),
             character_name: name.shown,
             folded_name: name.key,
             secret_hash: request.secret_hash,

@@ -113,7 +113,7 @@ pub(super) async fn realm<K: KeyedStore>(records: &Records<K>) -> Result<(u64, V
     let (mut tally, mut count) = (Tally { last, skipped, ..Tally::default() }, 0);
     let account = |_, account: StoredAccount| {
         (tally.seen, count) =
-            (tally.seen + u64::from(account.number <= last), count + u64::from(!account.handles.is_empty()));
+            (tally.seen + u64::from(account.number <= last), count + u64::from(!account.body.is_empty()));
         account.handles.into_iter().for_each(|handle| tally.add(1, (&Key::Handle(handle), account.number)));
     };
     records.each(&Key::User(0), account).await?;

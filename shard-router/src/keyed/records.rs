@@ -42,7 +42,8 @@ impl<K: KeyedStore> Records<K> {
         Ok(self.store.get(&key.encode()).await?)
     }
 
-    pub(crate) async fn read<M: Message + Default>(&self, key: Key) -> Result<Option<M>, ReadError> {
+    /// A record that is a message of the type that its [`Key`] names.
+    pub async fn read<M: Message + Default>(&self, key: Key) -> Result<Option<M>, ReadError> {
         match self.store.get(&key.encode()).await? {
             None => Ok(None),
             Some(bytes) => M::decode(bytes).map(Some).map_err(|_| ReadError::Damaged(key)),
@@ -92,6 +93,25 @@ impl<K: KeyedStore> Records<K> {
     pub(crate) async fn page(&self, first: &Key, limit: usize) -> Result<Vec<(Key, Bytes)>, ReadError> {
         let page = self.store.range(&first.encode(), &Key::range(first.ordinal()).1, limit).await?;
         Ok(page.into_iter().map(|(key, value)| (damaged_key(&key, first), value)).collect())
+    }
+
+    /// The same for messages.
+    pub(crate) async fn decoded_page<M: Message + Default>(
+        &self,
+        first: &Key,
+        limit: usize,
+    ) -> Result<Vec<(Key, M)>, ReadError> {
+        let decode = |(key, value): (Key, Bytes)| match M::decode(value) {
+            Ok(message) => Ok((key, message)),
+            Err(_) => Err(ReadError::Damaged(key)),
+        };
+        self.page(first, limit).await?.into_iter().map(decode).collect()
+    }
+
+    /// The first keys from `from` up to, but without, `to`.
+    pub(crate) async fn keys(&self, from: &Key, to: &Key, limit: usize) -> Result<Vec<Key>, ReadError> {
+        let page = self.store.range(&from.encode(), &to.encode(), limit).await?;
+        Ok(page.iter().map(|(key, _)| damaged_key(key, from)).collect())
     }
 
     /// The first records whose keys end in a text that starts with that of `prefix`.

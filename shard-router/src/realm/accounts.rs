@@ -9,7 +9,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role};
 use marchland_proto::storage::realm_entry::Body;
 use marchland_proto::storage::{AccountCounters, RealmWorld, StoredAccount};
-use marchland_router_core::{Key, RateLimit};
+use marchland_router_core::{Key, NOTICE_HANDLE, RateLimit};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::WorldId;
 use marchland_types::seam::Clock;
@@ -59,8 +59,17 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
         self.volatile.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn forgive(&self, handle: &str) {
+        if !handle.is_empty() {
+            self.volatile().guesses.refund(handle);
+        }
+    }
+
     async fn serve_accounts(&self, peer: &PeerIdentity, request: AccountRequest) -> Result<AccountReply, OrderError> {
-        let Some(what) = request.what else { return Ok(AccountReply::default()) };
+        let Some(what) = request.what else {
+            self.forgive(&request.forgive);
+            return Ok(AccountReply::default());
+        };
         self.orders.leading()?;
         let (records, now_ms) = (self.view().records(), self.orders.clock.monotonic().as_millis() as u64);
         if let What::Guess(handle) = &what
@@ -71,20 +80,20 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
         }
         let Some(_call) = self.orders.call().await else { return Err(OrderError::Busy("too many calls".into())) };
         // It also keeps a leader without a majority from proposing what it would commit much later. Reports of worlds
-        // need none, and must not keep an idle realm awake.
-        if !matches!(what, What::Worlds(_)) {
+        // and their polls need none, and must not keep an idle realm awake.
+        if !matches!(what, What::Worlds(_) | What::HandlesAfter(_)) {
             self.group().read_barrier().await.map_err(OrderError::of_read)?;
         }
         let numbers: Vec<u64> = match what {
             What::Worlds(own) => return self.worlds(peer, own, now_ms).await,
             What::RemoveWorld(world) => return self.remove_world(peer, WorldId(world)).await,
-            What::Enable(_) | What::Put(_) => return self.store(what, &request.forgive).await,
+            What::Enable(_) | What::Put(_) => return self.store(what, &request.forgive, &request.notify).await,
+            What::HandlesAfter(after) => return self.handles_after(&after).await,
             What::Get(number) => vec![number],
             // One scan: on a busy machine, a separate read of each account takes longer than the caller waits.
             What::Page(first) => {
-                let decode = |(key, bytes)| StoredAccount::decode(bytes).map_err(|_| crate::ReadError::Damaged(key));
-                let page = records.page(&Key::User(first), PAGE).await?;
-                let accounts = page.into_iter().map(decode).collect::<Result<_, _>>()?;
+                let page = records.decoded_page(&Key::User(first), PAGE).await?;
+                let accounts = page.into_iter().map(|(_, account)| account).collect();
                 return Ok(AccountReply { accounts, ..AccountReply::default() });
             }
             What::Find(handle) | What::Guess(handle) => Vec::from_iter(records.read(Key::Handle(handle)).await?),
@@ -100,9 +109,28 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
         Ok(AccountReply { accounts, ..AccountReply::default() })
     }
 
-    async fn store(&self, what: What, forgive: &str) -> Result<AccountReply, OrderError> {
-        let is_enabled = self.view().records().read::<AccountCounters>(Key::Users).await?.is_some();
-        let (entry, stored) = match (what, is_enabled) {
+    async fn handles_after(&self, after: &str) -> Result<AccountReply, OrderError> {
+        let word = after.split(' ').next().unwrap_or_default();
+        // `!` follows the space.
+        let [from, to] = [format!("{after}\0"), format!("{word}!")].map(Key::Handle);
+        let keys = self.view().records().keys(&from, &to, PAGE).await?.into_iter();
+        let handles = keys.filter_map(|key| if let Key::Handle(handle) = key { Some(handle) } else { None }).collect();
+        Ok(AccountReply { handles, ..AccountReply::default() })
+    }
+
+    async fn store(&self, mut what: What, forgive: &str, notify: &str) -> Result<AccountReply, OrderError> {
+        let records = self.view().records();
+        let mut turn = if notify.is_empty() { None } else { Some(self.notices.lock().await) };
+        let counters = records.read::<AccountCounters>(Key::Users).await?;
+        if let (What::Put(account), Some(count), Some(counters)) = (&mut what, turn.as_deref_mut(), counters) {
+            // A restore starts another log, but raises the accounts' numbers. The count orders a notice behind one
+            // whose outcome is still unknown.
+            let (era, index) = (counters.last_number, records.applied().await?.index);
+            *count += 1;
+            account.handles.retain(|handle| !handle.starts_with(NOTICE_HANDLE));
+            account.handles.push(format!("{NOTICE_HANDLE}{era:016x}{index:016x}{count:016x} {notify}"));
+        }
+        let (entry, stored) = match (what, counters.is_some()) {
             (What::Put(account), true) => (Body::Account(account.clone()), Some(account)),
             // A replica of an earlier release would stop at the entry.
             (What::Put(_), false) => return Ok(refusal(Code::Unborn, "accounts are not enabled")),
@@ -110,8 +138,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
             (_, false) => (Body::EnableAccounts(true), None),
         };
         let answer = self.order(entry).await?;
-        if answer.code == 0 && !forgive.is_empty() {
-            self.volatile().guesses.refund(forgive);
+        if answer.code == 0 {
+            self.forgive(forgive);
         }
         let accounts = Vec::from_iter(stored.map(|stored| StoredAccount { number: answer.account, ..stored }));
         Ok(AccountReply { code: answer.code, reason: answer.reason, accounts, ..AccountReply::default() })

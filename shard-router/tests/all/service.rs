@@ -52,6 +52,8 @@ async fn stored_before(rig: &Rig, account: &str, name: &str) {
     let order = SignInOrder {
         slots: 0,
         existing_only: false,
+        skeletons: Vec::new(),
+        login: 0,
         account: account.into(),
         character_name: name.shown().into(),
         folded_name: name.folded().into(),

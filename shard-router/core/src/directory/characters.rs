@@ -18,20 +18,24 @@ use marchland_proto::storage::{
     DirectoryCharacter, GameMessage, Sanction, SignInAnswer,
 };
 use marchland_types::limits::{CHARACTER_NEWS_CODE, NAME_MAX_BYTES};
+use marchland_types::names::FOLDED_NAME_MAX_BYTES;
 use marchland_types::{CharacterId, GroupId, planted};
 use prost::Message;
 
 use super::sign_in::{SIGN_IN_CHANNEL_MESSAGES_MAX, answer, decided};
-use super::{directive, place};
+use super::{directive, names, place};
 use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account, excluding, in_force, slots_of};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::names::FOLDED_NAME_MAX_BYTES;
 use crate::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION};
 use crate::records::order_digest;
 use crate::txn::Txn;
+
+/// How long a player cannot rename a character that a game master has renamed.
+const NAME_LOCK_MS: u64 = 30 * DAY_MS;
+const DAY_MS: u64 = 24 * 3600 * 1000;
 
 pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = order_digest(&order);
@@ -60,17 +64,25 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
     };
     let character = match what {
         What::Create(name) => {
+            check_allowed(&account, &name)?;
             check_free(txn, &name, 0)?;
+            names::check_distinct(txn, &name, &[])?;
             create(txn, map, (&owner, slots), name)?
         }
-        What::Rename(name) => rename(txn, owned(txn)?, name)?,
+        What::Rename(name) => rename(txn, owned(txn)?, name, by_player)?,
         What::Delete(grace_ms) => delete(txn, owned(txn)?, grace_ms)?,
         What::Undelete(_) => undelete(txn, owned(txn)?, slots)?,
         What::EraseDue(_) => match owned(txn)? {
-            due if (1..=now_ms).contains(&due.erase_at_ms) => erase(txn, map, due)?,
+            due if (1..=now_ms).contains(&due.erase_at_ms) => erase(txn, map, due, true)?,
             _ => return refuse(Code::Refused, format!("character {id} is not due to be erased")),
         },
         What::Kick(notice) => directive::end_session(txn, owned(txn)?, Code::Kicked, notice)?,
+        What::EndLogin(ended) => match owned(txn)? {
+            it if it.login == ended.login => {
+                directive::end_session(txn, DirectoryCharacter { login: 0, ..it }, Code::Kicked, ended.notice)?
+            }
+            signed_in_again => signed_in_again,
+        },
         What::MoveTo(point) if map.at(point.x, point.z).is_none() => {
             return refuse(Code::Refused, format!("the position {}, {} is outside the world", point.x, point.z));
         }
@@ -95,9 +107,15 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             account.granted_slots = granted;
             return change_account(txn, &owner, &account, |_, character| Ok(character));
         }
+        What::AccountDeleted(deleted) => {
+            account.is_deleted = deleted;
+            return change_account(txn, &owner, &account, |txn, it| {
+                tell_services(txn, &CharacterNews { deleted, undeleted: !deleted, ..news_of(&it) }).map(|()| it)
+            });
+        }
         What::EraseAll(_) => {
             for id in account.characters.iter().chain(&account.deleted) {
-                let erased = erase(txn, map, listed(txn, *id)?)?;
+                let erased = erase(txn, map, listed(txn, *id)?, false)?;
                 txn.put(&Key::Character(CharacterId(*id)), &erased);
             }
             // Otherwise a request for erasure would lift a ban.
@@ -130,7 +148,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
     Ok(character.character)
 }
 
-fn enable(txn: &mut Txn<'_>, version: u32) -> Result<u64, Abort> {
+pub(super) fn enable(txn: &mut Txn<'_>, version: u32) -> Result<u64, Abort> {
     let mut all = txn.operations()?;
     all.version = all.version.max(version);
     txn.put(&Key::Operations, &all);
@@ -186,6 +204,13 @@ fn check_free(txn: &Txn<'_>, name: &CharacterName, own_id: u64) -> Result<(), Ab
     }
 }
 
+fn check_allowed(account: &DirectoryAccount, name: &CharacterName) -> Result<(), Abort> {
+    match account.former_names.iter().any(|former| former.is_forbidden && names::resembles(former, name)) {
+        true => refuse(Code::BadName, format!("a game master has taken the name {:?} from this account", name.name)),
+        false => Ok(()),
+    }
+}
+
 fn take_slot(txn: &mut Txn<'_>, (owner, default): (&str, u32), id: u64) -> Result<(), Abort> {
     let mut account = txn.account(owner)?;
     let (used, slots) = (account.characters.len(), slots_of(&account, default));
@@ -212,14 +237,14 @@ pub(super) fn create(
     txn: &mut Txn<'_>,
     map: &RegionMap,
     (owner, slots): (&str, u32),
-    CharacterName { name, folded_name, options }: CharacterName,
+    CharacterName { name, folded_name, options, skeletons }: CharacterName,
 ) -> Result<DirectoryCharacter, Abort> {
     let id = CharacterId(txn.counters.last_character).next();
     take_slot(txn, (owner, slots), id.0)?;
     txn.counters.last_character = id.0;
     hold_name(txn, &folded_name, id.0);
     let entrance = map.entrance_for(id);
-    Ok(DirectoryCharacter {
+    let mut character = DirectoryCharacter {
         character: id.0,
         name,
         folded_name,
@@ -231,17 +256,43 @@ pub(super) fn create(
         created_ms: txn.counters.now_ms,
         last_region: entrance.region.0,
         ..DirectoryCharacter::default()
-    })
+    };
+    if txn.has_upkeep()? {
+        names::index(txn, &mut character, skeletons)?;
+    }
+    Ok(character)
 }
 
-fn rename(txn: &mut Txn<'_>, old: DirectoryCharacter, new: CharacterName) -> Result<DirectoryCharacter, Abort> {
+fn rename(
+    txn: &mut Txn<'_>,
+    mut old: DirectoryCharacter,
+    new: CharacterName,
+    by_player: bool,
+) -> Result<DirectoryCharacter, Abort> {
     check_free(txn, &new, old.character)?;
     if old.name == new.name {
         return Ok(old);
     }
+    let mut news = news_of(&old);
+    let old_name = std::mem::replace(&mut news.name, new.name.clone());
+    if txn.has_upkeep()? {
+        let (mut account, now_ms) = (txn.account(&old.account)?, txn.counters.now_ms);
+        match (by_player, old.name_locked_until_ms.saturating_sub(now_ms).div_ceil(DAY_MS)) {
+            (false, _) => old.name_locked_until_ms = now_ms.saturating_add(NAME_LOCK_MS),
+            (true, 0) => check_allowed(&account, &new)?,
+            (true, days) => {
+                return refuse(Code::Refused, format!("a game master chose this name: it can change in {days} days"));
+            }
+        }
+        names::check_distinct(txn, &new, &old.skeletons)?;
+        names::retire(&mut account, &old, &new, !by_player);
+        put_account(txn, &old.account, &account);
+        names::index(txn, &mut old, new.skeletons)?;
+        news.old_name = old_name;
+    }
     txn.remove(&Key::Name(old.folded_name.clone()));
     hold_name(txn, &new.folded_name, old.character);
-    tell_services(txn, old.character, &new.name)?;
+    tell_services(txn, &news)?;
     // Its client would otherwise sign in again with the old name.
     let notice = format!("Your character is now called {}. Enter the world again to play.", new.name);
     let renamed = DirectoryCharacter { name: new.name, folded_name: new.folded_name, renamed: true, ..old };
@@ -263,6 +314,9 @@ fn delete(txn: &mut Txn<'_>, mut character: DirectoryCharacter, grace_ms: u64) -
     put_account(txn, &character.account, &account);
     character.erase_at_ms = txn.counters.now_ms.saturating_add(grace_ms).max(1);
     txn.put_bytes(&Key::Doomed(character.erase_at_ms, CharacterId(id)), character.account.clone().into());
+    if txn.has_upkeep()? {
+        tell_services(txn, &CharacterNews { deleted: true, ..news_of(&character) })?;
+    }
     directive::end_session(txn, character, Code::Kicked, "Your character was deleted.".into())
 }
 
@@ -270,18 +324,29 @@ fn undelete(txn: &mut Txn<'_>, character: DirectoryCharacter, slots: u32) -> Res
     if character.erase_at_ms != 0 {
         take_slot(txn, (&character.account, slots), character.character)?;
         txn.remove(&Key::Doomed(character.erase_at_ms, CharacterId(character.character)));
+        if txn.has_upkeep()? {
+            tell_services(txn, &CharacterNews { undeleted: true, ..news_of(&character) })?;
+        }
     }
     Ok(DirectoryCharacter { erase_at_ms: 0, ..character })
 }
 
-fn erase(txn: &mut Txn<'_>, map: &RegionMap, old: DirectoryCharacter) -> Result<DirectoryCharacter, Abort> {
+fn erase(
+    txn: &mut Txn<'_>,
+    map: &RegionMap,
+    mut old: DirectoryCharacter,
+    account_remains: bool,
+) -> Result<DirectoryCharacter, Abort> {
     let (id, mut account) = (old.character, txn.account(&old.account)?);
     account.characters.retain(|other| *other != id);
     account.deleted.retain(|other| *other != id);
+    account.former_names.retain(|former| former.is_forbidden || former.character != id);
+    names::index(txn, &mut old, Vec::new())?;
     put_account(txn, &old.account, &account);
     txn.remove(&Key::Name(old.folded_name));
     txn.remove(&Key::Doomed(old.erase_at_ms, CharacterId(id)));
-    tell_services(txn, id, "")?;
+    let account_remains = account_remains && txn.has_upkeep()?;
+    tell_services(txn, &CharacterNews { character: id, account_remains, ..CharacterNews::default() })?;
     let DirectoryCharacter { move_number, group, region, last_region, located_index, .. } = old;
     let mut erased = DirectoryCharacter {
         character: id,
@@ -299,9 +364,13 @@ fn erase(txn: &mut Txn<'_>, map: &RegionMap, old: DirectoryCharacter) -> Result<
     Ok(erased)
 }
 
-fn tell_services(txn: &mut Txn<'_>, character: u64, name: &str) -> Result<(), Abort> {
+fn news_of(character: &DirectoryCharacter) -> CharacterNews {
+    CharacterNews { character: character.character, name: character.name.clone(), ..CharacterNews::default() }
+}
+
+fn tell_services(txn: &mut Txn<'_>, news: &CharacterNews) -> Result<(), Abort> {
     let (Some(sender), Some(setup)) = (txn.sender, txn.operations()?.services) else { return Ok(()) };
-    let body = CharacterNews { character, name: name.to_owned() }.encode_to_vec().into();
+    let body = news.encode_to_vec().into();
     let news = Body::Game(GameMessage { code: CHARACTER_NEWS_CODE, body, ..GameMessage::default() });
     let groups = (1..=setup.groups).map(|number| GroupId::service(sender.group.world(), number));
     groups.into_iter().try_for_each(|group| post(txn, group, SIGN_IN_CHANNEL_MESSAGES_MAX, news.clone()))

@@ -5,6 +5,7 @@ mod characters;
 mod directive;
 mod genesis;
 mod message;
+mod names;
 mod node;
 mod operation;
 mod place;
@@ -12,6 +13,7 @@ mod plan;
 mod revival;
 mod seed;
 mod sign_in;
+mod upkeep;
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;
@@ -27,6 +29,7 @@ use crate::txn::{Read, Sender, Txn};
 
 pub use genesis::VAULTS_MAX;
 pub(crate) use genesis::WORLD_NAME_MAX_BYTES;
+pub use names::skeleton_hashes;
 pub use seed::SEED_COUNT_MAX;
 pub(crate) use seed::check_count;
 pub use sign_in::{REQUESTS_KEPT, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX};
@@ -94,6 +97,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Services(order)) => operation::services::order(txn, order),
         Some(Body::Pool(order)) => operation::pool::order(txn, order),
         Some(Body::Characters(order)) => characters::handle(txn, order),
+        Some(Body::Upkeep(order)) => upkeep::handle(txn, order),
         Some(Body::Revival(revival)) => revival::handle(txn, revival),
         None => refuse(Code::Malformed, "no body"),
     }

@@ -1,7 +1,7 @@
 //! A world goes on from one data folder: a restored backup, or the last survivor's.
 
 use marchland_proto::codes::Code;
-use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis, NodeRegistration, Revival};
+use marchland_proto::storage::{DirectoryAnswer, DirectoryGenesis, DirectoryUpkeep, NodeRegistration, Revival};
 use marchland_types::{Era, ReplicaId};
 
 use super::operation;
@@ -24,6 +24,10 @@ pub(super) fn handle(txn: &mut Txn<'_>, revival: Revival) -> Result<DirectoryAns
     let skipped = Era(roster.era).serial_floor().saturating_sub(txn.counters.last_character);
     txn.counters.last_character += skipped;
     txn.counters.skipped_characters += skipped;
+    // The world may belong to another realm now, whose notices have other positions.
+    if let Some(upkeep) = txn.message(&Key::Upkeep)? {
+        txn.put(&Key::Upkeep, &DirectoryUpkeep { followed: String::new(), ..upkeep });
+    }
     operation::revive(txn, roster)?;
     Ok(DirectoryAnswer::default())
 }

@@ -13,7 +13,7 @@ use marchland_proto::storage::{
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId};
 
-use super::{characters, directive, place};
+use super::{characters, directive, names, place};
 use crate::accounts::{check_account, excluding, in_force};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
@@ -70,12 +70,15 @@ fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
     let own = orders.iter().flat_map(|order| {
         [Key::Request(request_digest(order)), Key::Name(order.folded_name.clone()), Key::Account(order.account.clone())]
     });
-    txn.want(kept.chain(own).chain([Key::Channels, Key::Maintenance]))?;
-    let mut characters = Vec::new();
+    txn.want(kept.chain(own).chain([Key::Channels, Key::Maintenance, Key::Upkeep]))?;
+    let (mut characters, mut skeletons) = (Vec::new(), Vec::new());
     for order in orders {
-        characters.extend(txn.name_holder(&order.folded_name)?);
+        match txn.name_holder(&order.folded_name)? {
+            Some(holder) => characters.push(holder),
+            None => skeletons.extend(names::keys(&order.skeletons)),
+        }
     }
-    txn.want(characters.iter().map(|character| Key::Character(*character)))?;
+    txn.want(characters.iter().map(|character| Key::Character(*character)).chain(skeletons))?;
     let mut receivers = Vec::new();
     for character in characters {
         receivers.extend(txn.character(character)?.map(|known| [known.group, known.admitted_group]));
@@ -88,6 +91,7 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
     txn.want([
         Key::Request(digest),
         Key::Maintenance,
+        Key::Upkeep,
         Key::Name(order.folded_name.clone()),
         Key::Account(order.account.clone()),
         Key::RequestOrder(txn.counters.requests_end),
@@ -115,7 +119,12 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
             let character = characters::listed(txn, id.0)?;
             if character.account != order.account {
                 let reason = format!("the name {:?} belongs to another account", character.name);
-                return refused(txn, Code::NameTaken, reason);
+                // A kept answer would still have the name after its character is erased.
+                return if txn.has_upkeep()? {
+                    refuse(Code::NameTaken, reason)
+                } else {
+                    refused(txn, Code::NameTaken, reason)
+                };
             }
             if character.erase_at_ms != 0 {
                 return refuse(Code::NoCharacter, format!("{:?} is deleted: undelete it to play", character.name));
@@ -127,7 +136,13 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
         }
         None => {
             let (name, folded_name) = (order.character_name.clone(), order.folded_name.clone());
-            let name = CharacterName { name, folded_name, options: String::new() };
+            let name = CharacterName { name, folded_name, options: String::new(), skeletons: order.skeletons };
+            // Its client may have been disconnected during the rename.
+            if account.former_names.iter().any(|former| names::resembles(former, &name)) {
+                return refuse(Code::NoCharacter, format!("{:?} was renamed: enter with its new name", name.name));
+            }
+            txn.want(names::keys(&name.skeletons))?;
+            names::check_distinct(txn, &name, &[])?;
             match characters::create(txn, map, (&order.account, order.slots), name) {
                 Err(Abort::Refused(_, reason)) => return refused(txn, Code::Full, reason),
                 created => created?,
@@ -137,6 +152,9 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
 
     character.epoch += 1;
     character.waiting = None;
+    if txn.has_upkeep()? {
+        character.login = order.login;
+    }
     let at = place::admission(txn, map, &character)?;
     if character.admitted_group != 0 && character.admitted_group != at.group.0 {
         // The older session was admitted elsewhere, and may not have followed the character.

@@ -9,13 +9,13 @@ use marchland_proto::storage::{
     ChannelAck, ChannelMessage, DirectoryAnswer, DirectoryChannel, DirectoryCharacter, DirectoryCounters,
     DirectoryGenesis, GroupPlan, LocationUpdate, Neighbour, NodeRegistration, SignInAnswer, SignInOrder,
 };
+use marchland_types::names::Name;
 use marchland_types::{CharacterId, GroupId, LogIndex, NodeId, RegionId, ReplicaId, WorldId};
 use prost::Message as _;
 
 use super::{apply, encode_entry};
 use crate::group::ApplyFault;
 use crate::keys::Key;
-use crate::names::Name;
 use crate::testing::apply_to;
 use crate::token::TokenSigner;
 
@@ -74,6 +74,7 @@ pub(crate) fn sign_in(account: &str, name: &str, request_id: u64) -> SignInOrder
         folded_name: name.folded().into(),
         secret_hash: vec![request_id as u8; 32].into(),
         request_id,
+        skeletons: super::skeleton_hashes(name.shown()),
         ..SignInOrder::default()
     }
 }

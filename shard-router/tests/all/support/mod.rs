@@ -94,6 +94,8 @@ pub fn sign_in_order(account: &str, name: &str, request_id: u64) -> Body {
     Body::SignIn(SignInOrder {
         slots: 0,
         existing_only: false,
+        skeletons: Vec::new(),
+        login: 0,
         account: account.into(),
         character_name: name.shown().into(),
         folded_name: name.folded().into(),

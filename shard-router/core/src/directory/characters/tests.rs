@@ -1,13 +1,18 @@
 use marchland_proto::storage::directory_entry::Body as Entry;
-use marchland_proto::storage::{ChannelMessage, Maintenance, Moved};
+use marchland_proto::storage::{ChannelMessage, EndLogin, IndexedName, Maintenance, Moved, SignInOrder, UpkeepOrder};
+use marchland_types::names::Name;
 use proptest::prelude::*;
 
 use super::*;
 use crate::directory::testing::{Directory, region, sign_in};
-use crate::names::Name;
 
 fn named(name: &str) -> CharacterName {
-    CharacterName { name: name.into(), folded_name: Name::parse(name).unwrap().folded().into(), options: String::new() }
+    CharacterName {
+        name: name.into(),
+        folded_name: Name::parse(name).unwrap().folded().into(),
+        options: String::new(),
+        skeletons: names::skeleton_hashes(name),
+    }
 }
 
 fn ban(until_ms: u64) -> What {
@@ -16,8 +21,12 @@ fn ban(until_ms: u64) -> What {
 
 /// Accounts have two slots.
 fn order(directory: &mut Directory, account: &str, character: u64, what: What) -> Code {
+    order_by(directory, false, (account, character), what)
+}
+
+fn order_by(directory: &mut Directory, by_player: bool, (account, character): (&str, u64), what: What) -> Code {
     let (request_id, account, what) = (directory.index, account.to_owned(), Some(what));
-    let order = CharacterOrder { request_id, account, character, slots: 2, by_player: false, what };
+    let order = CharacterOrder { request_id, account, character, slots: 2, by_player, what };
     let code = directory.apply(Entry::Characters(order)).code;
     directory.check();
     Code::from_u32(code).unwrap()
@@ -94,6 +103,76 @@ fn a_ban_follows_a_character_across_a_border_and_outlasts_erasure() {
     assert_eq!(directory.sign_in("a", "Ada", 3).code, 0, "a ban has outlasted its time");
 }
 
+fn migrate(directory: &mut Directory) {
+    let name =
+        |character| IndexedName { character, skeletons: names::skeleton_hashes(&directory.character(character).name) };
+    let names = (1..=directory.counters().last_character).map(name).collect();
+    directory.apply(Entry::Upkeep(UpkeepOrder { names, ..UpkeepOrder::default() }));
+}
+
+#[test]
+fn a_replica_that_drops_the_new_fields_agrees_until_the_upgrade() {
+    let [new, old] = [true, false].map(|knows| {
+        let mut directory = Directory::begun(1);
+        let skeletons = Vec::from_iter(knows.then_some(7));
+        directory.apply(Entry::SignIn(SignInOrder {
+            skeletons: skeletons.clone(),
+            login: knows.into(),
+            ..sign_in("a", "Ada", 1)
+        }));
+        order(&mut directory, "a", 1, What::Rename(CharacterName { skeletons, ..named("Bo") }));
+        assert_eq!(directory.sign_in("a", "Ada", 2).character, 2);
+        directory.records
+    });
+    assert_eq!(new, old);
+}
+
+#[test]
+fn existing_lookalikes_keep_working_and_new_ones_are_refused_until_all_are_gone() {
+    let directory = &mut Directory::begun(1);
+    let enter = |directory: &mut Directory| {
+        [("a", "Bill"), ("b", "Bi1l")]
+            .map(|(account, name)| directory.sign_in(account, name, directory.index).character)
+    };
+    assert_eq!(enter(directory), [1, 2]);
+    migrate(directory);
+    assert_eq!(enter(directory), [1, 2]);
+    assert_eq!(directory.sign_in("c", "Bil1", 0).code, Code::NameTaken as u32);
+    order(directory, "a", 0, What::EraseAll(true));
+    assert_eq!(order(directory, "c", 0, What::Create(named("Bil1"))), Code::NameTaken);
+    order(directory, "b", 2, What::Rename(named("Bo")));
+    assert_eq!(order(directory, "c", 0, What::Create(named("Bil1"))), Code::Ok);
+    assert_eq!(order(directory, "b", 2, What::Rename(named("Bill"))), Code::NameTaken);
+}
+
+#[test]
+fn a_forced_rename_sticks_and_no_former_name_is_created_at_sign_in() {
+    let directory = &mut Directory::begun(1);
+    migrate(directory);
+    directory.sign_in("a", "Ada", 1);
+    let rename = |directory: &mut Directory, name: &str| order_by(directory, true, ("a", 1), What::Rename(named(name)));
+    assert_eq!(rename(directory, "Vile"), Code::Ok);
+    assert_eq!(order(directory, "a", 1, What::Rename(named("Player"))), Code::Ok);
+    assert_eq!(["Ada", "VILE"].map(|name| directory.sign_in("a", name, 2).code), [Code::NoCharacter as u32; 2]);
+    assert_eq!(rename(directory, "Vile2"), Code::Refused);
+    directory.index += NAME_LOCK_MS / 50;
+    (0..70).for_each(|number| assert_eq!(rename(directory, &format!("Hero{number}")), Code::Ok));
+    assert_eq!(rename(directory, "Vi1e"), Code::BadName);
+    assert_eq!(order_by(directory, true, ("a", 0), What::Create(named("vile"))), Code::BadName);
+    assert_eq!(order_by(directory, true, ("a", 0), What::Create(named("Hero68"))), Code::Ok);
+}
+
+#[test]
+fn the_end_of_a_login_spares_the_session_of_another() {
+    let directory = &mut Directory::begun(1);
+    migrate(directory);
+    directory.apply(Entry::SignIn(SignInOrder { login: 2, ..sign_in("a", "Ada", 1) }));
+    for (login, ends) in [(1, 0), (2, 1), (2, 1)] {
+        order(directory, "a", 1, What::EndLogin(EndLogin { login, notice: "out".into() }));
+        assert_eq!(directives(directory, 1).len(), ends);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 48,
@@ -103,10 +182,10 @@ proptest! {
     })]
 
     #[test]
-    fn no_orders_break_the_indexes(steps in prop::collection::vec((0..9, 0..2_usize, 1..6_u64, 0..4_usize), 1..50)) {
+    fn no_orders_break_the_indexes(steps in prop::collection::vec((0..10, 0..2_usize, 1..6_u64, 0..4_usize), 1..50)) {
         let directory = &mut Directory::begun_with_vaults(2, 1);
         for (kind, account, id, name) in steps {
-            let (account, name) = (["a", "b"][account], ["Ada", "ADA", "Bo", "Cy"][name]);
+            let (account, name) = (["a", "b"][account], ["Ada", "ADA", "Bo", "Аdа"][name]);
             let what = match kind {
                 0 | 1 => What::Create(named(name)),
                 2 => What::Rename(named(name)),
@@ -114,6 +193,10 @@ proptest! {
                 4 => What::Undelete(true),
                 5 => What::EraseDue(true),
                 6 => ban(id % 2 * u64::MAX),
+                8 => {
+                    migrate(directory);
+                    continue;
+                }
                 7 if id == 1 => What::EraseAll(true),
                 _ => {
                     let request_id = directory.index;

@@ -1,0 +1,59 @@
+//! Lists the players who are online, banned or muted. It scans, because an index would cost every sign-in a write.
+
+use marchland_proto::cluster::{ListedPlayer, PlayerFilter, PlayerPage, PlayerQuery};
+use marchland_proto::storage::{DirectoryAccount, DirectoryCharacter};
+use marchland_router_core::{Key, in_force};
+use marchland_storage::keyed::KeyedStore;
+use marchland_types::CharacterId;
+use marchland_types::seam::Clock;
+
+use super::service::DirectoryService;
+use crate::keyed::group::KeyedGroup;
+use crate::keyed::records::ReadError;
+
+/// Records that one call reads.
+const SCANNED_MAX: usize = 4096;
+/// A page ends once it has this many.
+const LISTED: usize = 100;
+
+impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
+    /// Online characters in the order of their ids, or the characters of sanctioned accounts in that of the accounts.
+    pub async fn players(&self, query: &PlayerQuery) -> Result<PlayerPage, ReadError> {
+        let (records, now_ms, mut page) = (self.view().records(), self.orders.clock.wall_ms(), PlayerPage::default());
+        if query.filter() == PlayerFilter::Online {
+            let first = Key::Character(CharacterId(query.after.parse().unwrap_or(0)));
+            for (at, (_, it)) in
+                records.decoded_page::<DirectoryCharacter>(&first, SCANNED_MAX + 1).await?.into_iter().enumerate()
+            {
+                if at == SCANNED_MAX || page.players.len() >= LISTED {
+                    return Ok(PlayerPage { next: it.character.to_string(), ..page });
+                }
+                if it.present && it.erased_index == 0 {
+                    let account = records.read(Key::Account(it.account.clone())).await?;
+                    page.players.push(ListedPlayer { character: Some(it), account });
+                }
+            }
+            return Ok(page);
+        }
+        let accounts =
+            records.decoded_page::<DirectoryAccount>(&Key::Account(query.after.clone()), SCANNED_MAX + 1).await?;
+        for (at, (key, account)) in accounts.into_iter().enumerate() {
+            let Key::Account(owner) = key else { continue };
+            if at == SCANNED_MAX || page.players.len() >= LISTED {
+                return Ok(PlayerPage { next: owner, ..page });
+            }
+            let sanction = if query.filter() == PlayerFilter::Banned { &account.ban } else { &account.mute };
+            if in_force(sanction, now_ms).is_none() {
+                continue;
+            }
+            let mut list = |character| page.players.push(ListedPlayer { character, account: Some(account.clone()) });
+            for id in &account.characters {
+                list(self.view().character(CharacterId(*id)).await?);
+            }
+            if account.characters.is_empty() {
+                list(Some(DirectoryCharacter { account: owner, ..DirectoryCharacter::default() }));
+            }
+        }
+        Ok(page)
+    }
+}
