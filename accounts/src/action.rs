@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +80,18 @@ impl From<Period> for String {
     }
 }
 
+/// A list of players.
+#[derive(Clone, Copy, Debug, ValueEnum, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Which {
+    /// Characters that are in the world.
+    Online,
+    /// The characters of banned accounts.
+    Banned,
+    /// The characters of muted accounts.
+    Muted,
+}
+
 /// JSON has no other numbers.
 fn metres(text: &str) -> Result<f32, &'static str> {
     text.parse().ok().filter(|metres: &f32| metres.is_finite()).ok_or("expected a number of metres")
@@ -95,6 +107,15 @@ pub enum Action {
     Find {
         /// The start of the name.
         text: String,
+    },
+    /// List the players who are online, banned or muted, a page at a time.
+    List {
+        /// Which players.
+        #[arg(default_value = "online")]
+        which: Which,
+        /// Continue the list, with the `next` of its previous page.
+        #[arg(long, value_name = "NEXT")]
+        after: Option<String>,
     },
     /// Show an account and its characters, online or not, with their place, components and items.
     Show {
@@ -159,7 +180,7 @@ pub enum Action {
         /// One line.
         text: String,
     },
-    /// Rename a character. This ends its session.
+    /// Rename a character. This ends its session, and the player cannot undo it.
     Rename {
         #[command(flatten)]
         target: Target,
@@ -200,7 +221,7 @@ pub enum Action {
         #[command(flatten)]
         target: Target,
     },
-    /// Erase an account and its characters in this world. This cannot be undone.
+    /// Erase an account and its characters, in all worlds if the account is built in. This cannot be undone.
     Erase {
         #[command(flatten)]
         target: Target,
@@ -216,7 +237,7 @@ impl Action {
     #[must_use]
     pub fn target(&self) -> Option<&Target> {
         match self {
-            Self::Find { .. } | Self::Announce { .. } => None,
+            Self::Find { .. } | Self::List { .. } | Self::Announce { .. } => None,
             Self::Show { target }
             | Self::Kick { target, .. }
             | Self::Mute { target, .. }
@@ -259,6 +280,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Find { text } => write!(f, "find {text:?}"),
+            Self::List { which, .. } => write!(f, "list {}", format!("{which:?}").to_lowercase()),
             Self::Show { target } => write!(f, "show {target}"),
             Self::Kick { target, .. } => write!(f, "kick {target}"),
             Self::Mute { target, period, .. } => write!(f, "mute {target} --for {period}"),

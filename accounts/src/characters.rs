@@ -2,17 +2,18 @@
 
 use futures::future::join_all;
 use marchland_proto::cluster::character_query::What as Query;
+use marchland_proto::codes::Code;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterName, CharacterOrder, DirectoryCharacter, Sanction};
 use marchland_region_core::Dossier;
-use marchland_router_core::{Name, in_force, slots_of};
+use marchland_router_core::{Name, in_force, record_hash, slots_of};
 use marchland_types::limits::CHARACTER_OPTIONS_MAX_BYTES;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::routes::Call;
-use crate::{Api, Problem, ProblemCode, millis};
+use crate::{Api, Problem, ProblemCode, REPEAT_WITHIN_MS, millis};
 
 type Answer<T> = Result<T, Problem>;
 
@@ -90,6 +91,17 @@ impl Character {
     }
 }
 
+/// JSON has one kind of number, and some clients write every integer as `3.0`.
+fn with_integers(value: Value) -> Value {
+    const EXACT_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    match (value.as_f64(), value) {
+        (Some(number), _) if number.fract() == 0.0 && number.abs() < EXACT_MAX => (number as i64).into(),
+        (_, Value::Array(all)) => all.into_iter().map(with_integers).collect(),
+        (_, Value::Object(all)) => all.into_iter().map(|(name, value)| (name, with_integers(value))).collect(),
+        (_, other) => other,
+    }
+}
+
 impl Api {
     async fn view(&self, character: &DirectoryCharacter) -> Character {
         Character::of(character, self.backend.dossier(character).await.as_ref())
@@ -103,15 +115,23 @@ impl Api {
             .ok_or_else(|| ProblemCode::NotFound.because("the account has no such character"))
     }
 
-    /// A name as it will be shown, once the game has accepted it.
-    pub(crate) async fn checked_name(&self, typed: &str, options: String) -> Answer<CharacterName> {
-        let name = Name::parse(typed).map_err(|bad| ProblemCode::BadName.because(bad))?.shown().to_owned();
-        self.backend.check_character(&name, &options).await.map_err(|why| ProblemCode::Refused.because(why))?;
-        Ok(CharacterName { name, options, folded_name: String::new() })
+    /// A name as it will be shown, once the game has accepted it. `present` need not meet the rules for new names.
+    pub(crate) async fn checked_name(&self, typed: &str, present: &str, options: String) -> Answer<CharacterName> {
+        let name = Name::parse(typed).map_err(|bad| ProblemCode::BadName.because(bad))?;
+        if name.shown() != present {
+            name.check_new().map_err(|bad| ProblemCode::BadName.because(bad))?;
+        }
+        self.backend.check_character(name.shown(), &options).await.map_err(|why| ProblemCode::Refused.because(why))?;
+        Ok(CharacterName { name: name.shown().to_owned(), options, ..CharacterName::default() })
     }
 
-    async fn order(&self, account: String, character: u64, what: What) -> Answer<Character> {
-        let (request_id, slots, what) = (self.backend.random(), self.rules.slots, Some(what));
+    async fn order(&self, request: u64, account: String, character: u64, what: What) -> Answer<Character> {
+        // An id that a client reuses for another change must not get the first one's answer.
+        let mut change = Vec::new();
+        what.encode(&mut change);
+        let request_id =
+            if request == 0 { self.backend.random() } else { record_hash(&request.to_le_bytes(), &change) };
+        let (slots, what) = (self.rules.slots, Some(what));
         let order = CharacterOrder { request_id, account: account.clone(), character, slots, by_player: true, what };
         let id = self.backend.change(order).await?;
         Ok(self.view(&self.own(&account, &id.to_string()).await?).await)
@@ -119,7 +139,11 @@ impl Api {
 
     /// The caller's account, for a request that changes something.
     async fn changing(&self, token: &str) -> Answer<String> {
-        let account = self.account_of(token).await?;
+        let account = self
+            .player_of(token)
+            .await
+            .map_err(|(code, why)| (if code == Code::NoCharacter { Code::Refused } else { code }, why))?
+            .account;
         self.count_change(&account).map(|()| account)
     }
 }
@@ -133,35 +157,48 @@ pub(crate) async fn list(Call { api, token, .. }: Call, (): ()) -> Answer<Charac
 }
 
 pub(crate) async fn create(
-    Call { api, token, .. }: Call,
+    Call { api, token, request, .. }: Call,
     NewCharacter { name, options }: NewCharacter,
 ) -> Answer<Character> {
     let account = api.changing(&token).await?;
-    let options = if options.is_empty() { String::new() } else { Value::Object(options).to_string() };
+    let options = if options.is_empty() { String::new() } else { with_integers(options.into()).to_string() };
     if options.len() > CHARACTER_OPTIONS_MAX_BYTES {
         return Err(ProblemCode::Refused.because(format!("the options exceed {CHARACTER_OPTIONS_MAX_BYTES} bytes")));
     }
-    api.order(account, 0, What::Create(api.checked_name(&name, options).await?)).await
+    let new = api.checked_name(&name, "", options).await?;
+    match api.order(request, account.clone(), 0, What::Create(new.clone())).await {
+        // Without an id, a repetition is recognised by its result.
+        Err(taken) if taken.code == ProblemCode::NameTaken && request == 0 => {
+            let is_result = |it: &DirectoryCharacter| {
+                (&it.name, &it.options, it.epoch, it.erase_at_ms, it.renamed) == (&new.name, &new.options, 0, 0, false)
+                    && api.backend.now_ms() < it.created_ms + REPEAT_WITHIN_MS
+            };
+            let own = api.backend.find(Query::Account(account)).await?.0;
+            Ok(Character::of(&own.into_iter().find(is_result).ok_or(taken)?, None))
+        }
+        created => created,
+    }
 }
 
 pub(crate) async fn show(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
     Ok(api.view(&api.own(&api.account_of(&token).await?, &id).await?).await)
 }
 
-pub(crate) async fn rename(Call { api, token, id, .. }: Call, NewName { name }: NewName) -> Answer<Character> {
+pub(crate) async fn rename(Call { api, token, id, request, .. }: Call, NewName { name }: NewName) -> Answer<Character> {
     let old = api.own(&api.changing(&token).await?, &id).await?;
     if old.erase_at_ms != 0 {
         return Err(ProblemCode::Refused.because("the character is deleted: undelete it first"));
     }
-    api.order(old.account, old.character, What::Rename(api.checked_name(&name, old.options).await?)).await
+    api.order(request, old.account, old.character, What::Rename(api.checked_name(&name, &old.name, old.options).await?))
+        .await
 }
 
-pub(crate) async fn delete(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
+pub(crate) async fn delete(Call { api, token, id, request, .. }: Call, (): ()) -> Answer<Character> {
     let old = api.own(&api.changing(&token).await?, &id).await?;
-    api.order(old.account, old.character, What::Delete(millis(api.rules.grace))).await
+    api.order(request, old.account, old.character, What::Delete(millis(api.rules.grace))).await
 }
 
-pub(crate) async fn undelete(Call { api, token, id, .. }: Call, (): ()) -> Answer<Character> {
+pub(crate) async fn undelete(Call { api, token, id, request, .. }: Call, (): ()) -> Answer<Character> {
     let old = api.own(&api.changing(&token).await?, &id).await?;
-    api.order(old.account, old.character, What::Undelete(true)).await
+    api.order(request, old.account, old.character, What::Undelete(true)).await
 }

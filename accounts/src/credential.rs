@@ -7,6 +7,8 @@
 //!   value          u64 LE           the expiry in milliseconds since 1970, or the refresh token's generation
 //!   tag            32 bytes         HMAC-SHA256 over the prefix and the above
 //! ```
+//!
+//! A known device has the prefix `mld.`, no login, and a digest of the password's hash as its value.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -23,6 +25,7 @@ pub struct AccountsKey(hmac::Key);
 pub(crate) enum Kind {
     Access,
     Refresh,
+    Device,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +41,7 @@ impl Kind {
         match self {
             Self::Access => "mla.",
             Self::Refresh => "mlr.",
+            Self::Device => "mld.",
         }
     }
 
@@ -57,6 +61,12 @@ impl AccountsKey {
     #[must_use]
     pub fn fingerprint(&self) -> u32 {
         u32::from_le_bytes(hmac::sign(&self.0, b"fingerprint").as_ref().as_chunks().0[0]).max(1)
+    }
+
+    /// A hash that is the same on all nodes, and that nobody else can compute.
+    pub(crate) fn digest(&self, parts: &[&str]) -> u64 {
+        let text = serde_json::json!(parts).to_string();
+        u64::from_le_bytes(hmac::sign(&self.0, text.as_bytes()).as_ref().as_chunks().0[0])
     }
 
     pub(crate) fn seal(&self, kind: Kind, Credential { number, salt, login, value }: Credential) -> String {

@@ -3,19 +3,27 @@
 mod action;
 mod characters;
 mod credential;
+mod deletion;
+mod export;
+mod guesses;
 mod identity;
 mod moderation;
+mod notices;
 mod passwords;
 mod problem;
+mod refresh;
 mod routes;
 mod store;
 mod users;
 mod worlds;
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use marchland_proto::cluster::{AccountReply, AccountRequest, WorldStatus, character_query};
+use marchland_proto::cluster::{
+    AccountReply, AccountRequest, CharacterExport, PlayerPage, PlayerQuery, WorldStatus, character_query,
+};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
 use marchland_region_core::Dossier;
@@ -23,10 +31,15 @@ use marchland_router_core::RateLimit;
 use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 use tokio::sync::Semaphore;
 
-pub use crate::action::{Action, Moderation, Period, Target};
+pub use crate::action::{Action, Moderation, Period, Target, Which};
 pub use crate::credential::AccountsKey;
+pub use crate::identity::Player;
+pub use crate::notices::Follower;
 pub use crate::passwords::PasswordCost;
 pub use crate::problem::{Problem, ProblemCode};
+
+/// How long a request that created something is recognised when it is repeated.
+const REPEAT_WITHIN_MS: u64 = 10 * 60_000;
 
 /// A refusal with a code of the client protocol.
 pub type Refusal = (Code, String);
@@ -46,6 +59,12 @@ pub trait Backend: Send + Sync + 'static {
     async fn change(&self, order: CharacterOrder) -> Result<u64, Refusal>;
     /// The characters that a query finds, and their account.
     async fn find(&self, query: character_query::What) -> Result<(Vec<DirectoryCharacter>, DirectoryAccount), Refusal>;
+    /// One page of a list of players.
+    async fn players(&self, query: PlayerQuery) -> Result<PlayerPage, Refusal>;
+    /// How many service groups the world has.
+    fn service_groups(&self) -> u32;
+    /// One page of what a service group stores about a character, as JSON.
+    async fn export(&self, page: CharacterExport) -> Result<String, Refusal>;
     /// A character as its region or vault has it. `None` if it cannot be read now.
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier>;
     /// See `Game::check_character`.
@@ -101,7 +120,7 @@ pub struct CharacterRules {
     pub slots: u32,
     /// Whether signing in with a free name creates a character.
     pub create_at_sign_in: bool,
-    /// How long a deleted character can be undeleted.
+    /// How long a deleted character or account can be undeleted.
     pub grace: Duration,
 }
 
@@ -119,15 +138,19 @@ pub struct Api {
     limits: Mutex<Limits>,
     /// Passwords that are being hashed or wait for it.
     hashing: std::sync::Arc<Semaphore>,
+    turns: guesses::Turns,
+    /// Accounts whose sessions must be compared with their logins, and from when on.
+    rechecks: Mutex<BTreeMap<String, tokio::time::Instant>>,
     worlds: tokio::sync::Mutex<Option<worlds::Listed>>,
 }
 
-/// Each is by client address, except `changes`, which is by account.
+/// Each is by client address, except `changes` and `exports`, which are by account.
 struct Limits {
     wrong_passwords: RateLimit,
     sign_ups: RateLimit,
     guests: RateLimit,
     changes: RateLimit,
+    exports: RateLimit,
     /// Until then, tokens are accepted without asking the realm, because it has just failed to answer.
     realm_down_until_ms: u64,
 }
@@ -138,15 +161,24 @@ impl Api {
         let per_minute = |count: u32| RateLimit::new(count, 60_000 / u64::from(count.max(1)), backend.random());
         let (sign_ups, guests) = built_in.as_ref().map_or((1, 1), |it| (it.sign_ups_per_minute, it.guests_per_minute));
         let limits = Limits {
-            // An attempt counts while it runs, so the burst also bounds the sign-ins of one address at a time.
             wrong_passwords: RateLimit::new(40, 2_000, backend.random()),
             sign_ups: per_minute(sign_ups),
             guests: per_minute(guests),
             changes: per_minute(120),
+            exports: per_minute(10),
             realm_down_until_ms: 0,
         };
         let hashing = Semaphore::new(passwords::WAITING_MAX).into();
-        Self { backend: Box::new(backend), built_in, rules, limits: limits.into(), hashing, worlds: None.into() }
+        Self {
+            backend: Box::new(backend),
+            built_in,
+            rules,
+            limits: limits.into(),
+            hashing,
+            turns: guesses::Turns::new(),
+            rechecks: Mutex::default(),
+            worlds: None.into(),
+        }
     }
 
     fn limits(&self) -> MutexGuard<'_, Limits> {
@@ -157,11 +189,20 @@ impl Api {
         self.built_in.as_ref().ok_or_else(|| ProblemCode::Disabled.because("this world has no built-in accounts"))
     }
 
+    /// See [`AccountsKey::digest`].
+    fn digest(&self, parts: &[&str]) -> Result<u64, Problem> {
+        Ok(self.built_in()?.key.digest(parts))
+    }
+
     /// Bounds what one account can make the cluster write.
     fn count_change(&self, account: &str) -> Result<(), Problem> {
         let taken = self.limits().changes.take(account, self.backend.now_ms());
         taken.map_err(|wait_ms| Problem::too_many("this account has made too many changes", wait_ms))
     }
+}
+
+fn count(event: &'static str) {
+    metrics::counter!("marchland_account_events_total", "event" => event).increment(1);
 }
 
 fn millis(duration: Duration) -> u64 {

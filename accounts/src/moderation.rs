@@ -1,20 +1,27 @@
 //! Carries out the actions of game masters. The caller has checked the role, and writes the audit record.
 
+use std::time::Duration;
+
 use futures::future::join_all;
 use marchland_proto::cluster::account_request::What as Ask;
 use marchland_proto::cluster::character_query::What as Query;
+use marchland_proto::cluster::{ListedPlayer, PlayerFilter, PlayerQuery};
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Point, Sanction};
 use marchland_region_core::{Dossier, Item};
 use marchland_router_core::slots_of;
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::characters::{Character, SanctionView};
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
-use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, hex};
+use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, Which, hex};
 
 type Answer<T> = Result<T, Problem>;
+
+/// A list that has this many players, or has been searched for this long, continues on another page.
+const LIST_UNTIL: (usize, Duration) = (100, Duration::from_secs(2));
 
 /// The account that a target names.
 struct Subject {
@@ -78,6 +85,7 @@ impl Api {
     pub async fn moderate(&self, Moderation { id, action }: Moderation) -> Result<Value, Problem> {
         let subject = match (&action, action.target()) {
             (Action::Find { text }, _) => return self.search(text).await,
+            (Action::List { which, after }, _) => return self.list(*which, after.as_deref().unwrap_or_default()).await,
             (Action::Erase { target, confirm }, _) => match self.subject(target).await {
                 // An earlier attempt may have erased the username, but not the characters yet.
                 Err(gone) if gone.code == ProblemCode::NotFound && target.user.is_some() => {
@@ -103,9 +111,9 @@ impl Api {
         };
         let (now_ms, mut result) = (self.backend.now_ms(), json!({ "account": subject.account }));
         match action {
-            Action::Find { .. } => 0,
+            Action::Find { .. } | Action::List { .. } => 0,
             Action::Show { .. } => return self.dossiers(&subject, false).await,
-            Action::Export { .. } => return self.dossiers(&subject, true).await,
+            Action::Export { .. } => return self.export(subject.account.clone()).await,
             Action::Kick { reason, .. } => {
                 let notice =
                     format!("A game master has removed you: {}", one_line("reason", &reason, ORDER_TEXT_MAX_BYTES)?);
@@ -140,7 +148,7 @@ impl Api {
                 change(0, What::Announce(one_line("text", &text, NOTICE_MAX_BYTES)?.to_owned())).await?
             }
             Action::Rename { to, .. } => {
-                let name = self.checked_name(&to, subject.named()?.options.clone()).await?;
+                let name = self.checked_name(&to, &subject.named()?.name, subject.named()?.options.clone()).await?;
                 change(subject.named()?.character, What::Rename(name)).await?
             }
             Action::Undelete { .. } => change(subject.named()?.character, What::Undelete(true)).await?,
@@ -169,15 +177,7 @@ impl Api {
             Action::Erase { .. } => {
                 // The account first, so that it creates no character afterwards. A retry finds it by `confirm`.
                 if let Some(user) = self.user_named(&subject.account).await? {
-                    let erase = |user: &mut User| {
-                        (user.handles, user.body) = Default::default();
-                        Ok(())
-                    };
-                    // It has been erased if it is gone when the change is tried again.
-                    let erased = self.update(user, "", erase).await;
-                    erased
-                        .map(drop)
-                        .or_else(|problem| (problem.code == ProblemCode::BadToken).then_some(()).ok_or(problem))?;
+                    self.erase(user, |_| true).await?;
                 }
                 result["characters"] = json!(subject.characters.len());
                 change(0, What::EraseAll(true)).await?
@@ -231,6 +231,51 @@ impl Api {
         Ok(json!({ "characters": characters, "users": Value::from_iter(users.iter().map(user)), "warning": warning }))
     }
 
+    async fn list(&self, which: Which, after: &str) -> Answer<Value> {
+        let filter = match which {
+            Which::Online => PlayerFilter::Online,
+            Which::Banned => PlayerFilter::Banned,
+            Which::Muted => PlayerFilter::Muted,
+        };
+        if after.len() > ORDER_TEXT_MAX_BYTES
+            || filter == PlayerFilter::Online && !after.is_empty() && after.parse::<u64>().is_err()
+        {
+            return Err(ProblemCode::Malformed.because("`after` must be the `next` of this list's previous page"));
+        }
+        let (now_ms, began) = (self.backend.now_ms(), Instant::now());
+        let row = |ListedPlayer { character, account }| {
+            let (it, account) = (character.unwrap_or_default(), account.unwrap_or_default());
+            let (id, name) = (it.character != 0).then_some((it.character, it.name)).unzip();
+            json!({
+                "id": id,
+                "name": name,
+                "account": it.account,
+                "online": it.present,
+                "region": it.present.then_some(it.region),
+                "ban": SanctionView::of(&account.ban, now_ms),
+                "mute": SanctionView::of(&account.mute, now_ms),
+            })
+        };
+        let (mut players, mut next) = (Vec::new(), Some(after.to_owned()));
+        while let Some(after) = next.take_if(|_| players.len() < LIST_UNTIL.0 && began.elapsed() < LIST_UNTIL.1) {
+            let page = self.backend.players(PlayerQuery { filter: filter.into(), after }).await?;
+            players.extend(page.players.into_iter().map(row));
+            next = Some(page.next).filter(|next| !next.is_empty());
+        }
+        Ok(json!({ "players": players, "next": next }))
+    }
+
+    /// All that this world and the realm store about an account, except its secrets.
+    pub(crate) async fn export(&self, account: String) -> Answer<Value> {
+        let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
+        let subject = Subject { account, record, characters, named: None };
+        let mut all = self.dossiers(&subject, true).await?;
+        for (at, character) in subject.characters.iter().enumerate() {
+            all["characters"][at]["services"] = self.service_parts(character.character).await?;
+        }
+        Ok(all)
+    }
+
     /// An export is complete or fails. Otherwise only the named character is read in detail.
     async fn dossiers(&self, subject: &Subject, is_export: bool) -> Answer<Value> {
         let (now_ms, named) = (self.backend.now_ms(), subject.named.as_ref().filter(|_| !is_export));
@@ -252,7 +297,12 @@ impl Api {
         }
         let built_in = |user: User| {
             let logins = user.logins(0, now_ms).logins;
-            json!({ "username": user.username(), "created_ms": user.body.created_ms, "logins": logins })
+            json!({
+                "username": user.username(),
+                "created_ms": user.body.created_ms,
+                "erase_at_ms": user.erase_at_ms(),
+                "logins": logins,
+            })
         };
         Ok(json!({
             "account": subject.account,

@@ -10,6 +10,8 @@ use crate::{Api, Problem, ProblemCode};
 pub(crate) const WAITING_MAX: usize = 64;
 const MIN_CHARS: usize = 8;
 const MAX_BYTES: usize = 1024;
+/// In lower case, one on each line. The README credits their source.
+const COMMON: &str = include_str!("common-passwords.txt");
 
 /// The parameters of argon2id. A stored hash names its own, so they can change.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +39,15 @@ pub(crate) fn check_new(password: &str) -> Result<(), Problem> {
         let rule = format!("a password must have at least {MIN_CHARS} characters and at most {MAX_BYTES} bytes");
         return Err(ProblemCode::BadPassword.because(rule));
     }
-    Ok(())
+    let lower = normalised(password).to_lowercase();
+    match COMMON.lines().any(|common| common == lower) {
+        true => Err(ProblemCode::BadPassword.because("this password is one of the most common ones: choose another")),
+        false => Ok(()),
+    }
+}
+
+pub(crate) fn busy() -> Problem {
+    Problem::too_many("too many players are signing in", 2_000)
 }
 
 fn hash(PasswordCost { memory_kib, passes }: PasswordCost, password: &str, salt: &[u8]) -> Option<String> {
@@ -47,8 +57,8 @@ fn hash(PasswordCost { memory_kib, passes }: PasswordCost, password: &str, salt:
 
 impl Api {
     async fn slowly<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
-        let busy = |_| Problem::too_many("too many players are signing in", 2_000);
-        let (turn, (done, result)) = (self.hashing.clone().try_acquire_owned().map_err(busy)?, oneshot::channel());
+        let (turn, (done, result)) =
+            (self.hashing.clone().try_acquire_owned().map_err(|_| busy())?, oneshot::channel());
         // The job holds the turn, or a client that hangs up would make room for another job.
         self.backend.run_slowly(Box::new(move || {
             if !done.is_closed() {
@@ -67,13 +77,13 @@ impl Api {
         hashed.ok_or_else(|| ProblemCode::Unavailable.because("the parameters of the password hash are invalid"))
     }
 
-    /// Whether a password has this hash. Without a hash it takes as long, so that timing reveals no username.
-    pub(crate) async fn matches(&self, password: &str, stored: &str) -> Result<bool, Problem> {
-        let (cost, password, stored) = (self.built_in()?.cost, normalised(password), stored.to_owned());
-        self.slowly(move || match stored.as_str() {
+    /// Which candidate has this hash. Without a hash it takes as long, so that timing reveals no username.
+    pub(crate) async fn matching(&self, candidates: Vec<String>, stored: String) -> Result<Option<usize>, Problem> {
+        let cost = self.built_in()?.cost;
+        let matches = move |password: String| match stored.as_str() {
             "" => std::hint::black_box(hash(cost, &password, &[0; 16])).is_some_and(|hash| hash.is_empty()),
             stored => Argon2::default().verify_password(password.as_bytes(), stored).is_ok(),
-        })
-        .await
+        };
+        self.slowly(move || candidates.iter().map(|password| normalised(password)).position(matches)).await
     }
 }

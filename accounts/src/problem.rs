@@ -26,7 +26,7 @@ pub enum ProblemCode {
     Malformed,
     /// 400: the name breaks the rules for names.
     BadName,
-    /// 400: the password is too short or too long.
+    /// 400: the password is too short, too long or too common.
     BadPassword,
     /// 400: the game refuses the character's name or options, or the request does not fit the account.
     Refused,

@@ -7,13 +7,14 @@ use std::sync::{Arc, LazyLock};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use marchland_proto::cluster::{AuthReply, AuthRequest};
+use marchland_router_core::record_hash;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use crate::{Api, Problem, ProblemCode, characters, users, worlds};
+use crate::{Api, Problem, ProblemCode, characters, deletion, export, refresh, users, worlds};
 
 /// What a handler gets besides its body.
 pub(crate) struct Call {
@@ -24,6 +25,8 @@ pub(crate) struct Call {
     pub(crate) address: String,
     /// The path's `{id}`, if it has one.
     pub(crate) id: String,
+    /// The same for all tries of one call. 0 if the client or its edge has given none.
+    pub(crate) request: u64,
 }
 
 /// An empty object.
@@ -58,13 +61,16 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         route("POST /sign-up", "signUp", Public, users::sign_up, "Create an account with a password, and sign in"),
         route("POST /sign-in", "signIn", Public, users::sign_in, "Sign in with a password"),
         route("POST /guest", "guest", Public, users::guest, "Sign in to a device's guest account, or create it"),
-        route("POST /refresh", "refresh", Public, users::refresh, "Exchange a refresh token or a ticket for tokens"),
+        route("POST /refresh", "refresh", Public, refresh::refresh, "Exchange a refresh token or a ticket for tokens"),
         route("POST /reset", "reset", Public, users::reset, "Set the password with a reset code, and sign in"),
         route("POST /upgrade", "upgrade", Bearer, users::upgrade, "Give a guest a username and a password"),
         route("POST /password", "changePassword", Bearer, users::change_password, "Change it, and end other logins"),
         route("POST /sign-out", "signOut", Bearer, users::revoke, "Revoke the caller's login"),
-        route("POST /tickets", "ticket", Bearer, users::ticket, "Make a one-time ticket that signs a game in"),
+        route("POST /tickets", "ticket", Bearer, refresh::ticket, "Make a one-time ticket that signs a game in"),
         route("GET /account", "account", Bearer, users::account, "Show the caller's account"),
+        route("POST /account/delete", "deleteAccount", Bearer, deletion::delete, "Start the account's grace period"),
+        route("POST /account/undelete", "undeleteAccount", Bearer, deletion::undelete, "Undo the account's deletion"),
+        route("GET /account/export", "exportAccount", Bearer, export::export, "Export the account's data here"),
         route("GET /logins", "logins", Bearer, users::logins, "List the account's logins"),
         route("DELETE /logins/{id}", "revoke", Bearer, users::revoke, "Revoke a login"),
         route("GET /characters", "characters", Bearer, characters::list, "List the account's characters here"),
@@ -131,10 +137,16 @@ fn openapi() -> Map<String, Value> {
         if route.access == Access::Bearer {
             operation["security"] = json!([{ "bearer": [] }]);
         }
+        let mut parameters = Vec::new();
         if route.path.contains("{id}") {
             let schema = json!({ "type": if route.path.starts_with("/logins") { "string" } else { "integer" } });
-            operation["parameters"] = json!([{ "name": "id", "in": "path", "required": true, "schema": schema }]);
+            parameters.push(json!({ "name": "id", "in": "path", "required": true, "schema": schema }));
         }
+        if route.method != "GET" {
+            let (about, schema) = ("Random, and the same for all tries of one call", json!({ "type": "string" }));
+            parameters.push(json!({ "name": "request", "in": "query", "description": about, "schema": schema }));
+        }
+        operation["parameters"] = parameters.into();
         paths[format!("/auth/v1{}", route.path)][route.method.to_lowercase()] = operation;
     }
     let bearer = json!({ "bearer": { "type": "http", "scheme": "bearer" } });
@@ -174,10 +186,22 @@ impl Api {
             if route.access == Access::Bearer && token.is_empty() {
                 return Err(ProblemCode::BadToken.because("this route needs the header `Authorization: Bearer TOKEN`"));
             }
-            let call = Call { api: self, token, address: network_of(&request.address), id: id.to_owned() };
+            let line = format!("{} {}", request.method, request.path);
+            let tries =
+                if request.request.is_empty() { 0 } else { record_hash(line.as_bytes(), request.request.as_bytes()) };
+            let call =
+                Call { api: self, token, address: network_of(&request.address), id: id.to_owned(), request: tries };
             (route.handler)(call, &request.body)?.await
         };
-        match answer.await {
+        let answer = answer.await;
+        let outcome = match answer.as_ref().map_err(|problem| problem.code.status()) {
+            Ok(_) => "ok",
+            Err(429) => "limited",
+            Err(503) => "unavailable",
+            Err(_) => "refused",
+        };
+        metrics::counter!("marchland_account_requests_total", "outcome" => outcome).increment(1);
+        match answer {
             Ok(body) => AuthReply { status: 200, body: body.to_string(), ..AuthReply::default() },
             Err(problem) => AuthReply {
                 status: problem.code.status().into(),

@@ -14,7 +14,7 @@ use crate::{Api, Problem, ProblemCode, hex};
 /// Starts the name that a built-in account has in the worlds. No other token may prove such a name.
 pub(crate) const ACCOUNT_PREFIX: &str = "marchland:";
 /// Several elections.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// How often a change is made again because another one came first.
 const TRIES: usize = 32;
 
@@ -25,6 +25,16 @@ pub(crate) struct User {
     revision: u64,
     pub(crate) handles: Vec<String>,
     pub(crate) body: AccountBody,
+    /// Set by a change that the worlds must act on. Not stored.
+    pub(crate) needs_notice: bool,
+}
+
+/// What the realm knows of an account's name.
+pub(crate) enum Stored {
+    Live(Box<User>),
+    Erased,
+    /// A restore may have lost it, which is no reason to erase its characters.
+    Unknown,
 }
 
 pub(crate) fn account_name(number: u64, salt: u64) -> String {
@@ -44,6 +54,7 @@ pub(crate) fn device_handle(device: &str) -> String {
 fn signed_out(account: StoredAccount) -> Result<StoredAccount, prost::DecodeError> {
     let body = AccountBody::decode(account.body.clone())?;
     let body = AccountBody { logins: Vec::new(), reset_hash: Default::default(), reset_until_ms: 0, ..body };
+    let body = AccountBody { addresses: Vec::new(), revoked: Vec::new(), requests: Vec::new(), ..body };
     // Otherwise every sign-in would change a chunk of the backup.
     Ok(StoredAccount { body: body.encode_to_vec().into(), revision: 1, ..account })
 }
@@ -55,8 +66,8 @@ impl User {
 
     /// `None` for one that was erased.
     fn read(StoredAccount { number, revision, handles, body }: StoredAccount) -> Option<Self> {
-        Some(Self { number, revision, handles, body: AccountBody::decode(body).ok()? })
-            .filter(|it| !it.handles.is_empty())
+        let body = AccountBody::decode(Some(body).filter(|body| !body.is_empty())?).ok()?;
+        Some(Self { number, revision, handles, body, needs_notice: false })
     }
 
     pub(crate) fn account(&self) -> String {
@@ -65,8 +76,9 @@ impl User {
 }
 
 impl Api {
-    pub(crate) async fn ask(&self, what: What, forgive: &str, within: Duration) -> Result<AccountReply, Problem> {
-        let request = AccountRequest { what: Some(what), forgive: forgive.to_owned() };
+    /// `notify` is the account of a `Put` that the worlds must act on, or empty.
+    pub(crate) async fn ask(&self, what: What, notify: &str, within: Duration) -> Result<AccountReply, Problem> {
+        let request = AccountRequest { what: Some(what), notify: notify.to_owned(), ..AccountRequest::default() };
         let reply = self.backend.accounts(request, within).await.map_err(|why| {
             tracing::debug!(why, "the account store does not answer");
             let why =
@@ -87,6 +99,11 @@ impl Api {
         accounts.collect::<Result<_, _>>().map_err(|damage| ProblemCode::Unavailable.because(damage))
     }
 
+    /// The next few handles that start with the same word. This does not wake an idle realm.
+    pub(crate) async fn handles_after(&self, handle: &str) -> Result<Vec<String>, Problem> {
+        Ok(self.ask(What::HandlesAfter(handle.to_owned()), "", ANSWER_WITHIN).await?.handles)
+    }
+
     pub(crate) async fn users(&self, what: What) -> Result<Vec<User>, Problem> {
         self.users_within(what, ANSWER_WITHIN).await
     }
@@ -101,18 +118,35 @@ impl Api {
 
     /// The built-in account that has this name in the worlds.
     pub(crate) async fn user_named(&self, account: &str) -> Result<Option<User>, Problem> {
+        Ok(if let Stored::Live(user) = self.stored(account).await? { Some(*user) } else { None })
+    }
+
+    pub(crate) async fn stored(&self, account: &str) -> Result<Stored, Problem> {
         let number = account.strip_prefix(ACCOUNT_PREFIX).and_then(|rest| rest.split_once(':')?.0.parse().ok());
-        let Some(number) = number else { return Ok(None) };
-        Ok(self.user(What::Get(number)).await?.filter(|user| user.account() == account))
+        let Some(number) = number else { return Ok(Stored::Unknown) };
+        let found = self.ask(What::Get(number), "", ANSWER_WITHIN).await?.accounts.pop().unwrap_or_default();
+        // Only its notice still has the name of an erased account.
+        if found.body.is_empty() && found.handles.iter().any(|handle| handle.ends_with(account)) {
+            return Ok(Stored::Erased);
+        }
+        Ok(User::read(found)
+            .filter(|user| user.account() == account)
+            .map_or(Stored::Unknown, |user| Stored::Live(user.into())))
     }
 
     /// Stores a user's next revision, and returns it or the code of the refusal.
-    async fn put(&self, user: &User, forgive: &str) -> Result<Result<User, Code>, Problem> {
+    async fn put(&self, user: &User, notify: &str) -> Result<Result<User, Code>, Problem> {
         let (number, revision, handles) = (user.number, user.revision + 1, user.handles.clone());
         let stored = StoredAccount { number, revision, handles, body: user.body.encode_to_vec().into() };
-        let reply = self.ask(What::Put(stored), forgive, ANSWER_WITHIN).await?;
+        let reply = self.ask(What::Put(stored), notify, ANSWER_WITHIN).await?;
         Ok(match (Code::from_u32(reply.code).unwrap_or(Code::Internal), reply.accounts.first()) {
-            (Code::Ok, Some(stored)) => Ok(User { number: stored.number, revision, ..user.clone() }),
+            (Code::Ok, Some(stored)) => Ok(User {
+                number: stored.number,
+                revision,
+                handles: stored.handles.clone(),
+                body: user.body.clone(),
+                needs_notice: false,
+            }),
             (code, _) => Err(code),
         })
     }
@@ -129,11 +163,10 @@ impl Api {
     }
 
     /// Changes an account. `change` runs again if another change came first, or after an election on its own result,
-    /// so it must be idempotent. `forgive` is the handle of a guess that was right.
+    /// so it must be idempotent.
     pub(crate) async fn update<T>(
         &self,
         mut user: User,
-        forgive: &str,
         change: impl Fn(&mut User) -> Result<T, Problem>,
     ) -> Result<(User, T), Problem> {
         for _ in 0..TRIES {
@@ -142,7 +175,8 @@ impl Api {
             if changed == user {
                 return Ok((user, value));
             }
-            match self.put(&changed, forgive).await? {
+            let notify = if changed.needs_notice { user.account() } else { String::new() };
+            match self.put(&changed, &notify).await? {
                 Ok(stored) => return Ok((stored, value)),
                 Err(Code::NameTaken) => return Err(ProblemCode::NameTaken.because("this username is taken")),
                 Err(_) => {}

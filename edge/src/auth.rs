@@ -89,7 +89,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         };
         let client = self.shared.options.proxies.read_fields(from, &head.headers).unwrap_or(from);
         let authorization = head.headers.get(header::AUTHORIZATION).map(|value| value.as_bytes()).unwrap_or_default();
+        let id = head.uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("request="));
         let request = AuthRequest {
+            request: id.unwrap_or_default().to_owned(),
             method: head.method.to_string(),
             path: format!("/{}", head.uri.path().split_once(PREFIX).unwrap_or_default().1),
             authorization: String::from_utf8_lossy(authorization).into_owned(),

@@ -28,6 +28,7 @@ impl<W: Write> Terminal<'_, W> {
             &result,
             match action {
                 Action::Find { .. } => found,
+                Action::List { .. } => listed,
                 Action::Show { .. } => shown,
                 Action::Export { .. } => |all| format!("{all:#}\n"),
                 _ => |result| format!("done\n{}", fields(result, "  ")),
@@ -80,4 +81,18 @@ fn found(result: &Value) -> String {
     }
     let rows = if rows.is_empty() { "nothing found".to_owned() } else { rows.to_string() };
     format!("{rows}\n{}", result["warning"].as_str().map_or_else(String::new, |why| printable(why) + "\n"))
+}
+
+fn listed(result: &Value) -> String {
+    let mut rows = table(&["character", "id", "region", "account", "ban", "mute"]);
+    for it in each(&result["players"]) {
+        let cells =
+            [&it["name"], &it["id"], &it["region"], &it["account"], &it["ban"]["reason"], &it["mute"]["reason"]];
+        rows.add_row(cells.map(|cell| if cell.is_null() { String::new() } else { text(cell) }));
+    }
+    let rows = if rows.is_empty() { "nobody".to_owned() } else { rows.to_string() };
+    format!(
+        "{rows}\n{}",
+        result["next"].as_str().map_or_else(String::new, |next| format!("more with --after {next:?}\n"))
+    )
 }

@@ -8,8 +8,8 @@ use marchland_accounts::{Backend, Refusal};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::realm_client::RealmClient as RealmGrpc;
 use marchland_proto::cluster::{
-    AccountReply, AccountRequest, CharacterQuery, OperateReply, OperateRequest, WorldStatus, account_request,
-    character_query,
+    AccountReply, AccountRequest, CharacterExport, CharacterQuery, OperateReply, OperateRequest, PlayerPage,
+    PlayerQuery, ServiceOutcome, ServiceRequest, WorldStatus, account_request, character_query, service_request,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
@@ -43,14 +43,19 @@ pub(crate) struct NodeBackend<S: Seams> {
 }
 
 impl<S: Seams> NodeBackend<S> {
-    /// Asks the directory's leader until there is a definite answer. Every such request may be repeated.
+    /// Asks a group's leader until there is a definite answer. Every such request may be repeated.
     async fn ask(&self, what: What) -> Result<OperateReply, Refusal> {
         let end = Instant::now() + TRY_FOR;
         loop {
             let reply = self.operations.answer(OperateRequest { what: Some(what.clone()) }).await;
             match Code::from_u32(reply.code).unwrap_or(Code::Internal) {
                 // A leader of an earlier release ignores a request that it does not know.
-                Code::Ok if reply.characters.is_empty() && reply.account.is_none() => {
+                Code::Ok
+                    if reply.characters.is_empty()
+                        && reply.account.is_none()
+                        && reply.players.is_none()
+                        && reply.service.is_none() =>
+                {
                     return Err((Code::Unavailable, "a node of the world runs an older version".into()));
                 }
                 Code::Ok => return Ok(reply),
@@ -128,8 +133,24 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     async fn find(&self, query: character_query::What) -> Result<(Vec<DirectoryCharacter>, DirectoryAccount), Refusal> {
-        let reply = self.ask(What::Find(CharacterQuery { what: Some(query) })).await?;
+        let reply = self.ask(What::Find(CharacterQuery { what: Some(query), list: None })).await?;
         Ok((reply.characters, reply.account.unwrap_or_default()))
+    }
+
+    async fn players(&self, query: PlayerQuery) -> Result<PlayerPage, Refusal> {
+        Ok(self.ask(What::Find(CharacterQuery { what: None, list: Some(query) })).await?.players.unwrap_or_default())
+    }
+
+    fn service_groups(&self) -> u32 {
+        self.operations.services.setup.borrow().groups
+    }
+
+    async fn export(&self, page: CharacterExport) -> Result<String, Refusal> {
+        let request = ServiceRequest { what: Some(service_request::What::Export(page)) };
+        match self.ask(What::Service(request)).await?.service.unwrap_or_default() {
+            reply if reply.outcome() == ServiceOutcome::Done => Ok(reply.body),
+            reply => Err((Code::Unavailable, format!("the services cannot export their part: {}", reply.body))),
+        }
     }
 
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier> {
@@ -139,7 +160,7 @@ impl<S: Seams> Backend for NodeBackend<S> {
                 return self.in_game("character summary", move |game| game.dossier(&record)).await?;
             }
             // One that has never entered has no record.
-            if character.located_index == 0 {
+            if character.located_index == 0 && character.epoch == 0 {
                 break;
             }
             sleep(PAUSE).await;

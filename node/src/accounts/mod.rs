@@ -7,15 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use marchland_accounts::{Api, Backend, CharacterRules};
+use marchland_accounts::{Api, Backend, CharacterRules, Follower};
 use marchland_admin::Pieces;
 use marchland_proto::cluster::SignInRequest;
 use marchland_proto::cluster::cut_piece::Piece;
-use marchland_proto::storage::AccountPage;
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{AccountPage, UpkeepOrder};
 use marchland_router::Terms;
 use marchland_router_core::fold;
 use prost::Message;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 pub(crate) use self::backend::NodeBackend;
@@ -23,10 +24,14 @@ use crate::operations::Operations;
 use crate::seams::Seams;
 use crate::settings::NodeSettings;
 
-/// Also how late a deleted character may be erased.
+/// Also how late a deleted character or account may be erased.
 const UPKEEP_EVERY: Duration = Duration::from_secs(5);
 /// While the orders that the configuration needs are not enabled yet.
 const ENABLE_EVERY: Duration = Duration::from_millis(250);
+/// About how long the sessions of a revoked login go on.
+const FOLLOW_EVERY: Duration = Duration::from_secs(1);
+/// Between two steps of a migration, to leave the directory time for sign-ins.
+const MIGRATION_PAUSE: Duration = Duration::from_millis(20);
 
 /// The players' API of one node, and what the directory's leader does for it.
 pub(crate) struct Players<S: Seams> {
@@ -81,11 +86,48 @@ impl<S: Seams> Players<S> {
                 if leads {
                     api.report_world().await;
                     while self.erase_due().await {}
+                    if *has_built_in && let Err(why) = api.erase_due().await {
+                        tracing::debug!(%why, "cannot erase deleted accounts yet");
+                    }
                 }
                 sleep(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
             }
         };
-        tokio::join!(enable, upkeep, maintenance::enforce(backend));
+        tokio::join!(enable, upkeep, self.migrate(), self.follow(), maintenance::enforce(backend));
+    }
+
+    /// Brings a world that has orders about characters to their newest version.
+    async fn migrate(&self) {
+        let (operations, started) = (&self.backend.operations, Instant::now());
+        while !matches!(operations.directory.upkeep().await, Ok(Some(upkeep)) if upkeep.is_migrated) {
+            let is_busy =
+                operations.leads() && operations.has_character_orders().await && operations.migrate_characters().await;
+            // Often at first, so that a world has the version before its first players come.
+            let pause = if is_busy { Duration::ZERO } else { started.elapsed() / 50 };
+            sleep(pause.clamp(MIGRATION_PAUSE, FOLLOW_EVERY)).await;
+        }
+    }
+
+    /// Carries out the realm's notices about accounts, and stores how far it has come.
+    async fn follow(&self) {
+        if !self.has_built_in {
+            return;
+        }
+        let (operations, mut follower) = (&self.backend.operations, Follower::default());
+        loop {
+            if operations.leads()
+                && let Ok(Some(upkeep)) = operations.directory.upkeep().await
+                && let Some(followed) = self.api.follow(&mut follower, &upkeep.followed).await
+                && operations
+                    .directory
+                    .order(Body::Upkeep(UpkeepOrder { followed, ..UpkeepOrder::default() }))
+                    .await
+                    .is_ok()
+            {
+                continue;
+            }
+            sleep(FOLLOW_EVERY).await;
+        }
     }
 
     /// Erases a few characters whose grace period is over. Returns whether there may be more.
@@ -110,7 +152,8 @@ impl<S: Seams> ServePlayers for Players<S> {
     }
 
     async fn terms(&self, request: &SignInRequest) -> Terms {
-        let (account, operations) = (self.api.account_of(&request.token).await, &self.backend.operations);
+        let (player, operations) = (self.api.player_of(&request.token).await, &self.backend.operations);
+        let (login, account) = (player.as_ref().map_or(0, |it| it.login), player.map(|it| it.account));
         let holder = operations.directory.view().character_named(&fold(&request.character_name)).await;
         // A name may become free before the sign-in is applied, which matters only if creation is turned off.
         let no_creation = match account.is_ok() && !(self.rules.create_at_sign_in && matches!(holder, Ok(Some(_)))) {
@@ -118,7 +161,7 @@ impl<S: Seams> ServePlayers for Players<S> {
             false => None,
         };
         let slots = operations.has_character_orders().await.then_some(self.rules.slots);
-        Terms { account: Some(account), no_creation, slots }
+        Terms { account: Some(account), login, no_creation, slots }
     }
 }
 
@@ -130,7 +173,7 @@ pub(crate) fn export(api: Arc<Api>) -> Pieces {
         let Some(last) = accounts.last().map(|last| last.number) else {
             return Ok(Some((Piece::StateHash(count), None)));
         };
-        let count = count + accounts.iter().filter(|account| !account.handles.is_empty()).count() as u64;
+        let count = count + accounts.iter().filter(|account| !account.body.is_empty()).count() as u64;
         Ok(Some((Piece::Chunk(AccountPage { accounts }.encode_to_vec().into()), Some((api, last + 1, count)))))
     };
     stream::try_unfold(Some((api, 1, 0)), next).boxed()

@@ -39,7 +39,7 @@ pub struct CharactersConfig {
     pub slots: u32,
     /// Whether signing in with a free name creates a character.
     pub create_at_sign_in: bool,
-    /// How long a deleted character can be undeleted.
+    /// How long a deleted character or account can be undeleted.
     pub grace_s: u64,
 }
 

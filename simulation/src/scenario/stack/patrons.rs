@@ -193,11 +193,12 @@ impl Patrons {
                 self.count("characters created");
                 let all = &mut self.characters.borrow_mut();
                 if let Some((other, _)) =
-                    all.iter().find(|(_, it)| it.name == name && !it.is_deleted && !it.is_in_doubt)
+                    all.iter().find(|(other, it)| **other != id && it.name == name && !it.is_deleted && !it.is_in_doubt)
                 {
                     violated("names-unique", format!("characters {other} and {id} are both called {name:?}"));
                 }
-                all.insert(id, Owned { patron, name, is_deleted: false, is_in_doubt: false });
+                // A repeated request returns the same character.
+                all.entry(id).or_insert(Owned { patron, name, is_deleted: false, is_in_doubt: false });
             }
             (_, Some("name_taken")) => self.count("names refused"),
             (_, Some("no_slot")) => self.count("slots refused"),
