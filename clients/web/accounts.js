@@ -1,10 +1,17 @@
 // @ts-check
 // The HTTP API for accounts and characters, which every edge serves. `index.d.ts` documents the members.
 
+import { Failover } from './failover.js';
+
 /** @import { Account, AccountsOptions, Character, CharacterList, Login, World } from './index.js' */
 
-/** Longer than an edge waits for the world. */
-const TIMEOUT_MS = 20_000;
+/**
+ * @typedef {{ token: string, refreshToken: string, refreshAt: number, expiresAt: number, username: string|null,
+ *   eraseAtMs: number|null }} Kept
+ */
+
+/** While the old token is still valid. Shorter than a client waits for its credentials. */
+const EARLY_REFRESH_MS = 6000;
 
 export class AccountError extends Error {
   /**
@@ -21,9 +28,13 @@ export class AccountError extends Error {
 
 export class Accounts {
   #options;
-  #edge = 0;
-  /** @type {{ token: string, refreshToken: string, refreshAt: number, username: string|null }|undefined} */
+  #failover = new Failover([]);
+  /** @type {Kept|undefined} */
   #login;
+  /** A duplicated tab has the same login. If it missed the refreshes, its old token would look stolen. */
+  #tabs = globalThis.document && globalThis.BroadcastChannel && new BroadcastChannel('marchland-logins');
+  /** @type {Map<string, string>} */
+  #knownDevices = new Map();
   /** @type {Promise<void>|undefined} */
   #refreshing;
 
@@ -32,6 +43,11 @@ export class Accounts {
     if (!Array.isArray(options?.edges) || !options.edges[0]) throw new TypeError('edges must be a list of addresses');
     this.#options = options;
     this.edges = options.edges;
+    this.#tabs?.addEventListener('message', ({ data: { used, login } }) => {
+      if (used === this.#login?.refreshToken) this.#keep(login);
+    });
+    // With a simulated DOM, the channel would keep Node.js running.
+    /** @type {any} */ (this.#tabs)?.unref?.();
   }
 
   get isSignedIn() {
@@ -42,11 +58,22 @@ export class Accounts {
     return this.#login?.username ?? null;
   }
 
+  get eraseAtMs() {
+    return this.#login?.eraseAtMs ?? null;
+  }
+
   /** @type {(username: string, password: string) => Promise<void>} */
   signUp = (username, password) => this.#begin('sign-up', { username, password, label: this.#options.label });
 
   /** @type {(username: string, password: string) => Promise<void>} */
-  signIn = (username, password) => this.#begin('sign-in', { username, password, label: this.#options.label });
+  signIn = async (username, password) => {
+    const [body, known] = [{ username, password, label: this.#options.label }, this.#knownDevice(username)];
+    await this.#begin('sign-in', { ...body, known_device: known }).catch((error) => {
+      // Earlier releases refuse the field.
+      if (!known || error.code !== 'malformed') throw error;
+      return this.#begin('sign-in', body);
+    });
+  };
 
   /** @type {(device: string) => Promise<void>} */
   guest = (device) => this.#begin('guest', { device, label: this.#options.label });
@@ -59,8 +86,10 @@ export class Accounts {
 
   /** @type {(username: string, password: string) => Promise<void>} */
   upgrade = async (username, password) => {
-    const upgraded = await this.#call('POST', 'upgrade', { username, password });
-    if (this.#login) this.#login.username = upgraded.username;
+    this.#note(await this.#call('POST', 'upgrade', { username, password }));
+    // New tokens make this a known device. If they do not arrive, the next call asks again.
+    if (this.#login) this.#login.refreshAt = 0;
+    await this.token().catch(() => {});
   };
 
   /** @type {(password: string, newPassword: string) => Promise<void>} */
@@ -71,7 +100,16 @@ export class Accounts {
   };
 
   /** @type {() => Promise<Account>} */
-  account = () => this.#call('GET', 'account');
+  account = async () => this.#note(await this.#call('GET', 'account'));
+
+  /** @type {(password?: string) => Promise<Account>} */
+  deleteAccount = async (password) => this.#note(await this.#call('POST', 'account/delete', { password }));
+
+  /** @type {() => Promise<Account>} */
+  undeleteAccount = async () => this.#note(await this.#call('POST', 'account/undelete'));
+
+  /** @type {() => Promise<{ [part: string]: any }>} */
+  exportAccount = () => this.#call('GET', 'account/export');
 
   /** @type {() => Promise<Login[]>} */
   logins = async () => (await this.#call('GET', 'logins')).logins;
@@ -103,64 +141,95 @@ export class Accounts {
   /** @type {(id: number) => Promise<Character>} */
   undeleteCharacter = (id) => this.#call('POST', `characters/${id}/undelete`);
 
-  credentials = async () => ({ token: await this.token(), edges: this.edges });
+  credentials = async () => ({ token: await this.token(), edges: this.#world().edges });
 
   /** @returns {Promise<string>} */
   token = async () => {
     if (this.#options.token) return this.#options.token();
     if (this.#login && Date.now() >= this.#login.refreshAt) {
-      // One at a time, because a refresh token that is used twice revokes the login.
-      this.#refreshing ??= this.resume(this.#login.refreshToken).finally(() => (this.#refreshing = undefined));
-      await this.#refreshing.catch((error) => {
-        if (error.code === 'bad_token') this.#keep(undefined);
-        // The token may outlast an outage of the account store.
-        if (!['unavailable', 'too_many'].includes(error.code)) throw error;
-      });
+      await (this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined)));
     }
     if (!this.#login) throw new AccountError('bad_token', 'not signed in');
     return this.#login.token;
   };
 
-  /** @type {(path: string, body: object) => Promise<void>} */
-  async #begin(path, body) {
-    this.#keep(await this.#send('POST', path, body));
+  async #refresh() {
+    const login = this.#login;
+    if (!login) return;
+    const isValid = () => Date.now() < login.expiresAt;
+    try {
+      const body = { refresh_token: login.refreshToken };
+      const tokens = await this.#send('POST', 'refresh', body, '', isValid() ? EARLY_REFRESH_MS : undefined);
+      // The player may have signed out meanwhile, or in to another account.
+      if (login === this.#login) this.#take(tokens, login.refreshToken);
+    } catch (error) {
+      if (login !== this.#login) return;
+      const { code } = /** @type {AccountError} */ (error);
+      if (code === 'bad_token') this.#keep(undefined);
+      // The token may outlast an outage of the account store.
+      if (!['unavailable', 'too_many'].includes(code) || !isValid()) throw error;
+    }
   }
 
-  /** @param {{ token: string, refresh_token: string, expires_in: number, username: string|null }|undefined} tokens */
-  #keep(tokens) {
-    this.#login = tokens && {
-      token: tokens.token,
-      refreshToken: tokens.refresh_token,
-      refreshAt: Date.now() + tokens.expires_in * 500,
-      username: tokens.username,
-    };
-    this.#options.onRefreshToken?.(tokens?.refresh_token);
+  /** @type {(path: string, body: Record<string, string|undefined>) => Promise<void>} */
+  async #begin(path, body) {
+    this.#take(await this.#send('POST', path, body), body.refresh_token);
+  }
+
+  /** @type {(tokens: any, used?: string) => void} `used` is the refresh token that they replace */
+  #take(tokens, used) {
+    const { token, refresh_token: refreshToken, username, erase_at_ms: eraseAtMs = null } = tokens;
+    const [refreshAt, expiresAt] = [500, 1000].map((ms) => Date.now() + tokens.expires_in * ms);
+    const login = { token, refreshToken, refreshAt, expiresAt, username, eraseAtMs };
+    if (used) this.#tabs?.postMessage({ used, login });
+    this.#keep(login);
+  }
+
+  /** @param {Kept|undefined} login */
+  #keep(login) {
+    this.#login = login;
+    this.#options.onRefreshToken?.(login?.refreshToken);
+  }
+
+  /** @param {Account} account */
+  #note(account) {
+    if (this.#login) Object.assign(this.#login, { username: account.username, eraseAtMs: account.erase_at_ms });
+    return account;
+  }
+
+  /** @type {(username: string, fresh?: string) => string|undefined} stores `fresh`, and returns the newest proof */
+  #knownDevice(username, fresh) {
+    const key = `marchland-known-device:${String(username).trim().normalize().toLowerCase()}`;
+    if (fresh) this.#knownDevices.set(key, fresh);
+    try {
+      const storage = this.#options.storage ?? globalThis.window?.localStorage;
+      if (fresh) storage?.setItem(key, fresh);
+      return storage?.getItem(key) ?? this.#knownDevices.get(key);
+    } catch {
+      // A browser's storage may be blocked or full.
+      return this.#knownDevices.get(key);
+    }
+  }
+
+  #world() {
+    if (String(this.#failover.given) !== String(this.edges)) this.#failover = new Failover(this.edges);
+    return this.#failover;
   }
 
   /** @type {(method: string, path: string, body?: object) => Promise<any>} */
   async #call(method, path, body) {
-    return this.#send(method, path, body, await this.token()).catch((error) => {
-      if (error.code === 'bad_token') this.#keep(undefined);
+    const token = await this.token();
+    return this.#send(method, path, body, token).catch((error) => {
+      if (error.code === 'bad_token' && token === this.#login?.token) this.#keep(undefined);
       throw error;
     });
   }
 
-  /** @type {(method: string, path: string, body?: object, token?: string) => Promise<any>} */
-  async #send(method, path, body, token) {
-    const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
-    for (let left = this.edges.length; ; left--) {
-      const edge = this.edges[this.#edge % this.edges.length];
-      const url = `${edge.replace(/^ws/, 'http').replace(/\/$/, '')}/auth/v1/${path}`;
-      const signal = AbortSignal.timeout(TIMEOUT_MS);
-      const response = await fetch(url, { method, headers, body: JSON.stringify(body), signal }).catch(() => {});
-      const json = await response?.json().catch(() => {});
-      if (response?.ok && json) return json;
-      if (json?.code) throw new AccountError(json.code, json.error, Number(response?.headers.get('retry-after')));
-      this.#edge++;
-      // An edge that has answered or timed out may have carried the request out.
-      if (response || signal.aborted || left <= 1) {
-        throw new AccountError('unavailable', response ? `${edge} is not an edge's address` : `cannot reach ${edge}`);
-      }
-    }
+  /** @type {(method: string, path: string, body?: object, token?: string, withinMs?: number) => Promise<any>} */
+  async #send(method, path, body, token, withinMs) {
+    const { json, response } = await this.#world().send({ method, path, body, token }, withinMs);
+    if (!response?.ok) throw new AccountError(json.code, json.error, Number(response?.headers.get('retry-after')) || 0);
+    if (json.known_device) this.#knownDevice(json.username ?? this.username, json.known_device);
+    return json;
   }
 }

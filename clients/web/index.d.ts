@@ -195,7 +195,7 @@ export class Client<G extends GameTypes = Untyped> {
 }
 
 export interface AccountsOptions {
-  /** Addresses of a world's edges, such as `wss://play.example.com`. The next one is used if one cannot be reached. */
+  /** Addresses of a world's edges, such as `wss://play.example.com`. The first reply adds the world's others. */
   edges: string[];
   /** Names this device in the list of logins. */
   label?: string;
@@ -203,6 +203,11 @@ export interface AccountsOptions {
   onRefreshToken?: (refreshToken: string | undefined) => void;
   /** Supplies tokens of your own site, in place of a built-in account. Only characters and worlds are then usable. */
   token?: () => Promise<string>;
+  /**
+   * Keeps the proof that this device has signed in before, so that a stranger's guesses cannot lock it out. The default
+   * is `localStorage`, or else memory.
+   */
+  storage?: { getItem(key: string): string | null | undefined; setItem(key: string, value: string): unknown };
 }
 
 export interface Account {
@@ -211,6 +216,8 @@ export interface Account {
   /** Null for a guest. */
   username: string | null;
   created_ms: number;
+  /** When a deleted account is erased for good. Null unless it is deleted, and absent with an earlier server. */
+  erase_at_ms?: number | null;
 }
 
 export interface Login {
@@ -263,7 +270,10 @@ export interface CharacterList {
   mute: Sanction | null;
 }
 
-/** A player's account and characters. It refreshes tokens by itself. Every call rejects with an `AccountError`. */
+/**
+ * A player's account and characters. It refreshes tokens by itself, and repeats a call that gets no reply, at any edge,
+ * for up to 20 s. Every call rejects with an `AccountError`.
+ */
 export class Accounts {
   constructor(options: AccountsOptions);
   /** Assign the edges of another world to use the characters there. */
@@ -271,6 +281,8 @@ export class Accounts {
   readonly isSignedIn: boolean;
   /** Null for a guest. */
   readonly username: string | null;
+  /** When the account is erased for good. Null unless it is deleted. */
+  readonly eraseAtMs: number | null;
   signUp(username: string, password: string): Promise<void>;
   signIn(username: string, password: string): Promise<void>;
   /** `device` is a random secret of at least 16 bytes that this device keeps, such as `crypto.randomUUID()`. */
@@ -285,6 +297,11 @@ export class Accounts {
   changePassword(password: string, newPassword: string): Promise<void>;
   signOut(): Promise<void>;
   account(): Promise<Account>;
+  /** Starts the grace period, in which the player can sign in but not play. A guest needs no password. */
+  deleteAccount(password?: string): Promise<Account>;
+  undeleteAccount(): Promise<Account>;
+  /** Everything that this world stores about the account and its characters. */
+  exportAccount(): Promise<{ [part: string]: any }>;
   logins(): Promise<Login[]>;
   revoke(id: string): Promise<void>;
   /** A ticket with which another program can `resume` once, within a minute. */

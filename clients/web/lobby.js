@@ -7,10 +7,10 @@ import { icon, variantOf } from './sprites.js';
 
 /** @import { Character } from './index.js' */
 
-// In the tab's own storage, because two tabs that share a refresh token would revoke its login.
+// In the tab's own storage, so that the next user of a shared computer does not find it.
 const LOGIN_KEY = 'marchland-login';
 const DEVICE_KEY = 'marchland-device';
-const SCREENS = ['sign-in', 'account', 'characters'];
+const SCREENS = ['sign-in', 'account', 'characters', 'deletion'];
 const DEMO_LOOKS = 8;
 
 const element = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
@@ -27,6 +27,13 @@ function device() {
   const fresh = [...crypto.getRandomValues(new Uint32Array(8))].map((part) => part.toString(36)).join('');
   localStorage.setItem(DEVICE_KEY, localStorage.getItem(DEVICE_KEY) ?? fresh);
   return String(localStorage.getItem(DEVICE_KEY));
+}
+
+/** @param {object} data */
+function download(data) {
+  const href = URL.createObjectURL(new Blob([JSON.stringify(data, null, 2)], { type: 'application/json' }));
+  Object.assign(make('a'), { href, download: 'account.json' }).click();
+  URL.revokeObjectURL(href);
 }
 
 export class Lobby {
@@ -49,11 +56,21 @@ export class Lobby {
       await accounts.createCharacter(element('new-name').value.trim(), { look: this.#look });
       element('new-name').value = '';
     });
+    this.#on('export-account', 'click', async (accounts) => download(await accounts.exportAccount()));
+    this.#on('deletion', 'submit', (accounts) =>
+      accounts.deleteAccount(element('deletion-password').value || undefined));
+    this.#on('undelete-account', 'click', (accounts) => accounts.undeleteAccount());
+    element('delete-account').addEventListener('click', () => this.#show('deletion'));
+    element('keep-account').addEventListener('click', () => this.#show('characters'));
     element('back').addEventListener('click', () => this.#show('sign-in'));
     element('look').addEventListener('click', () => this.#showLook(((this.#look ?? 0) + 1) % DEMO_LOOKS));
     const kept = sessionStorage.getItem(LOGIN_KEY);
-    sessionStorage.removeItem(LOGIN_KEY);
-    if (kept) this.#run((accounts) => accounts.resume(kept));
+    if (!kept) return;
+    this.#run((accounts) => accounts.resume(kept).catch((error) => {
+      // After any other failure, a reload tries again.
+      if (error.code === 'bad_token') sessionStorage.removeItem(LOGIN_KEY);
+      throw error;
+    }));
   }
 
   /** @param {string} problem - why the session has ended */
@@ -103,6 +120,7 @@ export class Lobby {
   #show(screen) {
     for (const id of SCREENS) element(id).hidden = id !== screen;
     if (screen === 'characters') element('password').value = '';
+    element('deletion-password').value = '';
     element(screen).querySelector('input')?.focus();
   }
 
@@ -114,12 +132,20 @@ export class Lobby {
   }
 
   /**
-   * Returns the notice of a ban.
+   * Returns the notice of a ban or of the account's deletion.
    * @param {Accounts} accounts
    */
   async #list(accounts) {
+    const { username, eraseAtMs } = accounts;
+    for (const id of ['character-rows', 'new-character', 'delete-account']) element(id).hidden = eraseAtMs !== null;
+    element('undelete-account').hidden = eraseAtMs === null;
+    element('deletion-password').hidden = username === null;
+    if (eraseAtMs !== null) {
+      element('characters-about').textContent = username ?? 'Guest';
+      return `This account is deleted, and will be erased on ${new Date(eraseAtMs).toLocaleDateString()}.`;
+    }
     const { characters, deleted, slots, ban } = await accounts.characters();
-    element('characters-about').textContent = `${accounts.username ?? 'Guest'} · ${characters.length} of ${slots}`;
+    element('characters-about').textContent = `${username ?? 'Guest'} · ${characters.length} of ${slots}`;
     element('character-rows').replaceChildren(...[...characters, ...deleted].map((one) => this.#row(one, accounts)));
     return ban?.notice;
   }

@@ -3,12 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AccountError, Accounts } from '../index.js';
 import { launch } from './browser.mjs';
 
 const { MARCHLAND_PLAY_URL: url, READY_FILE: ready, MARCHLAND_BIN: binary, MARCHLAND_PICTURES: pictures } = process.env;
-const [user, first, second] = ['Üser', 'Ada', '<b>Bo</b>'].map((name) => `${name}${process.pid}`);
+const user = `Üser${process.pid}@a-school-with-a-rather-long-name.of-the-northern-district.example.org`;
+const [first, second] = ['Ada', '<b>Bo</b>'].map((name) => `${name}${process.pid}`);
 const gameMaster = (...words) => execFileSync(binary, ['admin', '--ready-file', ready, 'player', ...words]);
 const browser = await launch();
 try {
@@ -44,7 +46,26 @@ try {
   await press(`Delete ${second}`);
   await shows('#character-rows small', 'Deleted');
   await picture('characters');
+
+  // A second tab gets a copy of the login, and refreshes it twice before the first one does.
+  const [twin] = await Promise.all([page.waitForEvent('popup'), page.evaluate('void open(location.href)')]);
+  await twin.locator('#characters').waitFor();
+  await twin.reload();
+  await twin.locator('#characters').waitFor();
+  const stored = await twin.evaluate("sessionStorage.getItem('marchland-login')");
+  await page.waitForFunction((token) => sessionStorage.getItem('marchland-login') === token, stored);
+  await twin.close();
+
+  await press('Delete account');
+  await page.fill('#deletion-password', 'a long password');
+  await picture('deletion');
+  await press('Delete my account');
+  await shows('#characters-error', 'will be erased on');
+  await picture('deleted');
   await page.reload();
+  const [download] = await Promise.all([page.waitForEvent('download'), press('Export my data')]);
+  assert.ok(readFileSync(await download.path(), 'utf8').includes(first));
+  await press('Undelete account');
   await press(`Undelete ${second}`);
   await press(`Play ${second}`);
   await shows('#log', `, ${second}.`);
