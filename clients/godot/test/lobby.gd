@@ -48,6 +48,15 @@ func _play_the_demo(cluster: TestCluster) -> void:
 	_game_master(["ban", "Ilse", "--for", "1h", "--reason", "selling gold"])
 	await _shows("UTC: selling gold", "banned")
 	_game_master(["unban", "Ilse"])
+	await _submit("DeleteAccount", {})
+	await _shows("after a grace period", "deletion")
+	await _submit("ConfirmDeletion", {"DeletionPassword": "a long password"})
+	await _shows("will be erased on", "deleted")
+	await _submit("ExportAccount", {})
+	await _shows("account.json")
+	_check("the export is saved", "Jona" in FileAccess.get_file_as_string("user://account.json"))
+	await _submit("UndeleteAccount", {})
+	await _shows("2 of 32")
 	demo.free()
 
 

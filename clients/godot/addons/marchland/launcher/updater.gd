@@ -25,6 +25,7 @@ var arguments := PackedStringArray()
 var downloads := 0
 
 var _request := HTTPRequest.new()
+var _waiter := MarchlandWaiter.new()
 var _done_bytes := 0
 var _total_bytes := 0
 
@@ -32,7 +33,13 @@ var _total_bytes := 0
 func _init() -> void:
 	# Godot reads at most one chunk in each frame.
 	_request.download_chunk_size = 4 << 20
+	_request.process_mode = Node.PROCESS_MODE_ALWAYS
 	add_child(_request)
+
+
+func _notification(what: int) -> void:
+	if what == NOTIFICATION_PREDELETE:
+		_waiter.delay_free(self)
 
 
 func _process(_delta: float) -> void:
@@ -140,25 +147,47 @@ func _has(path: String, sha256: String) -> bool:
 	var thread := Thread.new()
 	thread.start(func() -> String: return FileAccess.get_sha256(path))
 	OS.delay_usec(500)
-	while thread.is_alive():
-		await get_tree().process_frame
+	while thread.is_alive() and not _waiter.is_over():
+		await _waiter.frame()
 	return thread.wait_to_finish() == sha256
 
 
 func _download(url: String, to: String, max_bytes: int) -> String:
+	if not is_inside_tree():
+		return "MarchlandUpdater must be in the tree. Nothing was changed."
 	# Godot creates no file for an empty body.
 	FileAccess.open(to, FileAccess.WRITE)
 	_request.download_file = to
 	_request.body_size_limit = max_bytes
-	_request.timeout = 120.0 + (max_bytes / SLOWEST_BYTES_PER_S if _total_bytes > 0 else 0.0)
-	var response: Array = [HTTPRequest.RESULT_CANT_CONNECT, 0]
-	if _request.request(url) == OK:
-		response = await _request.request_completed
-	_request.download_file = ""
+	var within_s := 120.0 + (max_bytes / SLOWEST_BYTES_PER_S if _total_bytes > 0 else 0.0)
+	var response := await _response(url, within_s)
 	if response[0] == HTTPRequest.RESULT_BODY_SIZE_LIMIT_EXCEEDED:
 		return "%s does not match the manifest. Nothing was changed." % url
 	var is_whole: bool = response[0] == HTTPRequest.RESULT_SUCCESS and response[1] == 200
 	return "" if is_whole else "Cannot fetch %s. Nothing was changed." % url
+
+
+## The result and the HTTP status.
+func _response(url: String, within_s: float) -> Array[int]:
+	var response: Array[int] = []
+	var note := func(result: int, status: int) -> void: response.assign([result, status])
+	var on_completed := note.unbind(2)
+	# A request that leaves the tree is cancelled without a signal of its own.
+	var on_exit := note.bind(HTTPRequest.RESULT_REQUEST_FAILED, 0)
+	if _request.request(url) == OK:
+		_request.request_completed.connect(on_completed)
+		_request.tree_exiting.connect(on_exit)
+		while response.is_empty() and within_s > 0.0:
+			within_s -= await _waiter.frame()
+		if _waiter.is_freed:
+			return response
+		_request.request_completed.disconnect(on_completed)
+		_request.tree_exiting.disconnect(on_exit)
+		_request.cancel_request()
+	_request.download_file = ""
+	if response.is_empty():
+		on_exit.call()
+	return response
 
 
 func _report(further_bytes: int) -> void:

@@ -277,6 +277,10 @@ func _ask_for_token() -> void:
 	elif _credentials is Callable:
 		var ask: Callable = _credentials
 		token = await ask.call()
+		# The game's only address may have failed since the player signed in to the account.
+		var accounts := ask.get_object() as MarchlandAccounts if ask.is_valid() else null
+		if accounts != null and accounts.edges == edges.given and not _has_begun:
+			edges.learn(Array(Array(accounts.advertised_edges()), TYPE_STRING, &"", null), "")
 	if start_number == _start_number and state == State.ASKING:
 		_take_token(str(token) if token is String or token is StringName else "")
 
