@@ -21,7 +21,7 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
  * @typedef {object} Page
  * @property {(code: number, body: Uint8Array) => void} send - an action
  * @property {(text: string) => void} notice - a line that passes
- * @property {(name: string, text: string) => void} said - somebody near speaks
+ * @property {(name: string, text: string) => HTMLElement} said - somebody near speaks; returns the log's line
  * @property {() => string} name - of the player's character
  * @property {() => bigint} characterId
  * @property {() => void} refresh - fetches the bag again

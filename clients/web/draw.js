@@ -39,10 +39,12 @@ const CHUNKS_MAX = 256;
 /** About this many sheet pixels fit in the shorter side of the window. */
 const VIEW_PX = 272;
 const FIGURE_FRAMES = 12;
+const NAME_PX = 13;
 const LINE_PX = 15;
 const BUBBLE_PX = 190;
 const BUBBLE_LINES_MAX = 4;
 const [INK, PAPER, GOLD] = ['#2b2433', '#fdf6e3', '#f7d154'];
+const fontOf = (/** @type {number} */ size) => `600 ${size}px system-ui, sans-serif`;
 
 export class Drawing {
   #canvas;
@@ -52,6 +54,8 @@ export class Drawing {
   #terrain;
   /** @type {Map<string, { picture: HTMLCanvasElement, props: import('./terrain.js').Prop[] }>} */
   #chunks = new Map();
+  /** How far the outermost tiles continue beyond the map. */
+  #beyondPx = 0;
   #centre = [0, 0];
   /** Canvas pixels for each CSS pixel. */
   #ratio = 1;
@@ -70,8 +74,12 @@ export class Drawing {
     this.#sheet = sheet;
   }
 
-  /** @param {ConstructorParameters<typeof Terrain>[0]|undefined} ground - without one, only entities are drawn */
-  show(ground) {
+  /**
+   * @param {ConstructorParameters<typeof Terrain>[0]|undefined} ground - without one, only entities are drawn
+   * @param {boolean} isInterior - whether its walls fill the rest of the window
+   */
+  show(ground, isInterior = false) {
+    this.#beyondPx = isInterior ? Infinity : 0;
     this.#terrain = ground && new Terrain(ground);
     this.#pixelsPerM = this.#terrain?.pixelsPerM ?? this.#pixelsPerM;
     this.#chunks.clear();
@@ -113,7 +121,7 @@ export class Drawing {
       else this.#drawProp(one);
     }
     if (scene.regions) this.#drawRegions(scene.regions);
-    for (const entity of scene.entities) this.#drawName(entity);
+    this.#drawNames(scene);
     for (const entity of scene.entities) this.#drawSpeech(entity, scene);
   }
 
@@ -139,11 +147,12 @@ export class Drawing {
   #drawGround(terrain) {
     const [from, to] = [this.toWorld(0, 0), this.toWorld(this.#canvas.clientWidth, this.#canvas.clientHeight)];
     // A house reaches beyond the chunk that it belongs to, and so does the crown of a tree.
-    const [left, top] = from.map((metres) => Math.max(0, metres * this.#pixelsPerM - HOUSE_MAX_CELLS * CELL_PX));
-    const [right, bottom] = to.map((metres) => metres * this.#pixelsPerM + CELL_PX);
+    const [left, top] = from.map((at) => Math.max(-this.#beyondPx, at * this.#pixelsPerM - HOUSE_MAX_CELLS * CELL_PX));
+    const [right, bottom] = [terrain.widthPx, terrain.depthPx]
+      .map((side, axis) => Math.min(side + this.#beyondPx, to[axis] * this.#pixelsPerM + CELL_PX));
     const props = [];
-    for (let row = Math.floor(top / CHUNK_PX); row * CHUNK_PX < Math.min(bottom, terrain.depthPx); row++) {
-      for (let column = Math.floor(left / CHUNK_PX); column * CHUNK_PX < Math.min(right, terrain.widthPx); column++) {
+    for (let row = Math.floor(top / CHUNK_PX); row * CHUNK_PX < bottom; row++) {
+      for (let column = Math.floor(left / CHUNK_PX); column * CHUNK_PX < right; column++) {
         const chunk = this.#chunk(terrain, column, row);
         this.#context.drawImage(chunk.picture, column * CHUNK_PX, row * CHUNK_PX);
         props.push(...chunk.props);
@@ -163,8 +172,8 @@ export class Drawing {
     if (this.#chunks.size >= CHUNKS_MAX) this.#chunks.clear();
     const { flat, props } = terrain.chunk(column, row);
     const picture = document.createElement('canvas');
-    picture.width = Math.ceil(Math.min(CHUNK_PX, terrain.widthPx - column * CHUNK_PX));
-    picture.height = Math.ceil(Math.min(CHUNK_PX, terrain.depthPx - row * CHUNK_PX));
+    picture.width = Math.ceil(Math.min(CHUNK_PX, terrain.widthPx + this.#beyondPx - column * CHUNK_PX));
+    picture.height = Math.ceil(Math.min(CHUNK_PX, terrain.depthPx + this.#beyondPx - row * CHUNK_PX));
     const context = /** @type {CanvasRenderingContext2D} */ (picture.getContext('2d'));
     context.translate(-column * CHUNK_PX, -row * CHUNK_PX);
     for (const stamp of flat) drawStamp(context, this.#sheet, stamp);
@@ -241,7 +250,7 @@ export class Drawing {
   /** @type {(text: string, y: number, colour: string, size: number) => void} */
   #write(text, y, colour, size) {
     const context = this.#context;
-    context.font = `600 ${size}px system-ui, sans-serif`;
+    context.font = fontOf(size);
     Object.assign(context, { textAlign: 'center', textBaseline: 'bottom', lineJoin: 'round', lineWidth: 3.5 });
     Object.assign(context, { strokeStyle: INK, fillStyle: colour });
     context.strokeText(text, 0, y);
@@ -249,17 +258,37 @@ export class Drawing {
   }
 
   /** @param {Shown} entity */
-  #moveAbove({ x, z, sprite, size = 1 }) {
-    const height = size * (sprite ? SPRITES[sprite][3] - FEET_PX : 9);
-    this.#moveTo(x, z - height / this.#pixelsPerM, this.#ratio);
+  #topOf({ z, sprite, size = 1 }) {
+    return z - (size * (sprite ? SPRITES[sprite][3] - FEET_PX : 9)) / this.#pixelsPerM;
   }
 
   /** @param {Shown} entity */
-  #drawName(entity) {
-    if (!entity.name) return;
-    this.#moveAbove(entity);
-    const colour = entity.sprite?.startsWith('villager') ? GOLD : PAPER;
-    entity.name.split('\n').reverse().forEach((line, up) => this.#write(line, -up * LINE_PX, colour, 13));
+  #moveAbove(entity) {
+    this.#moveTo(entity.x, this.#topOf(entity), this.#ratio);
+  }
+
+  /**
+   * Where the names of figures would overlap, only the one nearest to the player is drawn.
+   * @param {Scene} scene
+   */
+  #drawNames({ entities, centre }) {
+    const distance = (/** @type {Shown} */ { x, z, own }) => (own ? -1 : Math.hypot(x - centre[0], z - centre[1]));
+    /** @type {number[][]} */
+    const taken = [];
+    this.#context.font = fontOf(NAME_PX);
+    for (const entity of entities.filter(({ name }) => name).sort((a, b) => distance(a) - distance(b))) {
+      const lines = String(entity.name).split('\n').reverse();
+      if (entity.sprite && SPRITES[entity.sprite][4] === FIGURE_FRAMES) {
+        const [x, y] = this.#toScreen(entity.x, this.#topOf(entity)).map((at) => at / this.#ratio);
+        const half = Math.max(...lines.map((line) => this.#context.measureText(line).width)) / 2 + 4;
+        const [left, top, right, bottom] = [x - half, y - lines.length * LINE_PX, x + half, y + 2];
+        if (taken.some((box) => left < box[2] && top < box[3] && right > box[0] && bottom > box[1])) continue;
+        taken.push([left, top, right, bottom]);
+      }
+      this.#moveAbove(entity);
+      const colour = entity.sprite?.startsWith('villager') ? GOLD : PAPER;
+      lines.forEach((line, up) => this.#write(line, -up * LINE_PX, colour, NAME_PX));
+    }
   }
 
   /** @type {(entity: Shown, scene: Scene) => void} */

@@ -80,6 +80,18 @@ export class Hud {
     log.append(item);
     while (log.children.length > LOG_LINES) log.firstChild.remove();
     if (atEnd) log.scrollTop = log.scrollHeight;
+    return item;
+  }
+
+  /** @param {string} key - the `data-key` that the caller of `line` gave its element */
+  removeLine(key) {
+    [...element('log').children].findLast((item) => item.dataset.key === key)?.remove();
+  }
+
+  /** @param {string} text - the start of a line, for the player to complete */
+  prompt(text) {
+    element('say-text').value = text;
+    element('say-text').focus();
   }
 
   /** @param {{ kind: number, name: string, count: number, drop: () => void }[]} stacks */

@@ -200,7 +200,7 @@ async function frame() {
 
 function showMap() {
   const { currentInstance: instance, instanceWalls: walls } = state.client;
-  drawing.show(instance ? walls && interior(walls, instance.template) : state.ground);
+  drawing.show(instance ? walls && interior(walls, instance.template) : state.ground, Boolean(instance));
 }
 
 function changeMap(instance) {
@@ -240,7 +240,7 @@ const gamePage = {
   notice,
   said(name, text) {
     if (name) state.says.set(name, { text, until: performance.now() + SAYING_MS });
-    hud.line(name, text);
+    return hud.line(name, text);
   },
   name: () => state.name,
   refresh: () => state.game.entered(),

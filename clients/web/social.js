@@ -6,7 +6,8 @@ import { People } from './people.js';
 /** @import { ChatChannel, ChatLine, Contact, GameTypes, GroupInvitation, GroupMember } from './demo-types.js' */
 /** @import { Buttons, Row, Sheet } from './people.js' */
 
-const HELP = 'Chat: /world, /party or /guild TEXT · /w NAME TEXT · /join or /leave CHANNEL · /c CHANNEL TEXT';
+const HELP = 'Chat: /world, /party or /guild TEXT · /w NAME TEXT · /join or /leave CHANNEL · /c CHANNEL TEXT'
+  + ' · /report NAME REASON, or click a line';
 /** @type {Map<string, ChatChannel>} */
 const CHANNELS = new Map([
   ['/world', 'World'], ['/party', 'Party'], ['/guild', 'Guild'], ['/w', 'Whisper'], ['/c', 'Named'],
@@ -23,6 +24,10 @@ export class Social {
   #page;
   /** @type {GroupInvitation[]} */
   #invitations = [];
+  /** @type {ChatLine|undefined} the line that the player has clicked, for the next report */
+  #picked;
+  /** @type {{ text: string, after: string }|undefined} */
+  #search;
   #people = new People({
     Friends: () => this.#friends(),
     Party: () => this.#group('party'),
@@ -43,6 +48,9 @@ export class Social {
       this.#people.refresh();
     });
     client.onEvent('ChatLine', (line) => this.#heard(line));
+    client.onEvent('SocialLineRemoved', (line) => page.hud.removeLine(keyOf(line)));
+    client.onEvent('SocialGuildRequest', ({ name }) => this.#news(`${name} asks to join the guild.`));
+    client.onEvent('SocialGuildRenamed', ({ name }) => this.#news(`Your guild is now called ${name}.`));
     client.onEvent('Contact', ({ name, relation }) =>
       this.#news(relation === 'Incoming' ? `${name} asks to be your friend.` : ''));
     client.onEvent('GroupChanged', ({ kind, change, name }) =>
@@ -62,7 +70,13 @@ export class Social {
   async say(typed) {
     const [command, rest] = firstWord(typed);
     const channel = typed.startsWith('/') ? CHANNELS.get(command) : 'Local';
-    if (command === '/join' || command === '/leave') {
+    const picked = this.#picked;
+    this.#picked = undefined;
+    if (command === '/report' && rest) {
+      const line = picked && `${rest} `.startsWith(`${picked.name} `) ? picked : undefined;
+      const [name, reason] = line ? [line.name, rest.slice(line.name.length).trim()] : firstWord(rest);
+      if (await this.#do('chat.report', { name, reason, line })) this.#news(`You reported ${name}.`);
+    } else if (command === '/join' || command === '/leave') {
       const isDone = await this.#do(command === '/join' ? 'chat.join' : 'chat.leave', { name: rest });
       if (isDone) this.#news(`You ${command === '/join' ? 'joined' : 'left'} #${rest}.`);
     } else if (channel) {
@@ -76,9 +90,19 @@ export class Social {
   }
 
   /** @param {ChatLine} line */
-  #heard({ channel, to, name, text }) {
-    if (channel === 'Local') this.#page.said(name, text);
-    else this.#page.hud.line(`[${channel === 'Named' ? `#${to}` : channel}] ${name}`, text);
+  #heard(line) {
+    const [{ channel, to, from, name, text }, { hud }] = [line, this.#page];
+    const by = `[${channel === 'Named' ? `#${to}` : channel}] ${name}`;
+    const item = channel === 'Local' ? this.#page.said(name, text) : hud.line(by, text);
+    item.dataset.key = keyOf(line);
+    if (from === this.#page.characterId()) return;
+    item.title = 'Report this line';
+    item.onclick = () => {
+      // The player is selecting text to copy it.
+      if (getSelection()?.type === 'Range' && getSelection()?.containsNode(item, true)) return;
+      this.#picked = line;
+      hud.prompt(`/report ${name} `);
+    };
   }
 
   /** @param {string} text */
@@ -149,7 +173,14 @@ export class Social {
       });
       const rows = [{ text: `You are not in a ${kind}.` }, ...invitations];
       if (kind === 'party') return { rows, field: 'Name', buttons };
-      return { rows, field: 'Name of a new guild', buttons: { Create: (name) => this.#do('guild.create', { name }) } };
+      return {
+        rows: [...rows, ...await this.#guildsFound()],
+        field: 'Name of a guild',
+        buttons: {
+          Search: (text) => (this.#search = { text, after: '' }),
+          Create: (name) => this.#do('guild.create', { name }),
+        },
+      };
     }
     const isLeader = members.some((one) => one.rank === 'Leader' && this.#isSelf(one));
     /** @type {(member: GroupMember) => Buttons} */
@@ -162,7 +193,34 @@ export class Social {
     const rows = members.map((one) => ({ text: one.name, note: one.rank.toLowerCase(), buttons: actions(one) }));
     if (kind === 'party') return { rows, field: 'Name', buttons };
     buttons['Set message'] = (text) => this.#do('guild.set_motd', { text });
-    return { rows: [{ text: name, note: motd }, ...rows], field: 'Name or text', buttons };
+    const requests = members.some((one) => one.rank !== 'Member' && this.#isSelf(one)) ? await this.#requests() : [];
+    return { rows: [{ text: name, note: motd }, ...requests, ...rows], field: 'Name or text', buttons };
+  }
+
+  /** @returns {Promise<Row[]>} */
+  async #guildsFound() {
+    const search = this.#search;
+    if (!search) return [];
+    const found = await this.#client.call('guild.search', search).catch((/** @type {Error} */ error) => error);
+    if (found instanceof Error) return [{ text: found.message }];
+    /** @type {(name: string) => Promise<unknown>} */
+    const ask = async (name) => (await this.#do('guild.request', { name })) && this.#news(`You asked to join ${name}.`);
+    /** @type {Row[]} */
+    const rows = found.guilds.map(({ name }) => ({ text: name, buttons: { 'Ask to join': () => ask(name) } }));
+    const next = { ...search, after: found.next };
+    if (found.next) rows.push({ text: '', key: JSON.stringify(next), buttons: { More: () => (this.#search = next) } });
+    return rows.length > 0 ? rows : [{ text: 'No guild was found.' }];
+  }
+
+  /** @returns {Promise<Row[]>} */
+  async #requests() {
+    // A world with earlier rules has guilds, but not this route.
+    const { requests } = await this.#client.call('guild.requests').catch(() => ({ requests: [] }));
+    return requests.map(({ name }) => ({
+      text: name,
+      note: 'asks to join',
+      buttons: { Admit: () => this.#do('guild.invite', { name }), Decline: () => this.#do('guild.decline', { name }) },
+    }));
   }
 
   /** @param {GroupMember} member */
@@ -181,8 +239,11 @@ export class Social {
   }
 }
 
-/** @param {string} text */
+/** @param {Pick<ChatLine, 'channel'|'to'|'number'>} line */
+const keyOf = ({ channel, to, number }) => `${channel} ${number} ${to}`;
+
+/** @param {string} text - a name with spaces is written in double quotes */
 function firstWord(text) {
-  const [word] = text.split(' ', 1);
-  return [word, text.slice(word.length).trim()];
+  const [word, quoted] = /^"([^"]* [^"]*)"|^[^ ]*/.exec(text) ?? [''];
+  return [quoted ?? word, text.slice(word.length).trim()];
 }

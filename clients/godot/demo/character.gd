@@ -52,6 +52,25 @@ func _draw() -> void:
 	super()
 
 
+## Where the names of these characters would overlap, shows only the one nearest to the player.
+static func thin_out_names(nodes: Array[Node], player: DemoCharacter) -> void:
+	var by_distance := []
+	for node in nodes:
+		var one := node as DemoCharacter
+		if one != null:
+			var distance := -1.0 if one == player else one.position.distance_to(player.position)
+			by_distance.append([distance, by_distance.size(), one._name_label])
+	by_distance.sort()
+	var taken: Array[Rect2] = []
+	for entry: Array in by_distance:
+		var label: Label = entry[2]
+		var size := label.get_minimum_size() + Vector2(8.0, 0.0)
+		var box := label.get_global_transform() * Rect2((label.size - size) / 2.0, size)
+		label.visible = not taken.any(func(other: Rect2) -> bool: return other.intersects(box))
+		if label.visible:
+			taken.append(box)
+
+
 ## Shows a speech bubble for a few seconds.
 func say(text: String) -> void:
 	DemoHud.fit(_text, text, BUBBLE_WIDTH)

@@ -20,7 +20,7 @@ func _process(_delta: float) -> void:
 	if terrain == null:
 		return
 	var view := get_canvas_transform().affine_inverse() * get_viewport_rect()
-	var first := Vector2i((view.grow(MARGIN_PIXELS).position / CHUNK_PIXELS).floor()).maxi(0)
+	var first := Vector2i((view.grow(MARGIN_PIXELS).position / CHUNK_PIXELS).floor())
 	var last := Vector2i((view.grow(MARGIN_PIXELS).end / CHUNK_PIXELS).floor())
 	_keep(Rect2i(first, (last - first).maxi(0)).grow(2))
 	var until := Time.get_ticks_msec() + BUDGET_MS

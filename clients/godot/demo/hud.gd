@@ -6,6 +6,7 @@ signal gather_pressed
 signal pick_up_pressed
 signal drop_pressed(item: Frontier.Item)
 signal said(text: String)
+signal line_pressed(line: FrontierGame.ChatLine)
 
 const LINES_MAX := 5
 const LINES_ON_PHONES := 2
@@ -17,6 +18,9 @@ const CORNER := Vector2(245, 300)
 const PEOPLE_SIZE := Vector2(380, 340)
 
 var _servers: DemoServers
+# The log's texts, and for each the player's line that it shows, or null.
+var _texts: Array[String] = []
+var _sources: Array[FrontierGame.ChatLine] = []
 
 @onready var people: DemoPeople = %People
 @onready var _people_toggle: Button = %PeopleToggle
@@ -44,6 +48,7 @@ func _ready() -> void:
 	_notice_timer.timeout.connect(_notice.hide)
 	_banner_timer.timeout.connect(_banner.hide)
 	_lines.resized.connect(_arrange, CONNECT_DEFERRED)
+	_lines.gui_input.connect(_on_lines_input)
 	resized.connect(_arrange)
 	_arrange()
 
@@ -110,11 +115,24 @@ func show_items(items: Array[Frontier.Item]) -> void:
 	_items.visible = not items.is_empty()
 
 
-func add_line(line: String) -> void:
+func add_line(line: String, source: FrontierGame.ChatLine = null) -> void:
 	print(line)
-	var lines := _lines.text.split("\n", false)
-	lines.append(line)
-	_lines.text = "\n".join(lines.slice(-LINES_MAX))
+	_texts.append(line)
+	_sources.append(source)
+	if _texts.size() > LINES_MAX:
+		_texts.pop_front()
+		_sources.pop_front()
+	_lines.text = "\n".join(_texts)
+
+
+func remove_line(removed: FrontierGame.SocialLineRemoved) -> void:
+	var key := [removed.channel, removed.to, removed.number]
+	for at in range(_sources.size() - 1, -1, -1):
+		var line := _sources[at]
+		if line != null and [line.channel, line.to, line.number] == key:
+			_texts.remove_at(at)
+			_sources.remove_at(at)
+	_lines.text = "\n".join(_texts)
 
 
 ## Shows the result of an action for a moment.
@@ -135,8 +153,12 @@ func banner(text: String, seconds := 0.0) -> void:
 		print(text)
 
 
-func start_speaking() -> void:
+## [param start] is the start of a line, for the player to complete.
+func start_speaking(start := "") -> void:
 	_say.grab_focus()
+	if start:
+		_say.text = start
+		_say.caret_column = start.length()
 
 
 func _stack_button(kind: int, stack: Array) -> Button:
@@ -181,6 +203,21 @@ func _arrange() -> void:
 
 func _banner_width() -> float:
 	return size.x - (44.0 if size.x < ROOMY.x else 2.0 * CORNER.x)
+
+
+func _on_lines_input(event: InputEvent) -> void:
+	var click := event as InputEventMouseButton
+	if click == null or not click.pressed or click.button_index != MOUSE_BUTTON_LEFT:
+		return
+	var pressed: FrontierGame.ChatLine = null
+	var first_character := 0
+	for at in _texts.size():
+		if _lines.get_character_bounds(first_character).position.y <= click.position.y:
+			pressed = _sources[at]
+		first_character += _texts[at].length() + 1
+	if pressed != null:
+		accept_event()
+		line_pressed.emit(pressed)
 
 
 func _on_said(text: String) -> void:

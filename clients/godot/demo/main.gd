@@ -63,6 +63,7 @@ func _process(_delta: float) -> void:
 	client.walk = _direction()
 	player.position = client.position
 	player.facing = client.facing
+	DemoCharacter.thin_out_names($World.get_children(), player)
 	if _is_stalled != (client.stalled_ms >= STALL_MS):
 		_is_stalled = not _is_stalled
 		hud.banner("This region has stopped. Your actions are kept." if _is_stalled else "")
@@ -283,11 +284,11 @@ func _on_session_ended(_code: int, reason: String) -> void:
 func _on_area_event(kind: int, _where: Vector2, body: PackedByteArray) -> void:
 	var said := Frontier.Said.decode(body) if kind == Frontier.Event.SAID else null
 	if said != null:
+		hud.add_line("%s: %s" % [said.name, said.text])
 		_on_said_nearby(said.name, said.text)
 
 
 func _on_said_nearby(speaker: String, text: String) -> void:
-	hud.add_line("%s: %s" % [speaker, text])
 	for child in $World.get_children():
 		var character := child as DemoCharacter
 		if character != null and character.title == speaker:

@@ -18,6 +18,8 @@ const CLOSING_BRACKET := 93
 var size := Vector2i.ONE
 ## Side of a tile, in metres.
 var tile_m := 2.0
+## Whether its walls fill the rest of the window.
+var is_interior := false
 
 # Tiles of one copy.
 var _copy := Vector2i.ONE
@@ -81,7 +83,10 @@ static func interior(walls: MarchlandWalls, template: String) -> DemoMap:
 		"solid": solid,
 		"kind_names": [FLOORS.get(template, "path"), "rock"],
 	}
-	return parse(JSON.stringify(page).to_utf8_buffer())
+	var map := parse(JSON.stringify(page).to_utf8_buffer())
+	if map != null:
+		map.is_interior = true
+	return map
 
 
 ## One of [constant DemoAtlas.MATERIALS], or [code]tree[/code]. The outermost tiles continue beyond

@@ -45,8 +45,11 @@ func chunk(place: Vector2i) -> Node2D:
 	var details := _stamps(node, 0)
 	details.z_index = -2
 	var first := place * CHUNK_CELLS
-	for y in range(first.y, mini(first.y + CHUNK_CELLS, size.y + 1)):
-		for x in range(first.x, mini(first.x + CHUNK_CELLS, size.x + 1)):
+	var area := Rect2i(first, Vector2i.ONE * CHUNK_CELLS)
+	if not _map.is_interior:
+		area = area.intersection(Rect2i(Vector2i.ZERO, size + Vector2i.ONE))
+	for y in range(area.position.y, area.end.y):
+		for x in range(area.position.x, area.end.x):
 			_add_corner(flat, Vector2i(x, y))
 			if x < size.x and y < size.y:
 				_add_cell(node, details, Vector2i(x, y))

@@ -1,5 +1,5 @@
 extends SceneTree
-## Tests the parts of the demo that need no server: the note after a pause, and reading maps.
+## Tests the parts of the demo that need no server: the note after a pause, maps and names.
 
 var _failures := 0
 
@@ -8,6 +8,9 @@ func _initialize() -> void:
 	_notes()
 	_maps()
 	_largest_map()
+	_beyond_the_map()
+	await process_frame
+	_crowd()
 	print("demo parts: %s" % ("failed" if _failures > 0 else "ok"))
 	quit(1 if _failures > 0 else 0)
 
@@ -90,6 +93,27 @@ func _largest_map() -> void:
 	_expect("its neighbour", map.material_at(Vector2i(4001, 4095)), "grass")
 	_expect("two layers and a column of trees", chunk.get_child_count(), 2 + 16)
 	chunk.free()
+
+
+func _beyond_the_map() -> void:
+	var map := DemoMap.village()
+	for is_interior: bool in [false, true]:
+		map.is_interior = is_interior
+		var chunk := DemoTerrain.new(map).chunk(Vector2i(-1, 0))
+		_expect("ground west of the map", chunk.get_child(0).get("_sources") != [], is_interior)
+		chunk.free()
+
+
+func _crowd() -> void:
+	var crowd: Array[Node] = []
+	for x: int in [5, 0, 305, 300]:
+		crowd.append(load("res://demo/character.tscn").instantiate())
+		crowd[-1].title = "Somebody"
+		crowd[-1].position.x = x
+		root.add_child(crowd[-1])
+	DemoCharacter.thin_out_names(crowd, crowd[1])
+	var shown := crowd.map(func(one: Node) -> bool: return one.get_node("%Name").visible)
+	_expect("the nearer of two names", shown, [false, true, false, true])
 
 
 func _expect(what: String, found: Variant, expected: Variant) -> void:

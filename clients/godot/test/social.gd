@@ -1,6 +1,7 @@
 extends SceneTree
 ## Uses the demo's chat and People panel together with a second player: [code]godot --path . -s
 ## test/social.gd -- ready.json [FOLDER][/code]. With a folder and a display, it takes pictures.
+## [code]MARCHLAND_BIN[/code] names the server.
 
 const STEP_MAX_MS := 20000
 const MARKUP := "Dig [b]deep[/b] & <i>early</i>"
@@ -40,6 +41,7 @@ func _play(cluster: TestCluster) -> void:
 	demo.call(&"say", "/world Anybody for the mines?")
 	await _sees("[World] Maren: Anybody for the mines?")
 	await _take("friends")
+	await _report_and_remove()
 
 	var on_invitation := func(invitation: FrontierGame.GroupInvitation) -> void:
 		var is_party := invitation.kind == FrontierGame.GroupKind.PARTY
@@ -62,6 +64,7 @@ func _play(cluster: TestCluster) -> void:
 	await _take("guild")
 	root.size = Vector2i(390, 844)
 	await _take("guild-phone")
+	await _ask_to_join()
 	await _press("Ranking")
 	await _sees("The fullest bags")
 
@@ -70,6 +73,53 @@ func _play(cluster: TestCluster) -> void:
 	demo.queue_free()
 	await process_frame
 	quit(1 if _failures > 0 else 0)
+
+
+func _report_and_remove() -> void:
+	await FrontierGame.chat_say(_other, FrontierGame.ChatChannel.WORLD, "", "Buy gold")
+	await _sees("Buy gold")
+	_hud.add_line("A later line")
+	for frame in 4:
+		await process_frame
+	var lines: Label = _hud.get_node("%Lines")
+	var letter := lines.get_character_bounds(lines.text.find("Buy gold"))
+	var click := InputEventMouseButton.new()
+	click.button_index = MOUSE_BUTTON_LEFT
+	click.position = lines.get_global_transform_with_canvas() * letter.get_center()
+	for is_down: bool in [true, false]:
+		click.pressed = is_down
+		root.push_input(click, true)
+	var field: LineEdit = _hud.get_node("%Say")
+	await _until("the start of a report", field.is_editing)
+	field.text_submitted.emit(field.text + "spam")
+	await _sees("You reported Tobin.")
+	var report := _staff("report.show", str(int(_staff("report.list", "all").reports[-1].id)))
+	_staff("chat.remove", report.channel, {"number": int(report.lines[report.reported].number)})
+	await _until("the log without the line", func() -> bool: return "Buy gold" not in lines.text)
+	await _sees("Anybody for the mines?")
+
+
+func _staff(command: String, key: String, arguments := {}) -> Dictionary:
+	var words := ["admin", "--ready-file", OS.get_cmdline_user_args()[0], "--json"]
+	words += ["service", "call", command, "--on", key, JSON.stringify(arguments)]
+	var started := OS.execute_with_pipe(OS.get_environment("MARCHLAND_BIN"), words)
+	var output := ""
+	while started.stdio.get_error() == OK:
+		output += started.stdio.get_line()
+	return JSON.parse_string(output).result
+
+
+func _ask_to_join() -> void:
+	await FrontierGame.guild_leave(_other)
+	await _sees("Tobin left the guild.")
+	await FrontierGame.guild_request(_other, "Deep Miners")
+	await _press("Admit")
+	await _sees("member")
+	await _press("Leave")
+	await _press("Search", "deep")
+	await _press("Ask to join")
+	await _sees("You asked to join Deep Miners.")
+	await _take("guild-search")
 
 
 func _find(type: String, text: String) -> Control:

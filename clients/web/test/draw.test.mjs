@@ -17,7 +17,8 @@ function canvas() {
       if (y === top && x >= left && x < left + width * frames) drawn.push(`${name}:${(x - left) / width}`);
     }
   };
-  const context = new Proxy({ drawImage }, { get: (own, name) => own[name] ?? (() => ({ width: 10 })) });
+  const fillText = (text) => drawn.push(text);
+  const context = new Proxy({ drawImage, fillText }, { get: (own, name) => own[name] ?? (() => ({ width: 10 })) });
   return { clientWidth: 800, clientHeight: 600, getContext: () => context, drawn };
 }
 
@@ -82,6 +83,21 @@ test('entities and trees are drawn from north to south', () => {
   const entities = [{ sprite: 'sheep0', z: 5 }, { sprite: 'item', z: 0.5 }, { sprite: 'player0', z: 1 }];
   const order = drawn(entities, { on: ground(['.', 'T', '.']) }).map((stamp) => stamp.split(':')[0]);
   assert.deepEqual(order, ['item', 'player0', 'tree', 'sheep0']);
+});
+
+test('of names that would overlap, only the nearest is drawn', () => {
+  const crowd = [{ name: 'Bo' }, { name: 'Di', x: 9.2 }, { name: 'Cy', x: 9 }, { name: 'Ada', own: true }];
+  const texts = drawn([...crowd.map((one) => ({ sprite: 'player0', ...one })), { sprite: 'well', name: 'gold 5' }]);
+  assert.deepEqual(texts.filter((text) => !text.includes(':')), ['Ada', 'gold 5', 'Cy']);
+});
+
+test('the walls of an interior fill the window', () => {
+  const [element, corners] = [canvas(), []];
+  element.getContext().drawImage = ({ width, height }, x, y) => corners.push(`${x},${y} ${width}x${height}`);
+  const drawing = new Drawing(element, 'sheet');
+  drawing.show(ground(['!']), true);
+  drawing.draw({ centre: [1, 1], entities: [], now: 0 });
+  for (const corner of ['-256,-256', '0,-256', '-256,0', '0,0']) assert.ok(corners.includes(`${corner} 256x256`));
 });
 
 test('a tile looks solid exactly if it is, whatever its class', () => {

@@ -1,14 +1,21 @@
 // Two players use the demo's chat and People panel in a real browser:
 // `MARCHLAND_PLAY_URL=http://127.0.0.1:7201/play node clients/web/test/social.test.mjs`.
 //
-// `MARCHLAND_PICTURES` names a folder for screenshots.
+// `READY_FILE` names the cluster's ready file, `MARCHLAND_BIN` the server, and `MARCHLAND_PICTURES` a
+// folder for screenshots.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { launch } from './browser.mjs';
 
 const MARKUP = '<img src=x onerror=alert(1)> & <b>deep</b>';
 const browser = await launch();
 const problems = [];
+
+function staff(command, key, values = {}) {
+  const words = ['--ready-file', process.env.READY_FILE, '--json', 'service', 'call', command, '--on', key];
+  return JSON.parse(execFileSync(process.env.MARCHLAND_BIN, ['admin', ...words, JSON.stringify(values)])).result;
+}
 
 async function player(name, viewport) {
   const page = await browser.newPage({ viewport });
@@ -57,6 +64,18 @@ try {
   await ada.sees('#log', `[World] ${bo.name}: Anybody for the mines?`);
   await ada.picture('friends');
 
+  await bo.say(`/report ${ada.name} odd whispers`);
+  await bo.sees('#log', `You reported ${ada.name}.`);
+  const line = ada.page.locator('#log li', { hasText: 'Anybody for the mines?' });
+  await line.click();
+  await ada.page.keyboard.type('spam\n');
+  await ada.sees('#log', `You reported ${bo.name}.`);
+  const { id, reason } = staff('report.list', 'all').reports.find(({ accused }) => accused.name === bo.name);
+  assert.equal(reason, 'spam');
+  const { channel, lines, reported } = staff('report.show', id);
+  staff('chat.remove', channel, { number: lines[reported].number });
+  await line.waitFor({ state: 'detached' });
+
   for (const kind of ['Party', 'Guild']) {
     await Promise.all([ada.press(kind), bo.press(kind)]);
     await bo.sees('#people-rows', `You are not in a ${kind.toLowerCase()}.`);
@@ -74,6 +93,16 @@ try {
   await bo.picture('guild-phone');
   await ada.press('Kick');
   await bo.sees('#people-rows', 'You are not in a guild.');
+  await bo.submit('Search', `miners ${process.pid}`);
+  for (const answer of ['Decline', 'Admit']) {
+    await bo.press('Ask to join');
+    await ada.sees('#people-rows', 'asks to join');
+    await Promise.all([ada.picture('guild-request'), bo.picture('guild-search')]);
+    await ada.press(answer);
+    if (answer === 'Decline') await ada.page.locator('#people li', { hasText: bo.name }).waitFor({ state: 'detached' });
+  }
+  await bo.press('Accept');
+  await bo.sees('#people-rows', MARKUP);
 
   await ada.press('Ranking');
   await ada.sees('#people-rows', 'The fullest bags');
