@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use ureq::Agent;
 use ureq::http::{Method, Request, Uri};
 
-use crate::{ANSWER_WITHIN, DiscoveryConfig, DiscoveryError, is_name};
+use crate::{ANSWER_WITHIN, DiscoveryConfig, DiscoveryError, https_trust, is_name};
 
 /// A node as Consul lists it.
 #[derive(Clone, Debug)]
@@ -63,7 +63,8 @@ impl Consul {
         if !is_name(&service) {
             return Err(DiscoveryError::Setting("consul_service", "a name of letters, digits and dashes"));
         }
-        let agent = Agent::config_builder().max_redirects(0).proxy(None).timeout_global(Some(ANSWER_WITHIN)).build();
+        let agent = Agent::config_builder().max_redirects(0).proxy(None).timeout_global(Some(ANSWER_WITHIN));
+        let agent = agent.tls_config(https_trust()).build();
         let own = own.map(|own| (format!("marchland-{cluster}-{}", own.node), own));
         let url = url.trim_end_matches('/').to_owned();
         Ok(Self {

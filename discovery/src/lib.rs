@@ -5,6 +5,7 @@
 
 mod consul;
 mod dns;
+mod trust;
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -13,6 +14,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::consul::Registration;
+pub use self::trust::https_trust;
 
 /// Callers connect to every address at once.
 pub const ADDRESSES_MAX: usize = 256;

@@ -10,7 +10,6 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use marchland_proto::net::LOOKUP_TIMEOUT;
 use marchland_router::{Accounts, SiteKeys};
 use marchland_router_core::{BadKeys, KeySet};
 use marchland_storage::disk::{RealDisk, replace_file};
@@ -18,6 +17,7 @@ use marchland_types::text;
 use serde::{Deserialize, Serialize};
 use ureq::Agent;
 
+use super::outgoing::agent;
 use crate::config::NodeConfig;
 use crate::config::keys::read_site_keys;
 
@@ -27,8 +27,6 @@ const EVERY: Duration = Duration::from_secs(300);
 const WITHOUT_KEYS: Duration = Duration::from_secs(3);
 /// Pause after a request failed.
 const AGAIN: Duration = Duration::from_secs(15);
-/// Longest time for each step of a request after the name lookup.
-const WITHIN: Duration = Duration::from_secs(5);
 /// Largest answer: room for more keys than are looked at.
 const ANSWER_MAX_BYTES: u64 = 64 * 1024;
 /// Cached in place of a key set that was refused, which may hold a private key.
@@ -90,14 +88,6 @@ fn apply(text: &[u8], origin: &str, keys: &SiteKeys) -> Result<(), BadKeys> {
     Ok(())
 }
 
-pub(super) fn agent() -> Agent {
-    // Only the configuration says where a request goes, so redirects are not followed.
-    let direct = Agent::config_builder().max_redirects(0).max_redirects_will_error(false).proxy(None);
-    let within = Some(WITHIN);
-    let sent = direct.timeout_resolve(Some(LOOKUP_TIMEOUT)).timeout_connect(within).timeout_send_request(within);
-    sent.timeout_send_body(within).timeout_recv_response(within).timeout_recv_body(within).build().into()
-}
-
 /// What is kept of an answer.
 #[derive(Serialize, Deserialize)]
 struct Kept {
@@ -118,7 +108,7 @@ struct Source {
 impl Source {
     /// On a thread of its own, because an answer may take long. It ends with whoever could ask for keys.
     fn begin(mut self, wanted: Receiver<()>) -> io::Result<()> {
-        let agent = agent();
+        let agent = agent(&self.url);
         let mut last = self.recall();
         std::thread::Builder::new().name("site-keys".into()).spawn(move || {
             loop {
@@ -237,7 +227,7 @@ mod tests {
             keys: SiteKeys::default(),
             told: None,
         };
-        let (agent, first, mut last) = (agent(), source(&url), None);
+        let (agent, first, mut last) = (agent(&url), source(&url), None);
         assert_eq!(first.recall(), None);
         *says.lock().unwrap() = http("200 OK", KEYS);
         first.fetch(&agent, &mut last).unwrap();
@@ -265,7 +255,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let ((url, says), kept) = (site(), folder.path().join("node.jwks"));
         let source = || Source { url: url.clone(), kept: kept.clone(), keys: SiteKeys::default(), told: None };
-        let (agent, mut running, mut last) = (agent(), source(), None);
+        let (agent, mut running, mut last) = (agent(&url), source(), None);
         let mut lack_after = |status: &str, body: &str| {
             *says.lock().unwrap() = http(status, body);
             running.tell(running.fetch(&agent, &mut last));

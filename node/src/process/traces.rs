@@ -14,6 +14,7 @@ use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
 
+use super::outgoing::agent;
 use crate::config::NodeConfig;
 
 const PATH: &str = "/v1/traces";
@@ -35,7 +36,7 @@ pub(super) fn start(config: &NodeConfig) -> anyhow::Result<Option<Traces>> {
         .with_http()
         .with_protocol(Protocol::HttpBinary)
         .with_endpoint(format!("{}{PATH}", endpoint.trim_end_matches('/').trim_end_matches(PATH)))
-        .with_http_client(Client { agent: super::site_keys::agent(), is_failing: false.into() })
+        .with_http_client(Client { agent: agent(endpoint), is_failing: false.into() })
         .build()?;
     let resource = Resource::builder().with_service_name("marchland").with_attributes([
         KeyValue::new("service.namespace", config.cluster.clone()),
@@ -65,8 +66,7 @@ struct Client {
 impl HttpClient for Client {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         // The SDK needs the status and the headers to decide whether to retry, and when.
-        let sent =
-            self.agent.run(self.agent.configure_request(request.map(Vec::from)).http_status_as_error(false).build());
+        let sent = self.agent.run(request.map(Vec::from));
         let error = match &sent {
             Ok(response) => (!response.status().is_success()).then(|| format!("http status: {}", response.status())),
             Err(error) => Some(error.to_string()),
@@ -99,7 +99,7 @@ mod tests {
                 write!(stream, "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: 0\r\n\r\n").unwrap();
             }
         });
-        let client = Client { agent: super::super::site_keys::agent(), is_failing: false.into() };
+        let client = Client { agent: agent(&url), is_failing: false.into() };
         for status in statuses {
             let sent = client.send_bytes(Request::post(&url).body(Bytes::new()).unwrap()).now_or_never().unwrap();
             assert_eq!(

@@ -170,6 +170,7 @@ fn url_of(text: &str, [plain, tls]: [&str; 2]) -> Result<String, String> {
 /// Runs `marchland launcher`.
 pub fn run(args: &LauncherArgs) -> anyhow::Result<()> {
     let config = Agent::config_builder().http_status_as_error(false).timeout_global(Some(Duration::from_secs(20)));
+    let config = config.tls_config(marchland_discovery::https_trust());
     let agent: Agent = config.timeout_connect(Some(Duration::from_secs(10))).build().into();
     // First, because a download can outlast a token.
     let (manifest, folder) = update::update(&agent, &args.manifest, &args.dir)?;
