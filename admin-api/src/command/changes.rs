@@ -8,6 +8,7 @@ use super::messages::MessageCommand;
 use super::nodes::NodeCommand;
 use super::operations::{BalancerCommand, OperationCommand, ShapeCommand};
 use super::services::ServiceCommand;
+use super::webhooks::WebhookCommand;
 use super::worlds::WorldCommand;
 
 impl AdminCommand {
@@ -21,7 +22,10 @@ impl AdminCommand {
             Self::Service(it) => !matches!(it, ServiceCommand::List | ServiceCommand::Query { .. }),
             Self::Instance(it) => !matches!(it, InstanceCommand::List { .. } | InstanceCommand::Show(_)),
             Self::Message(it) => !matches!(it, MessageCommand::List(_)),
-            Self::Player(it) => !matches!(it, Action::Find { .. } | Action::Show { .. } | Action::Export { .. }),
+            Self::Webhook(it) => !matches!(it, WebhookCommand::List),
+            Self::Player(it) => {
+                !matches!(it, Action::Find { .. } | Action::List { .. } | Action::Show { .. } | Action::Export { .. })
+            }
             Self::Region { command } => !matches!(command, super::RegionCommand::Shape(ShapeCommand::List)),
             Self::Node(it) => !matches!(it, NodeCommand::List | NodeCommand::SafeToStop { .. }),
             Self::Operation(it) => !matches!(

@@ -17,6 +17,7 @@ mod operations;
 mod output;
 mod players;
 mod services;
+mod webhooks;
 mod worlds;
 
 use std::io::Write;
@@ -175,6 +176,9 @@ enum AdminCommand {
     /// Read the world's event log.
     #[command(subcommand)]
     Events(EventsCommand),
+    /// List the webhooks, and skip or resend an event that a receiver refuses.
+    #[command(subcommand, after_help = "Example:\n  marchland admin webhook skip analytics 17 --reason 'a test order'")]
+    Webhook(webhooks::WebhookCommand),
     /// Find, inspect, kick, mute, ban and move players. Requires the game-master or admin role. Every action is
     /// recorded in the audit log.
     #[command(
@@ -367,6 +371,7 @@ impl AdminArgs {
             | AdminCommand::Instance(_)
             | AdminCommand::Message(_)
             | AdminCommand::Events(_)
+            | AdminCommand::Webhook(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
             | AdminCommand::Dashboard(_)
@@ -386,6 +391,7 @@ impl AdminArgs {
             AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
+            AdminCommand::Webhook(command) => terminal.webhook(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,

@@ -669,6 +669,11 @@ impl Finding {
             Self::Discovery { .. } => {
                 "Repair the DNS records or Consul. Running nodes keep the addresses that they know.".into()
             }
+            Self::TaskFails { task, .. } if let Some(name) = task.strip_prefix("webhook ") => format!(
+                "Repair the receiver; later events wait. `marchland admin webhook list` shows the event and its next \
+                 attempt. Retry it now with `webhook resend {name} EVENT`, or give up on it with \
+                 `webhook skip {name} EVENT`."
+            ),
             Self::TaskFails { .. } => {
                 "Repair what it connects to. It is retried automatically, and continues where it stopped.".into()
             }

@@ -1,4 +1,5 @@
 // A cluster of the demo on loopback, for the console's tests. MARCHLAND_BIN names the server.
+// MARCHLAND_PORT_OFFSET moves all its ports.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +13,8 @@ export const binary = resolve(process.env.MARCHLAND_BIN);
 
 export async function up(options, basePort = 5400, { program = binary, env } = {}) {
   const cwd = mkdtempSync(join(tmpdir(), 'marchland-console-'));
-  const line = `up --data data --ready-file ready.json --no-restart --base-port ${basePort} ${options}`;
+  const port = basePort + Number(process.env.MARCHLAND_PORT_OFFSET ?? 0);
+  const line = `up --data data --ready-file ready.json --no-restart --base-port ${port} ${options}`;
   const child = spawn(program, line.split(' '), { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit').then(() => rmSync(cwd, { recursive: true }));
   process.on('exit', () => child.kill());

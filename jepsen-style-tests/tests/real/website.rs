@@ -20,9 +20,13 @@ use crate::scene::{Outcome, Scene};
 
 const GRANTS_PER_TURN: usize = 8;
 
-/// An HTTP server that keeps the headers and the body of every request.
+/// An HTTP server that keeps the headers and the body of every request that it accepts.
 #[derive(Clone, Default)]
-struct Receiver(Arc<Mutex<Vec<(String, String)>>>);
+struct Receiver {
+    accepted: Arc<Mutex<Vec<(String, String)>>>,
+    /// Its response to the next request.
+    refusal: Arc<Mutex<Option<&'static str>>>,
+}
 
 impl Receiver {
     /// Aborting the task closes the port and all its connections, as killing a process would.
@@ -46,14 +50,19 @@ impl Receiver {
             }
             let mut body = vec![0; header(&head, "content-length")?.parse()?];
             stream.read_exact(&mut body).await?;
-            self.0.lock().unwrap().push((head, String::from_utf8(body)?));
-            stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await?;
+            let refusal = self.refusal.lock().unwrap().take();
+            if refusal.is_none() {
+                self.accepted.lock().unwrap().push((head, String::from_utf8(body)?));
+            }
+            let status = refusal.unwrap_or("204 No Content");
+            stream.write_all(format!("HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
         }
     }
 
     /// The events without repeats, and the number of repeats. It fails on a gap or a wrong signature.
     fn events(&self, secret: &str) -> anyhow::Result<(Vec<Value>, usize)> {
-        let (key, requests) = (hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), self.0.lock().unwrap());
+        let secret = BASE64_STANDARD.decode(secret.strip_prefix("whsec_").context("not a standard secret")?)?;
+        let (key, requests) = (hmac::Key::new(hmac::HMAC_SHA256, &secret), self.accepted.lock().unwrap());
         let mut events: Vec<Value> = Vec::new();
         for (head, body) in requests.iter() {
             let signed = format!("{}.{}.{body}", header(head, "webhook-id")?, header(head, "webhook-timestamp")?);
@@ -91,6 +100,31 @@ async fn grant(cluster: &Cluster, secret: &str, turn: &str, down: u32) -> anyhow
     Ok(())
 }
 
+/// An operator skips an event for which the receiver has asked for a long pause, and resends it after the later ones.
+async fn skip_and_resend(cluster: &Cluster, desk: &Desk<'_>, receiver: &Receiver) -> anyhow::Result<()> {
+    *receiver.refusal.lock().unwrap() = Some("429 Too Many Requests\r\nRetry-After: 3600");
+    for _ in 0..2 {
+        desk.admin(r#"service call shop.grant {"ore":1} --character id:1"#).await?;
+    }
+    let names_remedy = async || Ok(desk.refuses("health", "webhook skip development").await.is_ok());
+    cluster.until("health names the remedy", names_remedy).await?;
+    let listed = &desk.admin("webhook list").await?[0];
+    ensure!(listed["retry_in_ms"].as_u64() > Some(3_000_000), "{listed}");
+    let id = listed["failing"]["id"].as_u64().context("no failing event")?;
+    desk.refuses(&format!("webhook skip development {}", id + 1), "is not failing on").await?;
+    desk.refuses(&format!("webhook skip other {id}"), "there is no webhook").await?;
+    let has = |id: u64| {
+        let is_it = |head: &str| header(head, "webhook-id").is_ok_and(|it| it.ends_with(&format!("_{id}")));
+        receiver.accepted.lock().unwrap().iter().any(|(head, _)| is_it(head))
+    };
+    for (action, arrives) in [("skip", id + 1), ("resend", id)] {
+        ensure!(!has(arrives), "event {arrives} arrived before the {action}");
+        desk.admin(&format!("webhook {action} development {id}")).await?;
+        cluster.until("the event arrives", async || Ok(has(arrives))).await?;
+    }
+    Ok(())
+}
+
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let receiver = Receiver::default();
     let (address, mut listening) = receiver.listen(([127, 0, 0, 1], 0).into()).await?;
@@ -122,6 +156,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let (events, repeats) = receiver.events(secret)?;
     ensure!(events.iter().filter(|event| event["type"] == "OreGranted").count() == grants, "{events:?}");
     ensure!(web::call(http, "/api/v1/events", "a wrong secret", None).await?.0 == 401);
+    let mut bots = start_bots(scene, &cluster, "cross", 1)?;
+    all_here(&cluster, 1).await?;
+    skip_and_resend(&cluster, &desk, &receiver).await?;
+    end_bots(&mut bots).await?;
     desk.until_well(&cluster, 3).await?;
     cluster.stop_all().await?;
     Ok(Outcome::Shown(format!("{grants} grants applied once; {} events in order, {repeats} repeats", events.len())))

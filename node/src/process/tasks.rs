@@ -56,7 +56,11 @@ pub(super) fn start(
         return Ok(tasks);
     };
     let own = services.tasks().into_iter().map(|(name, body)| ((format!("task {name}"), body), Outside::Tasks));
-    let hooks = config.website.webhooks.iter().map(|hook| (webhook::task(hook, &config.world.name), Outside::Webhooks));
+    let hooks = config
+        .website
+        .webhooks
+        .iter()
+        .map(|hook| (webhook::task(hook, &config.world.name, &admin.services), Outside::Webhooks));
     for ((name, body), kind) in own.chain(hooks) {
         let (admin, muted_as) = (admin.clone(), Some(kind).filter(|kind| !config.copy_may_use.contains(kind)));
         let host = Host { name, muted_as, admin, runtime: Handle::current(), pause: Cell::new(FIRST_PAUSE) };
@@ -79,6 +83,7 @@ struct Host {
 impl Host {
     fn run(&self, body: &TaskBody, tasks: &Tasks) {
         let mut runs = self.admin.services.runs_tasks.subscribe();
+        let failures = metrics::counter!("marchland_task_failures_total", "task" => self.name.clone());
         while self.runtime.block_on(runs.wait_for(|runs| *runs)).map(drop).is_ok() {
             if let Some(kind) = self.muted_as.filter(|_| self.admin.members.registry.roster().is_copy) {
                 tracing::warn!("{} does not run, because this world is a copy: see copy_may_use", self.name);
@@ -92,6 +97,7 @@ impl Host {
             let is_own_end = !runs.has_changed().unwrap_or(true);
             match result {
                 Err(mut reason) if is_own_end => {
+                    failures.increment(1);
                     reason.truncate(reason.floor_char_boundary(REASON_MAX_BYTES));
                     let pause = self.pause.replace((2 * self.pause.get()).min(PAUSE_MAX));
                     tracing::warn!(reason, ?pause, "{} failed, and will be started again", self.name);

@@ -2,32 +2,45 @@
 //! specification says, so its libraries can verify them.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
+use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use http::{Response, StatusCode, header};
 use marchland_proto::cluster::service_request::What;
-use marchland_proto::cluster::{EventCursor, EventQuery, ServiceRequest};
+use marchland_proto::cluster::webhook_request::What as Step;
+use marchland_proto::cluster::{EventCursor, ServiceRequest, TroubleKind, WebhookAttempt, WebhookRequest};
 use marchland_region_core::service::{TaskBody, TaskHost};
+use metrics::{Counter, Histogram, counter, gauge, histogram};
 use ring::hmac;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::time::Instant;
 use ureq::Agent;
 
 use crate::config::WebhookConfig;
 use crate::config::website::read_secrets;
+use crate::services::ServiceHub;
+use crate::services::metrics::LeaderGauge;
 
 const POLL_EVERY: Duration = Duration::from_millis(100);
-/// Events between two stored positions. At most this many are repeated after a failover.
-const EVENTS_AT_ONCE: u32 = 64;
+/// The specification recommends 15 to 30 s.
+const RESPONSE_WITHIN: Duration = Duration::from_secs(30);
+/// With a slow receiver, the position is stored before a page is finished.
+const SAVE_EVERY: Duration = Duration::from_secs(1);
 /// A response is read so that its connection can be used again. A longer one closes it.
 const RESPONSE_MAX_BYTES: u64 = 64 * 1024;
 
+/// What the event log wants posted now.
 #[derive(Deserialize)]
 struct Page {
     events: Vec<Value>,
+    /// An id, and the event if it is still kept.
+    resend: Option<(u64, Option<Value>)>,
+    failure: Option<String>,
     missed: u64,
+    waiting: u64,
 }
 
 struct Webhook {
@@ -36,45 +49,87 @@ struct Webhook {
     reader: String,
     world: String,
     agent: Agent,
+    hub: ServiceHub,
+    durations: Histogram,
+    failures: Counter,
 }
 
-pub(super) fn task(config: &WebhookConfig, world: &str) -> (String, TaskBody) {
-    let (reader, agent) = (format!("webhook {}", config.name), super::site_keys::agent());
-    let webhook = Webhook { config: config.clone(), reader: reader.clone(), world: world.to_owned(), agent };
-    (reader, Arc::new(move |host| webhook.run(host).map_err(|error| format!("{error:#}"))))
+pub(super) fn task(config: &WebhookConfig, world: &str, hub: &ServiceHub) -> (String, TaskBody) {
+    hub.add_webhook(&config.name);
+    let webhook = Webhook {
+        config: config.clone(),
+        reader: format!("webhook {}", config.name),
+        world: world.to_owned(),
+        agent: super::outgoing::agent(&config.url),
+        hub: hub.clone(),
+        durations: histogram!("marchland_webhook_request_seconds", "webhook" => config.name.clone()),
+        failures: counter!("marchland_webhook_failures_total", "webhook" => config.name.clone()),
+    };
+    (webhook.reader.clone(), Arc::new(move |host| webhook.run(host).map_err(|error| format!("{error:#}"))))
 }
 
 impl Webhook {
     fn run(&self, host: &dyn TaskHost) -> anyhow::Result<()> {
-        let ask = |what| host.request(ServiceRequest { what: Some(what) });
-        let query = EventQuery { after: 0, limit: EVENTS_AT_ONCE, reader: self.reader.clone() };
-        while let Some(reply) = ask(What::Events(query.clone())) {
-            let Page { events, missed } = serde_json::from_str(&reply.body).context(reply.body)?;
-            if missed > 0 {
+        let (name, ask) = (&self.config.name, |what| host.request(ServiceRequest { what: Some(what) }));
+        let step =
+            |step| ask(What::Webhook(WebhookRequest { name: name.clone(), what: Some(step), ..Default::default() }));
+        let backlog = LeaderGauge(gauge!("marchland_webhook_backlog_events", "webhook" => name.clone()));
+        while let Some(reply) = step(Step::Next(crc32fast::hash(self.config.url.as_bytes()))) {
+            let Page { events, resend, failure, missed, waiting } =
+                serde_json::from_str(&reply.body).context(reply.body)?;
+            backlog.set(waiting);
+            self.hub.set_trouble(TroubleKind::TaskFails, &self.reader, failure);
+            if let Some((id, event)) = resend {
+                step(Step::Attempt(match event {
+                    Some(event) if self.wants(&event) => self.attempt(id, event),
+                    Some(_) => failed(id, "its type is not among the webhook's types".into()),
+                    None => failed(id, "it is no longer kept".into()),
+                }));
+            } else if events.is_empty() {
+                host.wait(POLL_EVERY);
+            } else if missed > 0 {
                 tracing::error!(missed, "{} was too far behind: events are no longer kept", self.reader);
             }
-            if events.is_empty() {
-                host.ready();
-                host.wait(POLL_EVERY);
-                continue;
-            }
-            let (secrets, mut after) = (read_secrets(&self.config.secret_file)?, None);
-            let sent = events.into_iter().take_while(|_| host.wait(Duration::ZERO)).try_for_each(|event| {
-                let id = event["id"].as_u64();
-                if self.config.types.is_empty() || self.config.types.iter().any(|kind| event["type"] == **kind) {
-                    self.post(event, &secrets).with_context(|| format!("event {}", id.unwrap_or_default()))?;
-                    host.ready();
+            let (began, mut after, mut refusal) = (Instant::now(), None, None);
+            for event in events.into_iter().take_while(|_| began.elapsed() < SAVE_EVERY && host.wait(Duration::ZERO)) {
+                let id = event["id"].as_u64().context("an event has no id")?;
+                refusal = self.wants(&event).then(|| self.attempt(id, event)).filter(|it| !it.error.is_empty());
+                if refusal.is_some() {
+                    break;
                 }
-                after = id;
-                anyhow::Ok(())
-            });
+                after = Some(id);
+            }
             after.and_then(|after| ask(What::Save(EventCursor { reader: self.reader.clone(), after })));
-            sent?;
+            refusal.and_then(|refusal| step(Step::Attempt(refusal)));
         }
         Ok(())
     }
 
-    fn post(&self, mut event: Value, secrets: &[String]) -> anyhow::Result<()> {
+    fn wants(&self, event: &Value) -> bool {
+        self.config.types.is_empty() || self.config.types.iter().any(|kind| event["type"] == **kind)
+    }
+
+    fn attempt(&self, id: u64, event: Value) -> WebhookAttempt {
+        let (began, response) = (Instant::now(), self.post(event));
+        self.durations.record(began.elapsed());
+        let failure = match response {
+            Ok(response) if response.status().is_success() => {
+                return WebhookAttempt { event: id, ..Default::default() };
+            }
+            Ok(response) => WebhookAttempt {
+                retry_after_ms: retry_after_ms(&response, super::now()).unwrap_or(0),
+                is_gone: response.status() == StatusCode::GONE,
+                ..failed(id, format!("the receiver answered with status {}", response.status()))
+            },
+            Err(error) => failed(id, format!("{error:#}")),
+        };
+        self.failures.increment(1);
+        tracing::warn!(event = id, reason = failure.error, "{} failed", self.reader);
+        failure
+    }
+
+    fn post(&self, mut event: Value) -> anyhow::Result<Response<()>> {
+        let secrets = read_secrets(&self.config.secret_file)?;
         // A world that an earlier release has restored uses ids again, but not at the same time.
         let id = format!("evt_{}_{}", event["time_ms"], event["id"]);
         event["world"] = self.world.as_str().into();
@@ -83,17 +138,28 @@ impl Webhook {
         let signatures = secrets.iter().map(|secret| sign(secret, &signed)).collect::<anyhow::Result<Vec<_>>>()?;
         let request = self.agent.post(&self.config.url).content_type("application/json").header("webhook-id", id);
         let request = request.header("webhook-timestamp", timestamp).header("webhook-signature", signatures.join(" "));
-        let mut response = request.send(body)?;
-        ensure!(response.status().is_success(), "the receiver answered with status {}", response.status());
-        drop(response.body_mut().with_config().limit(RESPONSE_MAX_BYTES).read_to_vec());
-        Ok(())
+        let response = request.config().timeout_recv_response(Some(RESPONSE_WITHIN)).build().send(body)?;
+        Ok(response.map(|mut body| drop(body.with_config().limit(RESPONSE_MAX_BYTES).read_to_vec())))
+    }
+}
+
+fn failed(event: u64, error: String) -> WebhookAttempt {
+    WebhookAttempt { event, error, ..WebhookAttempt::default() }
+}
+
+/// The header has seconds or a date.
+fn retry_after_ms(response: &Response<()>, now: Duration) -> Option<u64> {
+    let text = response.headers().get(header::RETRY_AFTER)?.to_str().ok()?;
+    match text.parse::<u64>() {
+        Ok(seconds) => Some(seconds.saturating_mul(1000)),
+        Err(_) => Some(httpdate::parse_http_date(text).ok()?.duration_since(UNIX_EPOCH + now).ok()?.as_millis() as u64),
     }
 }
 
 fn sign(secret: &str, content: &str) -> anyhow::Result<String> {
-    let key = match secret.strip_prefix("whsec_") {
+    let key = match secret.trim_end_matches('=').strip_prefix("whsec_") {
         Some(encoded) => {
-            BASE64_STANDARD.decode(encoded).ok().context("a secret that begins with whsec_ is not base64")?
+            BASE64_STANDARD_NO_PAD.decode(encoded).ok().context("a secret that begins with whsec_ is not base64")?
         }
         None => secret.into(),
     };
@@ -105,10 +171,18 @@ fn sign(secret: &str, content: &str) -> anyhow::Result<String> {
 mod tests {
     use super::*;
 
+    #[test]
+    fn retry_after_is_seconds_or_a_future_date() {
+        let texts = ["120", "Thu, 01 Jan 1970 00:02:00 GMT", "Thu, 01 Jan 1970 00:00:01 GMT", "-1", "soon"];
+        let responses = texts.map(|text| Response::builder().header("Retry-After", text).body(()).unwrap());
+        let pauses = responses.map(|response| retry_after_ms(&response, Duration::from_secs(20)));
+        assert_eq!(pauses, [Some(120_000), Some(100_000), None, None, None]);
+    }
+
     /// Test case 2 of RFC 4231.
     #[test]
     fn both_forms_of_a_secret_give_the_known_signature() {
-        for secret in ["Jefe", "whsec_SmVmZQ=="] {
+        for secret in ["Jefe", "whsec_SmVmZQ==", "whsec_SmVmZQ"] {
             let signature = sign(secret, "what do ya want for nothing?").unwrap();
             assert_eq!(signature, "v1,W9zBRr9gdU5qBCQmCJV1x1oAPwidJzmDnexYuWTsOEM=");
         }

@@ -8,6 +8,7 @@ use marchland_region_core::service::EVENTS;
 use serde_json::json;
 
 use super::mail::{Draft, Mail};
+use super::webhooks::Webhook;
 use super::{Catalogue, ServiceCtx, encode, outside};
 use crate::limits::{EVENTS_KEPT_DEFAULT, EXPORT_MAX_BYTES, ROWS_READ_MAX};
 use crate::{Error, Message, Result, Rules, Time};
@@ -44,6 +45,24 @@ impl Log {
         to - from - self.gaps.iter().map(|gap| gap.until.min(to).saturating_sub(gap.after.max(from))).sum::<u64>()
     }
 
+    /// The last event that a reader is done with.
+    pub(super) fn position(&self, cx: &ServiceCtx<'_>, reader: &str) -> Result<u64> {
+        Ok(cx.row::<Cursor>(reader)?.map_or(self.deleted, |cursor| cursor.after))
+    }
+
+    /// How many of the events after an id are no longer kept, and how many are.
+    pub(super) fn missed_and_kept(&self, after: u64) -> (u64, u64) {
+        let start = after.max(self.deleted);
+        (self.count(after, start), self.count(start.min(self.last), self.last))
+    }
+
+    /// The first events after an id, as JSON.
+    pub(super) fn events(&self, cx: &ServiceCtx<'_>, after: u64, limit: usize) -> Result<Vec<String>> {
+        let start = after.max(self.deleted);
+        let events: Vec<Event> = if start < self.last && limit > 0 { cx.rows(start + 1, limit)? } else { Vec::new() };
+        Ok(events.into_iter().map(|event| event.json).collect())
+    }
+
     /// The gap before the first event of an era.
     fn next_gap(&self, cx: &ServiceCtx<'_>) -> Option<Gap> {
         Some(Gap { after: self.last, until: cx.conditions.era.serial_floor() }).filter(|gap| gap.after < gap.until)
@@ -72,7 +91,7 @@ struct Cursor {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(append).rows.extend([Event::CODE, Cursor::CODE]);
+    catalogue.built_in(append).rows.extend([Event::CODE, Cursor::CODE, Webhook::CODE]);
 }
 
 impl Rules {
@@ -102,17 +121,20 @@ fn append(cx: &mut ServiceCtx<'_>, log: &mut Log, emit: Emit) -> Result {
 }
 
 pub(super) fn read(cx: &mut ServiceCtx<'_>, log: &mut Log, query: &EventQuery) -> Result<ServiceReply> {
-    let stored = || Ok::<_, Error>(cx.row::<Cursor>(&query.reader)?.map_or(log.deleted, |cursor| cursor.after));
-    let after = if query.reader.is_empty() { query.after } else { stored()? };
-    let (start, limit) = (after.max(log.deleted), (query.limit as usize).min(ROWS_READ_MAX));
-    let events: Vec<Event> = if start < log.last && limit > 0 { cx.rows(start + 1, limit)? } else { Vec::new() };
+    let after = if query.reader.is_empty() { query.after } else { log.position(cx, &query.reader)? };
+    let (start, events) = (after.max(log.deleted), log.events(cx, after, (query.limit as usize).min(ROWS_READ_MAX))?);
     let next = events.iter().fold(start, |id, _| log.id_after(id));
     let (missed, last, gaps) = (log.count(after, start), log.last, log.gaps.iter().copied().chain(log.next_gap(cx)));
     let gaps = Vec::from_iter(gaps.map(|Gap { after, until }| json!({ "after": after, "until": until })));
     let gaps = if gaps.is_empty() { String::new() } else { format!(r#","gaps":{}"#, json!(gaps)) };
-    let events = events.into_iter().map(|event| event.json).collect::<Vec<_>>().join(",");
+    let events = events.join(",");
     let page = format!(r#"{{"events":[{events}],"next":{next},"missed":{missed},"last":{last}{gaps}}}"#);
     Ok(outside::reply(ServiceOutcome::Done, page))
+}
+
+/// One event as JSON, if it is still kept.
+pub(super) fn find(cx: &ServiceCtx<'_>, id: u64) -> Result<Option<String>> {
+    Ok(cx.row::<Event>(id)?.map(|event| event.json))
 }
 
 /// A cursor never goes back, because a task on a former leader may still be saving.

@@ -449,10 +449,11 @@ impl Claimed {
         let text = toml::to_string(&cluster).map_err(|e| LayoutError::Invalid(e.to_string()))?;
         write(&data.join("cluster.toml"), text.as_bytes(), false)?;
         let authority = authority(&data, &cluster.cluster)?;
-        let admin_token = secret(&data.join("admin.token"), entropy)?;
-        secret(&data.join("token.key"), entropy)?;
-        secret(&data.join(ACCOUNTS_KEY), entropy)?;
-        secret(&data.join(WEBSITE_KEY), entropy)?;
+        let admin_token = secret(&data.join("admin.token"), "", entropy)?;
+        secret(&data.join("token.key"), "", entropy)?;
+        secret(&data.join(ACCOUNTS_KEY), "", entropy)?;
+        // The form of Standard Webhooks. 64 hex digits are also valid base64.
+        secret(&data.join(WEBSITE_KEY), "whsec_", entropy)?;
         certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
         let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
         Ok(Layout { data, cluster, nodes, admin_token, _claim: claim })
@@ -604,11 +605,11 @@ pub fn write(path: &Path, bytes: &[u8], private: bool) -> Result<(), LayoutError
 }
 
 /// 32 random bytes in hex, made once.
-fn secret(path: &Path, entropy: &impl Entropy) -> Result<String, LayoutError> {
+fn secret(path: &Path, prefix: &str, entropy: &impl Entropy) -> Result<String, LayoutError> {
     if !path.exists() {
         let mut bytes = [0; 32];
         entropy.fill(&mut bytes);
-        let hex = bytes.iter().fold(String::new(), |mut hex, b| {
+        let hex = bytes.iter().fold(prefix.to_owned(), |mut hex, b| {
             // Writing to a String cannot fail.
             let _ = write!(hex, "{b:02x}");
             hex
