@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status};
 use self::agreement::{Agreement, Heard};
 use crate::members::Members;
 use crate::metrics::history::History;
+use crate::metrics::node_events::NodeEvents;
 
 /// How often the others are asked.
 const EVERY: Duration = Duration::from_secs(2);
@@ -47,6 +48,7 @@ pub struct NodeClock<C> {
     answered_at: Arc<Mutex<BTreeMap<NodeId, Duration>>>,
     /// Its samples travel with the clocks' replies.
     pub(crate) history: History,
+    pub(crate) events: NodeEvents,
 }
 
 impl<C: Clock> NodeClock<C> {
@@ -57,6 +59,7 @@ impl<C: Clock> NodeClock<C> {
             agreement: Arc::new(Mutex::new(Agreement::new(0, false))),
             answered_at: Arc::default(),
             history: History::default(),
+            events: NodeEvents::default(),
         };
         clock.count(members);
         clock
@@ -97,7 +100,7 @@ impl<C: Clock> NodeClock<C> {
 
     /// Tells other nodes what this one's own clock says.
     pub(super) fn server(&self, members: Members) -> ClocksServer<OwnClock<C>> {
-        ClocksServer::new(OwnClock(self.own.clone(), members, self.history.clone()))
+        ClocksServer::new(OwnClock(self.own.clone(), members, self.history.clone(), self.events.clone()))
     }
 
     fn settle(&self) {
@@ -117,8 +120,10 @@ impl<C: Clock> NodeClock<C> {
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
-                self.history.hear(node, reply.get_ref().load);
-                members.answered(node, address, reply.into_inner().greeting.unwrap_or_default());
+                let ClockReply { load, replicas, started, greeting, .. } = reply.into_inner();
+                self.history.hear(node, load, replicas);
+                started.into_iter().for_each(|start| self.events.hear(start));
+                members.answered(node, address, greeting.unwrap_or_default());
             }
             // A node of an earlier version.
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
@@ -172,15 +177,18 @@ impl<C: Clock> Clock for NodeClock<C> {
 }
 
 /// Answers other nodes.
-pub(super) struct OwnClock<C>(C, Members, History);
+pub(super) struct OwnClock<C>(C, Members, History, NodeEvents);
 
 #[tonic::async_trait]
 impl<C: Clock> Clocks for OwnClock<C> {
     async fn tell(&self, request: Request<ClockRequest>) -> Result<Response<ClockReply>, Status> {
         let peer = peer_of(&request)?.clone();
+        let (load, replicas) = self.2.own();
         Ok(Response::new(ClockReply {
             wall_ms: self.0.wall_ms(),
-            load: self.2.own(),
+            load,
+            replicas,
+            started: self.3.start_of(self.1.own()),
             greeting: self.1.called(&peer, request.into_inner().greeting),
         }))
     }

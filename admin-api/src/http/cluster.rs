@@ -28,6 +28,8 @@ use crate::{AdminBackend, KnownNode};
 
 /// However many consoles are open, the other nodes are asked no more often than this.
 const RECENT_FOR: Duration = Duration::from_secs(1);
+/// A node that lags this soon after its start is not slow. It has to apply what it has missed.
+const CATCHES_UP_FOR_MS: u64 = 60_000;
 const FAILING_REGIONS_MAX: usize = 100;
 
 #[derive(Clone, Default)]
@@ -134,8 +136,9 @@ pub(super) fn members(backend: &dyn AdminBackend) -> Result<(Vec<KnownNode>, Vec
 }
 
 /// The words of `health` about a node without a reply are meant for a tool, which knows only addresses.
-fn trouble(Told { nodes, level, finding, cause, mut remedy }: Told, known: &[KnownNode]) -> Trouble {
-    let number = |address: &str| known.iter().find(|it| it.card.grpc == address).map_or(0, |it| it.card.node);
+fn trouble(Told { nodes, level, finding, cause, mut remedy }: Told, known: &[Machine]) -> Trouble {
+    let number = |address: &str| known.iter().find(|it| it.grpc == address).map_or(0, |it| it.node);
+    let is_new = |it: &&Machine| it.vitals.as_ref().is_some_and(|vitals| vitals.uptime_ms < CATCHES_UP_FOR_MS);
     let mut summary = finding.summary();
     if let Finding::Silent { address, .. } = &finding {
         summary = format!("node {} is not responding", number(address));
@@ -143,6 +146,11 @@ fn trouble(Told { nodes, level, finding, cause, mut remedy }: Told, known: &[Kno
     } else if let Finding::Refused { address, .. } = &finding {
         summary = format!("node {} does not report to the console", number(address));
         remedy = "Update it. Until then, check the world with `marchland admin health`.".into();
+    } else if let Finding::Behind { .. } = &finding
+        && let Some(Machine { node, .. }) = known.iter().filter(is_new).find(|it| nodes == [it.node])
+    {
+        summary = format!("node {node} has just started, and is catching up");
+        remedy = "Wait. If you did not start it, look for the cause of its crash in its log.".into();
     }
     Trouble { level, nodes, summary, cause, remedy }
 }
@@ -162,7 +170,7 @@ async fn collect(backend: &Arc<dyn AdminBackend>) -> Result<Cluster, Problem> {
         *best = std::cmp::max_by_key(*best, replica, |it| (it.term, it.has_role(ReplicaRole::Leader)));
     }
     let (health, of_kind) = (words.health(), |kind| groups.values().copied().filter(move |it| is(it, kind)));
-    let troubles = |all: Vec<Told>| all.into_iter().map(|told| trouble(told, &counted)).collect();
+    let troubles = |all: Vec<Told>| all.into_iter().map(|told| trouble(told, &nodes)).collect();
     let failing = of_kind(GroupKind::Region).filter(|it| it.panics + it.dead_letters + it.skipped_entries > 0);
     Ok(Cluster {
         world: own.world_name.clone(),

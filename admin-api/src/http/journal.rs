@@ -1,4 +1,4 @@
-//! History, failed handlers and backups. The journals of all nodes that respond are merged, so a restart leaves no gap.
+//! History, node events, failed handlers and backups. The nodes' journals are merged, so a restart leaves no gap.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::{Extension, Json};
 use futures::future::join_all;
-use marchland_proto::cluster::{BackupNote, HandlerFailure, Journal, LoadSample, VerifyNote};
+use marchland_proto::cluster::{BackupNote, HandlerFailure, Journal, LoadSample, NodeEventKind, VerifyNote};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::Mutex;
@@ -26,6 +26,8 @@ use crate::verify::{VerifyReport, verify};
 pub const HISTORY_MS: u64 = 3_600_000;
 /// The times of samples are multiples of this.
 pub const SAMPLE_EVERY_MS: u64 = 10_000;
+/// Of the events that a node keeps, and that the console lists.
+pub const NODE_EVENTS_MAX: usize = 200;
 /// How long `verify` repeats attempts that fail. An attempt itself may take longer.
 const VERIFY_WITHIN: Duration = Duration::from_secs(20);
 
@@ -63,6 +65,49 @@ pub(super) async fn history(State(backend): Backend, _: Operator) -> Answer<Vec<
         handoffs_per_min: it.handoffs_per_min,
     };
     Ok(Json(medians.map(sample).collect()))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum NodeChange {
+    Started,
+    /// Its previous process was killed, failed or lost power.
+    RestartedAfterCrash,
+    /// To at least one other node.
+    StoppedResponding,
+    RespondingAgain,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+pub(super) struct NodeEvent {
+    node: u32,
+    at_ms: u64,
+    kind: NodeChange,
+}
+
+pub(super) async fn node_events(State(backend): Backend, _: Operator) -> Answer<Vec<NodeEvent>> {
+    let seen = journals(&backend).await?.into_iter().flat_map(|journal| journal.node_events);
+    let mut all = Vec::from_iter(seen.filter_map(|event| {
+        let kind = match event.kind() {
+            NodeEventKind::Started => NodeChange::Started,
+            NodeEventKind::StartedAfterCrash => NodeChange::RestartedAfterCrash,
+            NodeEventKind::Silent => NodeChange::StoppedResponding,
+            NodeEventKind::Responds => NodeChange::RespondingAgain,
+            NodeEventKind::Unspecified => return None,
+        };
+        Some(NodeEvent { node: event.node, at_ms: event.at_ms, kind })
+    }));
+    all.sort();
+    // All nodes report the same time for a start, but each has its own for an outage.
+    all.dedup_by(|event, before| match event.kind {
+        NodeChange::Started | NodeChange::RestartedAfterCrash => event == before,
+        NodeChange::StoppedResponding | NodeChange::RespondingAgain => {
+            (event.node, event.kind) == (before.node, before.kind)
+        }
+    });
+    all.sort_by_key(|event| Reverse(event.at_ms));
+    all.truncate(NODE_EVENTS_MAX);
+    Ok(Json(all))
 }
 
 #[derive(Serialize, JsonSchema)]

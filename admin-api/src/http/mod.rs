@@ -39,7 +39,7 @@ use crate::backend::{MemberPages, MetricNames};
 use crate::health::{Finding, Level, is_served};
 use crate::status::{NodeView, PeerView};
 
-pub use journal::{HISTORY_MS, SAMPLE_EVERY_MS};
+pub use journal::{HISTORY_MS, NODE_EVENTS_MAX, SAMPLE_EVERY_MS};
 pub use serve::{CONNECTIONS_MAX, WAITING_MAX, serve};
 
 /// Time within which a page is answered, and within which the head of a request must be complete.

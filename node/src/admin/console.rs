@@ -1,7 +1,7 @@
 //! What the console needs of a node: its journal, and the way to the world's other nodes.
 
 use marchland_admin::KnownNode;
-use marchland_proto::cluster::Journal;
+use marchland_proto::cluster::{Journal, NodeEvent, NodeEventKind};
 use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::NodeId;
 use marchland_types::seam::Clock;
@@ -13,6 +13,10 @@ use super::NodeAdmin;
 pub(crate) type Dial = Box<dyn Fn(NodeId, &str) -> Channel + Send + Sync>;
 
 impl<C: Clock> NodeAdmin<C> {
+    pub(crate) fn note_start(&self, kind: NodeEventKind) {
+        self.clock.events.hear(NodeEvent { at_ms: self.clock.wall_ms(), node: self.node.0, kind: kind.into() });
+    }
+
     pub(crate) fn sample_load(&self) {
         let Some(groups) = self.groups.get() else { return };
         let regions = self
@@ -21,10 +25,12 @@ impl<C: Clock> NodeAdmin<C> {
             .into_iter()
             .filter_map(|(id, hosted)| Some((id, hosted.region()?.facts(), groups.raft.group(id)?.commit_us())));
         self.clock.history.record(self.clock.wall_ms(), &regions.collect::<Vec<_>>());
+        self.clock.events.watch(self.clock.wall_ms(), &self.clock.peers());
     }
 
     pub(super) fn own_journal(&self) -> Journal {
-        Journal { history: self.clock.history.world(), failures: self.failures.all(), ..self.last_backup.notes() }
+        let (history, node_events) = (self.clock.history.world(), self.clock.events.all());
+        Journal { history, node_events, failures: self.failures.all(), ..self.last_backup.notes() }
     }
 
     /// The world's nodes, and those that run and could be added.

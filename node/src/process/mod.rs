@@ -2,11 +2,13 @@
 
 mod certificates;
 mod check;
+mod crash_mark;
 mod discovery;
 mod logs;
 pub mod map_report;
 pub mod note;
 pub mod open_files;
+mod outgoing;
 mod pages;
 mod renewal;
 mod rules_log;
@@ -237,7 +239,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
         ..NodeSettings::from_config(&config)?
     };
     settings.edge_limits = edge_limits(&settings);
-    let number = config.node;
+    let (number, data) = (config.node, settings.data.clone());
     let mut admin = NodeAdmin::new(&settings, seams.clock());
     (admin.failures, admin.http_address) = (failures, http.local_addr().ok());
     let admin = Arc::new(admin);
@@ -271,6 +273,8 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
         note::leave(file, &config);
         note::keep_current(file, &config, &admin).context("cannot start a thread")?;
     }
+    let (crash_mark, start) = crash_mark::CrashMark::set(&data);
+    admin.note_start(start);
     tracing::info!(node = number, "node is up");
     let (kind, fault) = tokio::select! {
         kind = signals.stop() => (kind, None),
@@ -299,6 +303,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
     pages.stop().await;
     anyhow::ensure!(fault.is_none(), "node {number} cannot continue: {}", fault.unwrap_or_default());
     stopped.with_context(|| format!("node {number} did not stop within {} s", STOP_WITHIN.as_secs()))??;
+    crash_mark.clear();
     tracing::info!(node = number, "node has stopped");
     Ok(ExitCode::SUCCESS)
 }
