@@ -20,6 +20,7 @@ pub mod profile;
 pub mod relocate;
 pub mod seed;
 mod service;
+mod service_call;
 pub mod sign_in;
 pub mod skip;
 mod standard;
@@ -28,6 +29,7 @@ mod tickets;
 mod token;
 pub mod upgrade;
 pub mod verify;
+mod webhooks;
 pub mod worlds;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};

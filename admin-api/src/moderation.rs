@@ -24,9 +24,7 @@ pub(crate) async fn moderate(
     let command = recordable(&format!("player {}", request.action));
     // Whoever has a reset code can play as the account.
     let refusal = match request.action {
-        _ if !operator.moderates => {
-            Some(format!("{} is a viewer: this requires the game-master role", operator.name()))
-        }
+        _ if !operator.moderates => Some(operator.lacks_game_master()),
         Action::ResetCode { .. } if !operator.gives_orders => Some(operator.lacks_admin("a reset code requires")),
         Action::Staff { .. } if !operator.gives_orders => Some(operator.lacks_admin("changing the staff requires")),
         _ => None,

@@ -3,12 +3,9 @@
 use std::fmt;
 
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{
-    OperateReply, OperateRequest, OutsideCall, ServiceOutcome, ServiceReply, ServiceRequest, service_request,
-};
+use marchland_proto::cluster::{OperateReply, OperateRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerCertificate, Role};
-use marchland_proto::trace::Span;
 use marchland_types::WorldId;
 
 use crate::AdminBackend;
@@ -63,6 +60,10 @@ impl Operator {
         )
     }
 
+    pub(crate) fn lacks_game_master(&self) -> String {
+        format!("{} is a viewer: this requires the game-master role", self.name)
+    }
+
     /// Puts a request to a node in this operator's name, whatever name it claims. Orders are logged.
     pub(crate) async fn operate(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
         if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
@@ -70,7 +71,10 @@ impl Operator {
         }
         let order = match request.what {
             Some(What::Order(ref order)) => order,
-            Some(What::Service(request)) => return self.ask_service(backend, request).await,
+            // All others go through `ServiceCaller`, which knows their roles.
+            Some(What::Service(_)) => {
+                return refuse(Code::Refused, "this node does not know the request: update it".into());
+            }
             Some(What::Services(_)) => return refuse(Code::Forbidden, "use `world upgrade` to change rules".into()),
             Some(What::Characters(_) | What::Find(_) | What::Record(_) | What::Moderate(_)) => {
                 return refuse(Code::Forbidden, "use `player` to see and change characters".into());
@@ -92,43 +96,9 @@ impl Operator {
         tracing::warn!(operator = %self, operation, why, code = reply.code, said = reply.reason, "audit: {what}");
         reply
     }
-
-    async fn ask_service(&self, backend: &dyn AdminBackend, mut request: ServiceRequest) -> OperateReply {
-        let mut change = None;
-        match &mut request.what {
-            Some(service_request::What::Call(call)) => {
-                call.actor = format!("operator {}", self.name);
-                change = Some(call.clone()).filter(|call| !call.is_query);
-            }
-            Some(service_request::What::Save(_)) => {
-                return refuse(Code::Forbidden, "only a task stores its position in the event log".into());
-            }
-            Some(service_request::What::Events(_) | service_request::What::List(_)) | None => {}
-        }
-        if change.is_some() && !self.gives_orders {
-            return refuse(Code::Forbidden, self.lacks_admin("calls require"));
-        }
-        let answer = backend.operate(OperateRequest { what: Some(What::Service(request)) });
-        let reply = match &change {
-            Some(call) => {
-                let span = Span::root("service.call", None);
-                span.set("marchland.call", format_args!("{:.64}", call.name));
-                span.around(answer).await
-            }
-            None => answer.await,
-        };
-        // The caller repeats its request while the call runs.
-        let outcome = reply.service.as_ref().map(ServiceReply::outcome).filter(|it| *it != ServiceOutcome::Running);
-        if let (Some(OutsideCall { name, target, arguments, idempotency_key: key, .. }), Some(outcome)) =
-            (change, outcome)
-        {
-            tracing::warn!(operator = %self, name, ?target, arguments, key, ?outcome, "audit: service call");
-        }
-        reply
-    }
 }
 
-fn refuse(code: Code, reason: String) -> OperateReply {
+pub(crate) fn refuse(code: Code, reason: String) -> OperateReply {
     OperateReply { code: code as u32, reason, ..OperateReply::default() }
 }
 

@@ -13,8 +13,8 @@ use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply,
     InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RenewalReply,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    SeedCharactersReply, SeedCharactersRequest, ServiceRequest, SkipEntryReply, SkipEntryRequest, StatusReply,
+    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
@@ -26,9 +26,9 @@ use tonic::{Request, Response, Status};
 
 use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
-use crate::kept::node as kept;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::operator::Operator;
+use crate::service_call::{Recorded, ServiceCaller};
 use crate::verify::inspect_pages;
 use crate::{AdminBackend, AdminToken, moderation, worlds};
 
@@ -300,8 +300,9 @@ impl Admin for AdminService {
         let operator = self.viewer(&request)?;
         let why = reason_of(&request);
         Ok(Response::new(match request.into_inner().what {
-            Some(Ask::Service(request)) if let Some(call) = kept::change_in(&request) => {
-                return self.change(|backend, audit| kept::recorded(backend, audit, operator, call, why)).await;
+            Some(Ask::Service(ServiceRequest { what: Some(what) })) => {
+                let (backend, audit, recorded) = (self.backend.clone(), self.audit.clone(), Recorded::Interventions);
+                ServiceCaller { backend, audit, operator, reason: why, recorded }.ask(what).await
             }
             Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
             Some(Ask::Moderate(json)) => {

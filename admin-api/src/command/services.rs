@@ -48,6 +48,9 @@ pub(super) enum ServiceCommand {
         /// Repeating the call with this idempotency key shows its result, and runs nothing. [default: a random one]
         #[arg(long, value_name = "KEY")]
         once: Option<String>,
+        /// Reason to record in the audit log, for a game master's command.
+        #[arg(long, default_value = "", hide_default_value = true, value_parser = super::direct::reason)]
+        reason: String,
     },
     /// Run a character query. For an offline character, it shows the result from when the character left.
     Query {
@@ -119,7 +122,7 @@ impl<W: Write> Terminal<'_, W> {
         }
     }
 
-    async fn read<T: for<'a> Deserialize<'a>>(&self, what: What) -> Result<T, OperateError> {
+    pub(super) async fn read<T: for<'a> Deserialize<'a>>(&self, what: What) -> Result<T, OperateError> {
         let reply = self.ask_service(&what).await?;
         serde_json::from_str(&reply.body).map_err(|_| OperateError::Refused(reply.body))
     }
@@ -127,7 +130,7 @@ impl<W: Write> Terminal<'_, W> {
     pub(super) async fn service(&mut self, command: &ServiceCommand) -> Ended {
         let call = match command.clone() {
             ServiceCommand::List => return self.print(&self.read(What::List(true)).await?, usages),
-            ServiceCommand::Call { name, arguments, on, character, once } => OutsideCall {
+            ServiceCommand::Call { name, arguments, on, character, once, .. } => OutsideCall {
                 idempotency_key: once.filter(|key| !key.is_empty()).map_or_else(random, Ok)?,
                 name,
                 target: on.map(Target::Key).or(character.map(Target::Character)),
@@ -140,7 +143,10 @@ impl<W: Write> Terminal<'_, W> {
             }
         };
         let idempotency_key = call.idempotency_key.clone();
-        let reply = match self.ask_service(&What::Call(call)).await {
+        let cluster =
+            &self.cluster.with_reason(if let ServiceCommand::Call { reason, .. } = command { reason } else { "" });
+        let with_reason = Terminal { cluster, json: self.json, out: &mut *self.out };
+        let reply = match with_reason.ask_service(&What::Call(call)).await {
             Err(OperateError::Unknown(body)) => ServiceReply { outcome: ServiceOutcome::Running.into(), body },
             reply => reply?,
         };

@@ -8,7 +8,7 @@ use axum::extract::rejection::JsonRejection;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{OperateReply, OperateRequest};
+use marchland_proto::cluster::{OperateReply, OperateRequest, ServiceRequest};
 use marchland_proto::codes::Code;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -23,6 +23,7 @@ use crate::audit::Audit;
 use crate::call::{Call, Outcome, Report, node};
 use crate::operations::{OperateError, PAUSE};
 use crate::operator::Operator;
+use crate::service_call::{Recorded, ServiceCaller};
 
 /// Ends before the page's own deadline, which could not report what is known about each region.
 pub(super) const CALL_WITHIN: Duration = RESPOND_WITHIN.saturating_sub(Duration::from_millis(500));
@@ -89,9 +90,14 @@ pub(super) async fn ask(
     let mut why = "timed out".to_owned();
     while Instant::now() < end {
         let attempt = async {
+            let (backend, audit, operator) = (backend.clone(), audit.clone(), operator.clone());
             match what.clone() {
-                What::Call(call) => node::call(backend.clone(), audit.clone(), operator.clone(), call).await,
-                what => operator.operate(&**backend, OperateRequest { what: Some(what) }).await,
+                What::Call(call) => node::call(backend, audit, operator, call).await,
+                What::Service(ServiceRequest { what: Some(what) }) => {
+                    let (reason, recorded) = (String::new(), Recorded::Interventions);
+                    ServiceCaller { backend, audit, operator, reason, recorded }.ask(what).await
+                }
+                what => operator.operate(&*backend, OperateRequest { what: Some(what) }).await,
             }
         };
         let Ok(reply) = timeout_at(end, attempt).await else { break };

@@ -1,4 +1,4 @@
-//! The game's instances, events and services, for operators.
+//! The game's instances, events, webhooks and services, for operators.
 
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::extract::{Query, State};
@@ -7,7 +7,6 @@ use axum::{Extension, Json};
 use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{EventQuery, OutsideCall, ServiceOutcome};
-use marchland_proto::storage::{OperationOrder, direct_change};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -17,17 +16,19 @@ use super::Backend;
 use super::api::{Answer, Problem, malformed, unavailable};
 use super::services::{self, Called, Events};
 use crate::AdminBackend;
-use crate::audit::{Audit, record_of, recordable};
+use crate::audit::Audit;
 use crate::command::InstancePage;
 use crate::events::cursor_before;
 use crate::operations::random_key;
 use crate::operator::Operator;
+use crate::service_call::{Recorded, ServiceCaller, request};
+use crate::webhooks::{self, Webhook, WebhookChange};
 
 const EVENTS_PER_PAGE: u64 = 25;
 
 /// Runs a request that changes nothing. A game without that feature has the empty result.
 async fn read<T: DeserializeOwned + Default>(backend: &dyn AdminBackend, what: What) -> Answer<T> {
-    match services::ask(what, |request| backend.operate(request)).await {
+    match services::ask(what, |what| backend.operate(request(what))).await {
         Err(Problem(StatusCode::CONFLICT, _)) => Ok(Json(T::default())),
         Err(problem) => Err(problem),
         Ok(reply) => match reply.outcome() {
@@ -118,21 +119,24 @@ pub(super) async fn call(
     let Json(ServiceCall { name, kind, target, arguments, key, reason }) =
         body.map_err(|bad| malformed(bad.body_text()))?;
     let arguments = arguments.map(|json| json.to_string()).unwrap_or_default();
-    let on = if target.is_empty() { String::new() } else { format!(" on {target}") };
-    let command = recordable(&format!("{name}{on} {arguments}"));
-    let id = operator.call_id(&key);
     let is_query = matches!(kind, CallKind::CharacterQuery);
     let target = Some(if matches!(kind, CallKind::ServiceCommand) { Target::Key } else { Target::Character }(target));
     let call = OutsideCall { idempotency_key: key, name, target, arguments, is_query, ..OutsideCall::default() };
-    // On a task of its own: a caller that hangs up must not separate a command from its record.
-    let work = tokio::spawn(async move {
-        let reply = services::ask(What::Call(call), |request| operator.operate(&*backend, request)).await;
-        let result = reply.and_then(|reply| services::result(reply, is_query));
-        if !is_query && matches!(result, Ok(_) | Err(Problem(StatusCode::SERVICE_UNAVAILABLE, _))) {
-            let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), &reason) };
-            audit.record(&backend, &operator, 0, format!("call {id:016x}"), record).await;
-        }
-        result
-    });
-    work.await.map_err(unavailable)?
+    let caller = ServiceCaller { backend, audit, operator, reason, recorded: Recorded::AllChanges };
+    services::result(services::ask(What::Call(call), |what| caller.ask(what)).await?, is_query)
+}
+
+pub(super) async fn webhooks(State(backend): Backend, _: Operator) -> Answer<Vec<Webhook>> {
+    read(&*backend, webhooks::list()).await
+}
+
+pub(super) async fn change_webhook(
+    State(backend): Backend,
+    Extension(audit): Extension<Audit>,
+    operator: Operator,
+    body: Result<Json<WebhookChange>, JsonRejection>,
+) -> Called {
+    let (what, reason) = body.map_err(|bad| malformed(bad.body_text()))?.request();
+    let caller = ServiceCaller { backend, audit, operator, reason, recorded: Recorded::AllChanges };
+    services::result(services::ask(what, |what| caller.ask(what)).await?, false)
 }

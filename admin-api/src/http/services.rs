@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use marchland_proto::cluster::service_request::What;
-use marchland_proto::cluster::{
-    OperateReply, OperateRequest, ServiceOutcome, ServiceReply, ServiceRequest, operate_request,
-};
+use marchland_proto::cluster::{OperateReply, ServiceOutcome, ServiceReply};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -81,12 +79,11 @@ impl Output for Encoded<Events> {
 /// Repeats a request until it has ended or the time is up.
 pub(super) async fn ask<F: Future<Output = OperateReply>>(
     what: What,
-    operate: impl Fn(OperateRequest) -> F,
+    operate: impl Fn(What) -> F,
 ) -> Result<ServiceReply, Problem> {
-    let request = OperateRequest { what: Some(operate_request::What::Service(ServiceRequest { what: Some(what) })) };
     let unavailable = |why| Problem(StatusCode::SERVICE_UNAVAILABLE, format!("{why}; repeat the same request"));
     let (end, mut last) = (Instant::now() + CALL_WITHIN, Err(unavailable("the services do not respond".into())));
-    while let Ok(reply) = timeout_at(end, operate(request.clone())).await
+    while let Ok(reply) = timeout_at(end, operate(what.clone())).await
         && Instant::now() < end
     {
         match checked(reply).map(|reply| reply.service.unwrap_or_default()) {

@@ -18,6 +18,7 @@ use super::api::{Problem, bearer, malformed};
 use super::openapi::{Document, Encoded, Input};
 use super::services::{self, Called, Events};
 use crate::operations::random_key;
+use crate::service_call::request;
 use crate::{AdminBackend, ApiKey, EVENTS_SCOPE};
 
 const EVENTS_PER_PAGE_MAX: u32 = 256;
@@ -49,7 +50,7 @@ impl Website {
         if !self.key.allows(scope) {
             return Err(Problem(StatusCode::FORBIDDEN, format!("the key {} lacks the scope {scope:?}", self.key.name)));
         }
-        services::ask(what, |request| self.backend.operate(request)).await
+        services::ask(what, |what| self.backend.operate(request(what))).await
     }
 
     async fn call(&self, call: OutsideCall) -> Called {

@@ -3,8 +3,6 @@
 //! The services and each region have their own list. A command wakes its region, so only the regions whose status
 //! counts a message are asked for theirs.
 
-pub(crate) mod node;
-
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -1,0 +1,184 @@
+//! A node's side of an operator's request to the game's services: the role that it needs, and its audit record.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use marchland_proto::cluster::operate_request::What as Ask;
+use marchland_proto::cluster::outside_call::Target;
+use marchland_proto::cluster::service_request::What;
+use marchland_proto::cluster::webhook_request::What as Hook;
+use marchland_proto::cluster::{
+    OperateReply, OperateRequest, OutsideCall, ServiceOutcome, ServiceReply, ServiceRequest,
+};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::{OperationOrder, direct_change};
+use marchland_proto::trace::Span;
+use serde::Deserialize;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::audit::{Audit, record_of, recordable};
+use crate::operations::random_key;
+use crate::operator::{Operator, refuse};
+use crate::{AdminBackend, kept};
+
+/// A call that is still running after this time is recorded without its result, because the caller may not ask again.
+const RESULT_WITHIN: Duration = Duration::from_secs(1);
+const ROLE_WITHIN: Duration = Duration::from_secs(1);
+const ASK_EVERY: Duration = Duration::from_millis(25);
+
+/// The lowest role that may make a request.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Role {
+    Viewer,
+    GameMaster,
+    #[default]
+    #[serde(other)]
+    Operator,
+}
+
+#[derive(Deserialize)]
+struct Listed {
+    name: String,
+    #[serde(default)]
+    role: Role,
+}
+
+/// Which calls get a record in the directory. The others are only in the node's log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Recorded {
+    AllChanges,
+    /// Not the game's own commands for operators, which scripts run in bulk.
+    Interventions,
+}
+
+#[derive(Clone)]
+pub(crate) struct ServiceCaller {
+    pub(crate) backend: Arc<dyn AdminBackend>,
+    pub(crate) audit: Audit,
+    pub(crate) operator: Operator,
+    pub(crate) reason: String,
+    pub(crate) recorded: Recorded,
+}
+
+impl ServiceCaller {
+    /// Runs on a task of its own: a caller that hangs up must not separate a change from its record.
+    pub(crate) async fn ask(&self, what: What) -> OperateReply {
+        let work = tokio::spawn(self.clone().dispatch(what));
+        work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))
+    }
+
+    async fn send(&self, what: What) -> OperateReply {
+        self.backend.operate(request(what)).await
+    }
+
+    async fn dispatch(self, mut what: What) -> OperateReply {
+        if let What::Call(call) = &mut what {
+            call.actor = format!("operator {}", self.operator.name());
+        }
+        let only_tasks = || refuse(Code::Forbidden, "only a task stores its position in the event log".into());
+        let command = match &what {
+            What::Call(call) if !call.is_query => return self.call(call).await,
+            What::Call(_) | What::Events(_) | What::List(_) => return self.send(what).await,
+            What::Save(_) => return only_tasks(),
+            What::Export(_) => return refuse(Code::Forbidden, "use `player export` to read a player's data".into()),
+            What::Webhook(request) => match request.what {
+                Some(Hook::List(_)) => return self.send(what).await,
+                Some(Hook::Skip(id)) => format!("webhook skip {} {id}", request.name),
+                Some(Hook::Resend(id)) => format!("webhook resend {} {id}", request.name),
+                Some(Hook::Next(_) | Hook::Attempt(_)) | None => return only_tasks(),
+            },
+        };
+        if let Some(refusal) = self.refusal(Role::Operator, &command) {
+            return refusal;
+        }
+        let reply = self.send(what).await;
+        let outcome = outcome(&reply);
+        tracing::warn!(operator = %self.operator, command, why = self.reason, ?outcome, "audit: webhook");
+        if outcome == Some(ServiceOutcome::Done) {
+            self.record(&random_key().unwrap_or_default(), &command).await;
+        }
+        reply
+    }
+
+    async fn call(&self, call: &OutsideCall) -> OperateReply {
+        let (Self { operator, .. }, OutsideCall { name, target, arguments, idempotency_key: key, .. }) = (self, call);
+        // The leader's rules decide, because this node may run another build.
+        let list = timeout(ROLE_WITHIN, self.send(What::List(true))).await;
+        let list = list.unwrap_or_else(|_| refuse(Code::Unavailable, "the services do not respond".into()));
+        let role = match &list.service {
+            Some(ServiceReply { body, .. }) => role_in(body, name),
+            None if operator.gives_orders => Role::Operator,
+            None => return list,
+        };
+        if let Some(refusal) = self.refusal(role, name) {
+            return refusal;
+        }
+        let is_intervention = role == Role::GameMaster || [kept::RETRY, kept::DISCARD].contains(&name.as_str());
+        let is_recorded = is_intervention || role == Role::Operator && self.recorded == Recorded::AllChanges;
+        let (span, end) = (Span::root("service.call", None), Instant::now() + RESULT_WITHIN);
+        span.set("marchland.call", format_args!("{name:.64}"));
+        let mut reply = span.around(self.send(What::Call(call.clone()))).await;
+        while is_recorded && outcome(&reply) == Some(ServiceOutcome::Running) && Instant::now() < end {
+            sleep(ASK_EVERY).await;
+            reply = self.send(What::Call(call.clone())).await;
+        }
+        // The caller repeats its request while the call runs.
+        if let Some(outcome) = outcome(&reply).filter(|it| *it != ServiceOutcome::Running && role != Role::Viewer) {
+            tracing::warn!(%operator, name, ?target, arguments, key, ?outcome, "audit: service call");
+        }
+        let may_take_effect = reply.code == Code::Unavailable as u32
+            || matches!(outcome(&reply), Some(ServiceOutcome::Done | ServiceOutcome::Queued | ServiceOutcome::Running));
+        if is_recorded && may_take_effect {
+            let on = match target {
+                Some(Target::Key(target) | Target::Character(target)) if !target.is_empty() => format!(" on {target}"),
+                Some(_) | None => String::new(),
+            };
+            self.record(key, &format!("{name}{on} {arguments}")).await;
+        }
+        reply
+    }
+
+    fn refusal(&self, role: Role, command: &str) -> Option<OperateReply> {
+        let operator = &self.operator;
+        let why = match role {
+            Role::Operator if !operator.gives_orders => operator.lacks_admin("this call requires"),
+            Role::GameMaster if !operator.moderates => operator.lacks_game_master(),
+            Role::Viewer | Role::GameMaster | Role::Operator => return None,
+        };
+        tracing::warn!(%operator, command = recordable(command), "audit: refused, the role does not allow it");
+        Some(refuse(Code::Forbidden, why))
+    }
+
+    async fn record(&self, key: &str, command: &str) {
+        // The services forget a key sooner than the audit log, so the key alone could hide a second command.
+        let (id, command) = (self.operator.call_id(&format!("{key} {command}")), recordable(command.trim_end()));
+        let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), &self.reason) };
+        self.audit.record(&self.backend, &self.operator, 0, format!("call {id:016x}"), record).await;
+    }
+}
+
+pub(crate) fn request(what: What) -> OperateRequest {
+    OperateRequest { what: Some(Ask::Service(ServiceRequest { what: Some(what) })) }
+}
+
+fn outcome(reply: &OperateReply) -> Option<ServiceOutcome> {
+    reply.service.as_ref().map(ServiceReply::outcome)
+}
+
+fn role_in(list: &str, name: &str) -> Role {
+    let calls: Vec<Listed> = serde_json::from_str(list).unwrap_or_default();
+    calls.into_iter().find(|call| call.name == name).map(|call| call.role).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_is_for_operators_unless_the_rules_name_a_lower_role() {
+        let list = r#"[{"name": "read", "role": "viewer"}, {"name": "old"}, {"name": "new", "role": "guide"}]"#;
+        assert!(role_in(list, "read") == Role::Viewer);
+        assert!(["old", "new", "unlisted"].map(|name| role_in(list, name)) == [Role::Operator; 3]);
+    }
+}
