@@ -3,6 +3,7 @@
 
 import { h, redraw } from './dom.js';
 import { now } from './live.js';
+import { faults } from './node-events.js';
 import { card, empty } from './widgets.js';
 
 /** A longer pause between samples is drawn as a gap. */
@@ -30,7 +31,7 @@ export function chart(title, samples, names, format) {
   const series = /** @type {[keyof Sample, string][]} */ (Object.entries(names));
   // A young world fills the chart too.
   const minutes = [2, 5, 15, 30].find((it) => it * 60_000 > now() - samples[0].at_ms) ?? 60;
-  const x = (/** @type {Sample} */ it) => Math.max(0, 100 - (now() - it.at_ms) / (minutes * 600));
+  const x = (/** @type {{ at_ms: number }} */ it) => Math.max(0, 100 - (now() - it.at_ms) / (minutes * 600));
   const peak = Math.max(...series.flatMap(([key]) => samples.map((it) => it[key])));
   const unit = 10 ** Math.floor(Math.log10(peak || 1));
   const top = ([2, 3, 4, 6, 8, 10].find((it) => it * unit > peak) ?? 10) * unit;
@@ -46,6 +47,7 @@ export function chart(title, samples, names, format) {
     viewBox: '0 0 100 100', preserveAspectRatio: 'none', onpointermove: point, onpointerleave: point,
     role: 'img', 'aria-label': `${title} in the last ${minutes} minutes: at most ${format(peak)}`,
   }, h('path', { d: `M0 0H100M0 50H100M0 100H100${cursor === undefined ? '' : `M${x(chosen)} 0V100`}` }),
+  h('path.faults', { d: faults().map(x).filter(Boolean).map((at) => `M${at.toFixed(2)} 0V100`).join('') }),
   lines.reverse());
   const labels = (/** @type {string[]} */ ...texts) => texts.map((text) => h('span', {}, text));
   const time = cursor === undefined ? '' : CLOCK.format(chosen.at_ms);

@@ -7,6 +7,7 @@ import { h } from './dom.js';
 import { count, words } from './format.js';
 import { formOf } from './forms.js';
 import { watch } from './live.js';
+import { mayRun, runService } from './services.js';
 import { badge, banner, button, card, empty, input, json, shown, table } from './widgets.js';
 
 const RESULTS_MAX = 50;
@@ -23,9 +24,7 @@ const kindOf = (it) => it.kind ?? (it.character ? 'online_command' : 'region_com
 
 /** @type {(body: object) => Promise<Child>} */
 export async function callService(body) {
-  /** @type {{ status: string, result?: unknown }} */
-  const { status, result = null } = await call('game/calls', body);
-  if (status === 'running') throw new ApiError('the call has not finished yet', 504);
+  const { status, result = null } = await runService(body);
   if (status === 'queued') return banner('warn', 'Queued until the character signs in.');
   return [banner('good', 'Done.'), result !== null && h('pre', {}, JSON.stringify(result, null, 2))];
 }
@@ -59,12 +58,13 @@ function open(command) {
     // The built-in commands for instances have one key.
     service_command: !name.startsWith('instance.') && input('Key', 'target', {}, "Such as a guild's or board's name."),
   }[String(kind)] ?? input('Character', 'target', { required: true });
+  const isRead = kind === 'service_command' && command.role === 'viewer';
   ask({
     title: name,
-    effect: EFFECTS[kind],
+    effect: isRead ? 'This only reads.' : EFFECTS[kind],
     verb: 'Run',
     showsResult: true,
-    fields: [target, controls, kind !== 'character_query' && reason()],
+    fields: [target, controls, kind !== 'character_query' && !isRead && reason()],
     async run(values, key) {
       const common = { arguments: read(values), reason: values.reason };
       if (command.kind) return callService({ ...common, name, kind, target: values.target ?? '', key });
@@ -94,6 +94,5 @@ export const commands = ({ operator }) => card('Commands', shown(watch('commands
     Command: (it) => h('strong', {}, it.name),
     Kind: (it) => words(kindOf(it).replace('online', 'character')),
     Arguments: (it) => Object.keys(it.arguments ?? {}).join(', ') || undefined,
-    Actions: (it) => (operator.gives_orders || it.kind === 'character_query'
-      ? button('Run', () => open(it), '', `Run ${it.name}`) : undefined),
+    Actions: (it) => (mayRun(operator, it) ? button('Run', () => open(it), '', `Run ${it.name}`) : undefined),
   }, empty('No commands', 'Each admin command that a plugin registers gets a form here.'))));

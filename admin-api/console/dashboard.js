@@ -14,11 +14,12 @@ import { nodes, replicas } from './nodes.js';
 import { operations } from './operations.js';
 import { overview, verdict } from './overview.js';
 import { players } from './players.js';
+import { reports } from './reports.js';
 import { badge, banner, button, card, code, empty, form, heading, input, link, row, shown } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
-const PAGES = new Map(Object.entries({ overview, map, nodes, players, game, operations, backups }));
+const PAGES = new Map(Object.entries({ overview, map, nodes, players, reports, game, operations, backups }));
 /** @type {Operator} sees only the map, without players */
 const VISITOR = { name: '', gives_orders: false, moderates: false };
 let drawn = '';
@@ -92,7 +93,7 @@ function draw() {
   const content = () => {
     if (!operator) return session && shown(session, () => '');
     if (isVisitor && page !== 'map') return signIn(query);
-    const isMistyped = ['nodes', 'operations'].includes(page) && /\D/.test(id ?? '');
+    const isMistyped = ['nodes', 'operations', 'reports'].includes(page) && /\D/.test(id ?? '');
     return (!isMistyped && PAGES.get(page)?.({ id, query, operator }))
       || [heading('Not found'), empty('There is no such page', link('#/overview', 'Go to the overview'))];
   };
@@ -107,7 +108,7 @@ function draw() {
   }
   patch(main, [otherNodes(world), content()]);
 
-  const pages = [...PAGES.keys()].filter((name) => name !== 'players' || operator?.moderates);
+  const pages = [...PAGES.keys()].filter((name) => !['players', 'reports'].includes(name) || operator?.moderates);
   patch(find('header nav'), (isVisitor ? ['overview', 'map'] : pages).map((name) =>
     h('a', { href: `#/${name}`, 'aria-current': name === page && 'page' }, capital(name))));
   if (operator) drawHealth(world);

@@ -1,13 +1,16 @@
 // @ts-check
-// The Game page: instances, commands, services, kept messages, failed handlers and the event log.
+// The Game page, and its tabs for instances, service groups, failed handlers and the event log.
 
 import { callService, commands } from './commands.js';
 import { ask, reason } from './dialog.js';
 import { h } from './dom.js';
-import { ago, count, number, time, words } from './format.js';
+import { ago, count, number, time } from './format.js';
+import { guilds } from './guilds.js';
+import { leaderboards } from './leaderboards.js';
 import { cluster, watch } from './live.js';
 import { messages } from './messages.js';
-import { badge, button, card, code, empty, heading, hint, json, pager, shown, table } from './widgets.js';
+import { badge, button, card, code, empty, heading, hint, json, pager, shown, table, tabs } from './widgets.js';
+import { webhooks } from './webhooks.js';
 
 /** @import { Live } from './live.js' */
 
@@ -83,15 +86,16 @@ function events({ query }) {
   }, empty('No events', 'Events that the game exports appear here.')), pager(query, 'up_to', page.events[0]?.id - 1)]));
 }
 
-const TABS = new Map(Object.entries({ instances, commands, services, messages, failures, events }));
+const TABS = new Map(Object.entries({
+  instances, guilds, leaderboards, commands, services, messages, failures, events, webhooks,
+}));
 
 /** @type {(view: View) => Child} */
 export function game(view) {
   const tab = view.id || 'instances';
   return [
     heading('Game'),
-    h('nav.tabs', { 'aria-label': 'Game' }, [...TABS.keys()].map((name) =>
-      h('a', { href: `#/game/${name}`, 'aria-current': name === tab && 'page' }, words(name)))),
+    tabs('game', [...TABS.keys()], tab),
     TABS.get(tab)?.(view) ?? empty('There is no such tab'),
   ];
 }

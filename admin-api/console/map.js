@@ -24,16 +24,21 @@ const KEYS = 'Map of the regions. Arrow keys pan, plus and minus zoom, and Enter
 let mapView;
 
 /** @type {(region: Region, line?: import('./map-paint.js').Line) => void} */
-function split({ region }, line) {
+function split({ region, min_x, max_x, min_z, max_z }, line) {
   replace({ tool: '' });
   order({
     title: `Split region ${region}`,
     effect: 'The eastern or southern part becomes another region. Players stay connected.',
     verb: 'Split',
     fields: h('div.row.fields', {},
-      select('Line', 'axis', [['x', 'Vertical'], ['z', 'Horizontal']], { value: line?.axis }),
-      input('Metres', 'at', { type: 'number', step: 'any', value: line?.at, placeholder: 'By load' })),
-  }, ({ axis, at }) => ({ kind: 'split', region, [axis]: at ? Number(at) : undefined }));
+      select('Line', 'axis', [['x', 'Vertical'], ['z', 'Horizontal'], ['', 'Either, by load']], { value: line?.axis }),
+      input('Metres', 'at', { type: 'number', step: 'any', value: line?.at, placeholder: 'The middle' })),
+  }, ({ axis, at }) => {
+    if (!axis && at) throw new Error('a split by load chooses its own line: clear the metres');
+    // Without a position, the server would choose the direction too.
+    const middle = Math.round((axis === 'x' ? min_x + max_x : min_z + max_z) / 2);
+    return { kind: 'split', region, ...(axis && { [axis]: at ? Number(at) : middle }) };
+  });
 }
 
 /** @type {(a: Ground, b: Ground) => boolean} */

@@ -5,6 +5,7 @@ import { ask, order } from './dialog.js';
 import { h } from './dom.js';
 import { bytes, duration, number, words } from './format.js';
 import { cluster, now, watch } from './live.js';
+import { nodeEvents } from './node-events.js';
 import {
   badge, button, card, code, empty, facts, heading, hint, input, link, pager, prose, row, select, shown, table,
 } from './widgets.js';
@@ -144,5 +145,6 @@ export function nodes(view) {
       'Actions': mayChange && actions,
     }))),
     shown(world, (it) => balancer(it.balancer, view.operator)),
+    nodeEvents(view.query),
   ];
 }

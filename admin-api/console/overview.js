@@ -7,11 +7,15 @@ import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { capital, count, duration, micros, number } from './format.js';
 import { cluster, watch } from './live.js';
+import { lastFault } from './node-events.js';
 import { badge, banner, button, card, code, facts, heading, hint, input, link, prose, shown } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
 const PROBLEMS_MAX = 20;
+
+/** @type {(sample: Sample) => boolean} an owner that dies takes its last times with it */
+const isTimed = (it) => it.commit_max_us > 0 || it.players === 0;
 
 /** @type {(problems: Pick<Trouble, 'level'>[]) => { text: string, tone: import('./widgets.js').Tone }} */
 export function verdict(problems) {
@@ -80,10 +84,12 @@ export function overview() {
       : badge(`${it.name} is offline`, 'bad')))),
     maintenance && banner('warn', h('strong', {}, 'Maintenance: only staff can play. '), maintenance),
     shown(cluster(), summary),
+    lastFault(),
     shown(history, (samples) => h('div.columns', {},
       chart('Players', samples, { players: 'in the world' }, number),
       chart('Handoffs', samples, { handoffs_per_min: 'a minute' }, number),
-      chart('Tick time', samples, { tick_us: 'mean', tick_max_us: 'slowest region' }, micros),
-      chart('Commit time', samples, { commit_us: 'mean', commit_max_us: 'slowest region' }, micros))),
+      chart('Tick time', samples.filter(isTimed), { tick_us: 'mean', tick_max_us: 'slowest region' }, micros),
+      chart('Commit time', samples.filter(isTimed), { commit_us: 'mean', commit_max_us: 'slowest region' },
+        micros))),
   ];
 }

@@ -7,8 +7,10 @@ import { h } from './dom.js';
 import { ago, count, duration, time, words } from './format.js';
 import { refresh, watch } from './live.js';
 import { changed, go } from './location.js';
+import { read } from './services.js';
 import {
-  badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, link, prose, select, shown, table,
+  badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, link, pager, prose, select, shown,
+  table, tabs, written,
 } from './widgets.js';
 
 /** @import { Live } from './live.js' */
@@ -16,13 +18,14 @@ import {
 /** The page is read again after an action, which takes a few ticks to reach the character's region. */
 const TAKES_EFFECT_MS = 700;
 const PERIODS = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days'], ['forever', 'Forever']];
+const LISTS = ['online', 'banned', 'muted'];
 const SANCTIONS = {
   mute: { state: 'Muted', effect: 'No character of this account can chat in this world until the mute ends.' },
   ban: { state: 'Banned', effect: 'All characters of this account are disconnected, and cannot enter this world.' },
 };
 
 /** @type {<T>(action: object) => Live<T>} */
-const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
+export const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
 
 /** @type {(action: object, done: string) => Promise<string>} */
 const act = (action, done) =>
@@ -33,6 +36,20 @@ const shownReason = () => reason('Shown to the player, and recorded in the audit
 /** @type {(online: boolean, deleted: boolean) => Child} */
 const presence = (online, deleted) => (online ? badge('Online', 'good') : badge(deleted ? 'Deleted' : 'Offline'));
 
+/** @type {(it: Sanction) => string} */
+const until = (it) => (it.until_ms ? `until ${time(it.until_ms)}` : 'forever');
+
+/** @type {(account: Account) => Child} */
+export const inForce = ({ ban, mute }) => Object.entries({ Banned: ban, Muted: mute })
+  .map(([state, it]) => it && banner('bad', h('strong', {}, `${state} ${until(it)}: `), it.reason));
+
+/** @type {(operator: Operator, who: Named) => Child} */
+export const playerLink = ({ moderates }, { id, name }) =>
+  (moderates && name ? link(`#/players?character=${id}`, written(name)) : written(name || 'An erased character'));
+
+/** @type {(account: string, name: string) => Child} */
+const open = (account, name) => link(changed({ account }), written(name));
+
 const announce = () => ask({
   title: 'Announce',
   effect: 'Every player in this world sees the text at once.',
@@ -42,7 +59,7 @@ const announce = () => ask({
 });
 
 /** @type {(action: keyof typeof SANCTIONS, account: Account, name: string) => Child} */
-function sanction(action, { account, [action]: inForce }, name) {
+export function sanction(action, { account, [action]: inForce }, name) {
   const [verb, target, { state, effect }] = [words(inForce ? `un${action}` : action), { account }, SANCTIONS[action]];
   const title = `${verb} ${name}`;
   if (inForce) {
@@ -54,6 +71,14 @@ function sanction(action, { account, [action]: inForce }, name) {
     fields: [select('Duration', 'for', PERIODS, { value: '1d' }), shownReason()],
     run: (values) => act({ action, target, ...values }, `${state} ${name}.`),
   }), 'danger');
+}
+
+/** @type {(key: string) => Child} a guild's key is the name that it was founded with, in lower case */
+function guildLink(key) {
+  /** @type {Live<Guild>} */
+  const { data } = read({ name: 'guild.show', target: `key:${key}` });
+  const guild = data?.name || key;
+  return link(`#/game/guilds?${new URLSearchParams({ guild })}`, written(guild));
 }
 
 /** @type {(character: Character) => Child} */
@@ -83,7 +108,7 @@ function character({ id, name, online, region, position, components, items = [],
       'Created': rest.created_ms ? time(rest.created_ms) : undefined,
       'Place': position && link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place),
       'Will move to': rest.moves_to?.join(', '),
-      'Guild': components && (guild ?? 'None'),
+      'Guild': components && (guild ? guildLink(guild) : 'None'),
     }),
     h('details', {}, h('summary', {}, count(items.length, 'item')),
       table(items, { Item: (it) => it.id, Kind: (it) => it.kind, Data: (it) => (it.hex ? code(it.hex) : undefined) })),
@@ -92,21 +117,17 @@ function character({ id, name, online, region, position, components, items = [],
   ], button('Move', move, '', `Move ${name}`), online && button('Kick', kick, 'danger', `Kick ${name}`));
 }
 
-/** @type {(id: string) => Child} */
-function account(id) {
+/** @type {(target: { account?: string, id?: number }) => Child} */
+function account(target) {
   /** @type {Live<Account>} */
-  const live = lookUp({ action: 'show', target: { account: id } });
-  const name = live.data?.built_in?.username ?? live.data?.characters[0]?.name ?? id;
-  /** @type {(state: string, it: Sanction | null) => Child} */
-  const inForce = (state, it) => it && banner('bad',
-    h('strong', {}, `${state} ${it.until_ms ? `until ${time(it.until_ms)}` : 'forever'}: `), it.reason);
+  const live = lookUp({ action: 'show', target });
+  const name = live.data?.built_in?.username ?? live.data?.characters[0]?.name ?? `${target.account ?? target.id}`;
   return [
-    heading([link(changed({ account: '' }), 'Players'), ' / ', h('bdi', {}, name)],
+    heading([link(changed({ account: '', character: '' }), 'Players'), ' / ', h('bdi', {}, name)],
       live.data && hint(`Read ${duration(Date.now() - live.atMs)} ago`), button('Refresh', refresh)),
     shown(live, (it) => [
       it.warning && banner('warn', prose(it.warning)),
-      inForce('Banned', it.ban),
-      inForce('Muted', it.mute),
+      inForce(it),
       card(['Account ', it.staff && badge('Staff')], facts({
         'Account': code(it.account),
         'Username': it.built_in ? it.built_in.username ?? 'None (a guest)' : undefined,
@@ -125,8 +146,6 @@ function account(id) {
 
 /** @type {(found: Found) => Child} */
 function results({ characters, users, warning }) {
-  /** @type {(account: string, name: string) => Child} */
-  const open = (account, name) => link(changed({ account }), h('bdi.long', {}, name));
   return [
     warning && banner('warn', prose(warning)),
     card('Characters', table(characters, {
@@ -140,17 +159,41 @@ function results({ characters, users, warning }) {
   ];
 }
 
-/** @type {(view: View) => Child} */
-export function players({ query, operator }) {
-  if (!operator.moderates) return [heading('Players'), empty('Not for your role', 'This page is for game masters.')];
-  const { account: id, find: text = '' } = Object.fromEntries(query);
-  if (id) return account(id);
+/** @type {(which: string, query: URLSearchParams) => Child} */
+function list(which, query) {
+  /** @type {Live<{ players: ListedPlayer[], next: string | null }>} */
+  const live = lookUp({ action: 'list', which, after: query.get('after') ?? undefined });
+  /** @type {(it: Sanction | null) => Child} */
+  const terms = (it) => it && [written(it.reason), hint(until(it))];
+  return card(`${words(which)} players`, shown(live, ({ players, next }) => [table(players, {
+    Name: (it) => open(it.account, it.name || it.account),
+    State: which !== 'online' && ((it) => presence(it.online, false)),
+    Region: which === 'online' && ((it) => it.region && link(`#/map?region=${it.region}`, `Region ${it.region}`)),
+    Ban: which !== 'online' && ((it) => terms(it.ban)),
+    Mute: (it) => terms(it.mute),
+  }, empty(next ? 'None on this page' : `No player is ${which}`)), pager(query, 'after', next ?? false)]),
+  button('Refresh', refresh));
+}
+
+/** @type {(text: string) => Child} */
+function search(text) {
   return [
-    heading('Players', button('Announce', announce)),
     form((values) => (values.find === text ? refresh() : go(values)),
       input('Character, username or account', 'find', { type: 'search', value: text, required: true }),
       h('button.primary', {}, 'Search')),
     text.trim() ? shown(lookUp({ action: 'find', text }), results)
       : empty('Find a player', 'Type the first letters of a name. Offline players are found too.'),
+  ];
+}
+
+/** @type {(view: View) => Child} */
+export function players({ id: tab = '', query, operator }) {
+  if (!operator.moderates) return [heading('Players'), empty('Not for your role', 'This page is for game masters.')];
+  const { account: id, character, find = '' } = Object.fromEntries(query);
+  if (id || character) return account(id ? { account: id } : { id: Number(character) });
+  return [
+    heading('Players', button('Announce', announce)),
+    tabs('players', ['search', ...LISTS], tab || 'search'),
+    LISTS.includes(tab) ? list(tab, query) : search(find),
   ];
 }

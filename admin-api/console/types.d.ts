@@ -49,6 +49,7 @@ interface Sample {
   at_ms: number; players: number; tick_us: number; tick_max_us: number; commit_us: number; commit_max_us: number;
   handoffs_per_min: number;
 }
+interface NodeEvent { node: number; at_ms: number; kind: string }
 interface Backups {
   backups: { taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number }[];
   verified: {
@@ -68,6 +69,11 @@ interface KeptMessage {
   attempts: number; since_ms: number; content: string;
 }
 interface Events { events: { id: number; time_ms: number; type: string; data: unknown }[] }
+interface WebhookFailure { id: number; error: string; attempts: number; since_ms: number }
+interface Webhook {
+  name: string; waiting: number; failing: WebhookFailure | null; event: unknown; retry_in_ms: number | null;
+  skipped: WebhookFailure[]; resends: number[];
+}
 interface Failure { text: string; last_ms: number; count: number }
 interface CallReport { results: { region: number | null; outcome: string; result?: unknown; error?: string }[] }
 
@@ -76,7 +82,7 @@ interface GameField { name: string; doc: string; type: GameType; default?: boole
 type GameTypes = Record<string, { doc: string; kind: 'struct' | 'enum' | 'oneof'; fields: GameField[] }>;
 interface Command {
   name: string; arguments: Values; request?: { name: string; types: GameTypes } | null; character?: boolean;
-  kind?: 'service_command' | 'character_command' | 'character_query';
+  kind?: 'service_command' | 'character_command' | 'character_query'; role?: 'viewer' | 'game_master' | 'operator';
 }
 
 interface Found {
@@ -96,6 +102,18 @@ interface Account {
   } | null;
   warning: string | null;
 }
+
+interface Named { id: number; name: string }
+interface ListedPlayer {
+  name: string | null; account: string; online: boolean; region: number | null; ban: Sanction | null;
+  mute: Sanction | null;
+}
+interface Guild { name: string; motd: string; members: (Named & { rank: string })[] }
+interface ChatLine {
+  channel: string; to: string; from: number; name: string; text: string; time: number; number: number;
+}
+interface ReportSummary { id: number; time: number; reporter: Named; accused: Named; reason: string }
+interface PlayerReport { summary: ReportSummary; channel: string; lines: ChatLine[]; reported?: number | null }
 
 /** What a page is drawn from. */
 interface View { id: string | undefined; query: URLSearchParams; operator: Operator }

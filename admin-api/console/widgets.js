@@ -39,6 +39,13 @@ export const empty = (title, ...advice) => h('div.empty', {}, h('strong', {}, ti
 /** @type {(title: Child, ...actions: Child[]) => Child} */
 export const heading = (title, ...actions) => h('div.head', {}, h('h1', {}, title), row(actions));
 
+/** @type {(page: string, names: string[], current: string) => Child} */
+export const tabs = (page, names, current) => h('nav.tabs', { 'aria-label': capital(page) },
+  names.map((name) => h('a', { href: `#/${page}/${name}`, 'aria-current': name === current && 'page' }, words(name))));
+
+/** @type {(text: string) => Child} a player's text, whose direction must not reorder its surroundings */
+export const written = (text) => h('bdi.long', {}, text);
+
 /** @type {(title: Child, body: Child, ...actions: Child[]) => Child} */
 export const card = (title, body, ...actions) =>
   h('section.card', {}, h('div.head', {}, h('h2', {}, title), row(actions)), body);

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { schema } from '../../../clients/web/demo-schema.js';
@@ -17,7 +18,11 @@ const NAME = '<img src=x onerror=alert(1)>';
 const SIZES = { laptop: { width: 1280, height: 800 }, phone: { width: 375, height: 740 } };
 const browser = await launch();
 const axe = createRequire(import.meta.url)('axe-core').source;
-const cluster = await up(`--grid 2x1 --bots ${pictures ? 200 : 2}`);
+let refusesEvents = false;
+const receiver = createServer((_, response) => response.writeHead(refusesEvents ? 410 : 204).end()).unref();
+await once(receiver.listen(0, '127.0.0.1'), 'listening');
+const webhook = `http://127.0.0.1:${receiver.address().port}`;
+const cluster = await up(`--grid 2x1 --bots ${pictures ? 200 : 2} --webhook ${webhook}`);
 const { origin, api, run, nodes } = cluster;
 const admin = (words) => run(`admin --world aurora ${words}`);
 const page = await browser.newPage({ viewport: SIZES.laptop });
@@ -97,6 +102,10 @@ async function settleGifts(game) {
     await page.click('.tiles a[href$=messages]');
     await shows('tbody', `${NAME} is worth nothing`);
     await inspect(game);
+    for (const path of ['reports', 'game/guilds', 'game/leaderboards', 'game/webhooks']) {
+      await page.goto(`${world.origin}/#/${path}`);
+      await shows('.empty', `no ${path.split('/').pop()}`);
+    }
 
     process.kill(world.nodes[2].pid, 'SIGKILL');
     await page.goto(`${world.origin}/#/nodes`);
@@ -106,6 +115,7 @@ async function settleGifts(game) {
     await page.goto(`${world.origin}/#/overview`);
     await shows('.problem', 'The node waits for other rules');
     await world.run('admin --ready-file ready.json world upgrade');
+    await shows('.banner', 'Node 3 restarted after crash');
 
     await page.goto(`${world.origin}/#/game/messages`);
     await page.getByLabel('State').selectOption('Failed');
@@ -144,6 +154,10 @@ const steps = {
     await page.mouse.click(x + width / 4, y + height / 2);
     await press('Split');
     await press('Enter numbers');
+    for (const [label, axis] of [['Horizontal', 'z'], ['Vertical', 'x']]) {
+      await page.selectOption('[name=axis]', { label });
+      await shows('dialog', `split region 1 at ${axis} =`);
+    }
     await fill('Metres', '3');
     await shows('dialog', 'must lie between');
     assert.ok(await page.isDisabled('dialog .primary'));
@@ -211,9 +225,76 @@ const steps = {
     assert.deepEqual(JSON.parse(await admin('--json instance list')).instances.map((it) => it.id), ['north']);
   },
 
-  async 'a game master finds a player and bans them'() {
+  async 'an event that the receiver refuses is skipped and resent'() {
+    refusesEvents = true;
+    const grant = { name: 'shop.grant', kind: 'character_command', target: NAME, arguments: { ore: 1 } };
+    await api('game/calls', { ...grant, key: 'an order' });
+    await open('game/webhooks');
+    await shows('.card', /Stopped.*410 Gone/s);
+    await inspect('webhook-stopped');
+    refusesEvents = false;
+    for (const verb of ['Skip', 'Resend']) {
+      await page.locator(verb === 'Skip' ? 'main' : 'tbody').getByRole('button', { name: verb }).click();
+      await confirm(verb, 'the shop has moved');
+    }
+    await shows('.card', /Up to date.*No skipped events/);
+  },
+
+  async 'one player reports another, and a game master reads the report and mutes'() {
     await player.call('guild.create', { name: 'Miners' });
+    const victim = await browser.newPage({ viewport: { width: 640, height: 480 } });
+    await victim.goto(`${origin}/play`);
+    await victim.fill('#name', 'Vera');
+    await victim.click('#enter');
+    const type = async (text, answer) => {
+      await victim.fill('#say-text', text);
+      await victim.press('#say-text', 'Enter');
+      await victim.locator('#log', { hasText: answer }).waitFor();
+    };
+    await type('/world good morning', 'good morning');
+    const insult = () => player.call('chat.say', { channel: 'World', to: '', text: `${NAME} go away` });
+    await insult();
+    await victim.locator('#log li', { hasText: 'go away' }).click();
+    await type(`/report ${NAME} rude ${NAME}`, /reported/i);
+    await victim.close();
+
     await signInAs('game-master');
+    await open('reports');
+    await shows('tbody', `rude ${NAME}`);
+    await inspect('reports');
+    await page.getByRole('link', { name: 'Read report' }).click();
+    await shows('tr', /Vera.*good morning/);
+    await page.locator('tr', { hasText: `${NAME} go away` }).getByRole('button', { name: 'Remove' }).click();
+    await confirm('Remove', 'an insult');
+    const { lines } = await player.call('chat.history', { channel: 'World', to: '' });
+    assert.ok(!lines.some((it) => it.text.includes('go away')));
+    await press('Mute');
+    await confirm('Mute', 'insults');
+    await shows('.banner', /Muted until .*insults/);
+    await inspect('report');
+    await assert.rejects(insult, /muted/);
+    await page.getByRole('button', { name: 'Close report' }).click();
+    await confirm('Close report', 'muted for a day');
+    await shows('main', 'No open reports');
+    for (const list of ['online', 'muted']) {
+      await open(`players/${list}`);
+      await shows('tr', /onerror.*insults/);
+    }
+    await inspect('muted');
+    await open('operations?text=chat.remove');
+    await shows('tr', /a-game-master/);
+  },
+
+  async 'a game master removes a score'() {
+    await open('game/leaderboards');
+    await shows('.card', /^ore/);
+    await inspect('leaderboard');
+    await press(`Remove the score of ${NAME}`);
+    await confirm('Remove', 'bought ore');
+    await page.locator('tr', { hasText: NAME }).waitFor({ state: 'detached' });
+  },
+
+  async 'a game master finds a player and bans them'() {
     await open('players');
     await fill('Character, username or account', '<img');
     await page.keyboard.press('Enter');
@@ -230,14 +311,29 @@ const steps = {
     assert.equal((await accounts.characters()).ban.reason, 'selling gold');
     await page.click('summary:has-text("component")');
     await inspect('player');
+    await open('players/banned');
+    await shows('tr', /onerror.*selling gold/);
     await open('nodes');
     assert.deepEqual(await buttons(), []);
+  },
+
+  async 'a game master renames and disbands a guild'() {
+    await open('game/guilds');
+    await page.getByRole('link', { name: 'Miners' }).click();
+    await press('Rename Miners');
+    await fill('New name', 'Diggers');
+    await confirm('Rename', 'a rude name');
+    await shows('.card', /^Diggers.*onerror/);
+    await inspect('guild');
+    await press('Disband Diggers');
+    await confirm('Disband', 'gold sellers');
+    await shows('main', 'No guilds found');
   },
 
   async 'a viewer can change nothing'() {
     const ticket = await signInAs('viewer');
     const offered = [];
-    for (const path of ['map?region=1&tool=split', 'nodes', 'players', 'game', 'operations', 'backups']) {
+    for (const path of ['map?region=1&tool=split', 'nodes', 'players', 'reports', 'game', 'operations', 'backups']) {
       await open(path);
       offered.push(...await buttons());
     }
@@ -245,7 +341,13 @@ const steps = {
     await shows('main', 'Only admins can read them');
     assert.equal((await api('game/messages', undefined, ticket)).status, 403);
     assert.deepEqual(offered, ['+', '−', 'Fit', 'Filter']);
+    const calls = { 'leaderboard.page': 200, 'report.list': 403, 'guild.disband': 403, 'marchland.kept.list': 403 };
+    for (const [name, status] of Object.entries(calls)) {
+      const body = { name, kind: 'service_command', target: 'ore', key: name };
+      assert.equal((await api('game/calls', body, ticket)).status, status, name);
+    }
     const changes = {
+      '/game/webhooks': { action: 'resend', name: 'development', event: 1 },
       '/operations': { change: { kind: 'split', region: 1 } },
       '/moderation': { action: 'announce', text: 'hello' },
       '/calls': { command: 'shop.grant' },
