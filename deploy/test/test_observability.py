@@ -23,6 +23,10 @@ class Collector(BaseHTTPRequestHandler):
     spans = []
 
     def do_POST(self):
+        if self.path == "/events":
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(204)
+            return self.end_headers()
         assert (self.path, self.headers["Content-Type"]) == ("/v1/traces", "application/x-protobuf")
         assert self.headers["X-Team"] == "ops"
         request = ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["Content-Length"])))
@@ -48,10 +52,12 @@ def test_metrics_logs_and_traces(site):
     threading.Thread(target=HTTPServer((HERE, 4318), Collector).serve_forever, daemon=True).start()
     hosts, key, trace = ["10.0.0.1", "10.0.0.2", "10.0.0.3"], "only-for-this-test", "ab" * 16
     site.run(f"marchland init --out live --hosts {','.join(hosts)}; echo {key} > shop.key")
+    hook = f'{{ name = "shop", secret_file = "../shop.key", url = "http://{HERE}:4318/events" }}'
     settings = {
         "MARCHLAND_TELEMETRY__LOG_FORMAT": "json",
         "MARCHLAND_TELEMETRY__OTLP_ENDPOINT": f"http://{HERE}:4318",
         "MARCHLAND_WEBSITE__KEYS__0": '{ name = "shop", secret_file = "../shop.key", scopes = ["*"] }',
+        "MARCHLAND_WEBSITE__WEBHOOKS__0": hook,
         "OTEL_EXPORTER_OTLP_HEADERS": "x-team=ops",
     }
     nodes = [site.node(number, host, **settings) for number, host in enumerate(hosts, 1)]

@@ -7,6 +7,7 @@
 
 pub(crate) mod failures;
 pub(crate) mod history;
+pub(crate) mod node_events;
 pub(crate) mod system;
 
 use marchland_admin::MetricNames;
@@ -31,6 +32,8 @@ enum Of {
     Each(&'static str, &'static [&'static str]),
     /// One for each code with which clients are refused.
     Codes,
+    /// One for each webhook or task, which registers it.
+    Tasks,
 }
 
 struct Counted {
@@ -98,6 +101,38 @@ const COUNTERS: &[Counted] = &[
         "Entries that took longer to apply than rules.step_budget_ms.",
     ),
     counted("marchland_region_standby_waits_total", Of::Regions, "Ticks that waited for the other replicas."),
+    counted(
+        "marchland_account_requests_total",
+        Of::Each("outcome", &["ok", "refused", "limited", "unavailable"]),
+        "Requests to the accounts API, by outcome.",
+    ),
+    counted(
+        "marchland_account_events_total",
+        Of::Each(
+            "event",
+            &[
+                "signed_up",
+                "guest_created",
+                "signed_in",
+                "wrong_password",
+                "password_changed",
+                "theft",
+                "session_ended",
+                "deleted",
+                "erased",
+                "exported",
+            ],
+        ),
+        "Events of players' accounts, by kind.",
+    ),
+    counted(
+        "marchland_service_jobs_total",
+        Of::Each("kind", &["message", "timer", "request"]),
+        "Jobs that service groups have run on this node.",
+    ),
+    counted("marchland_service_failures_total", Of::Node, "Jobs whose handler failed, panicked or hung."),
+    counted("marchland_task_failures_total", Of::Tasks, "Times that a background task failed and was restarted."),
+    counted("marchland_webhook_failures_total", Of::Tasks, "Webhook requests without a 2xx response."),
     counted("process_cpu_seconds_total", Of::Node, "CPU time used by the process, in seconds."),
 ];
 
@@ -129,6 +164,12 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_replica_failed", Unit::Count, "1 when the replica has stopped permanently."),
     ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs from the majority's."),
     ("marchland_kept_messages", Unit::Count, "Undelivered messages in the groups that this node leads, by state."),
+    (
+        "marchland_service_backlog",
+        Unit::Count,
+        "Work in a service group's inbox, and its messages that wait for service groups.",
+    ),
+    ("marchland_webhook_backlog_events", Unit::Count, "Events that wait for a webhook which this node runs."),
     ("marchland_ready", Unit::Count, "1 while the node is serving its players, as reported by /readyz."),
     ("marchland_peers_unreached", Unit::Count, "Other nodes of the world that have not answered this one for 6 s."),
     ("marchland_findings", Unit::Count, "Number of health findings for the node; 0 when it is healthy."),
@@ -161,22 +202,36 @@ const GAUGES: &[(&str, Unit, &str)] = &[
     ("process_max_fds", Unit::Count, "Maximum number of open file descriptors."),
 ];
 
-const TICK_TO_FLUSH: &str = "marchland_edge_tick_to_flush_seconds";
 /// Up to a tick, and some beyond.
-const TICK_TO_FLUSH_BUCKETS: &[f64] = &[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0];
+const TICK_BUCKETS: &[f64] = &[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0];
+const REQUEST_BUCKETS: &[f64] = &[0.005, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 30.0];
+
+/// Durations, with the bounds of their buckets in seconds.
+const HISTOGRAMS: &[(&str, Of, &[f64], &str)] = &[
+    (
+        "marchland_edge_tick_to_flush_seconds",
+        Of::Node,
+        TICK_BUCKETS,
+        "Time from a tick's arrival until all frames were written, in seconds.",
+    ),
+    ("marchland_service_job_seconds", Of::Node, TICK_BUCKETS, "Time to run a service's job, with its reads."),
+    ("marchland_webhook_request_seconds", Of::Tasks, REQUEST_BUCKETS, "Time until a webhook request has ended."),
+];
 
 /// Names that were given up, and are kept for dashboards that have them.
 const OLD: &[&str] = &["marchland_edge_tick_to_flush_ms"];
 
 /// Takes over all metrics of the process, and shows those that are of no group.
 pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
-    let buckets = Matcher::Full(TICK_TO_FLUSH.to_owned());
-    let handle = PrometheusBuilder::new().set_buckets_for_metric(buckets, TICK_TO_FLUSH_BUCKETS)?.install_recorder()?;
+    let builder = HISTOGRAMS.iter().try_fold(PrometheusBuilder::new(), |builder, (name, _, buckets, _)| {
+        builder.set_buckets_for_metric(Matcher::Full((*name).to_owned()), buckets)
+    });
+    let handle = builder?.install_recorder()?;
     for Counted { name, of, help } in COUNTERS {
         describe_counter!(*name, Unit::Count, *help);
         match of {
             Of::Node => counter!(*name).increment(0),
-            Of::Groups | Of::Regions => {}
+            Of::Groups | Of::Regions | Of::Tasks => {}
             Of::Each(label, values) => values.iter().for_each(|value| counter!(*name, *label => *value).increment(0)),
             Of::Codes => {
                 let refusals = Code::ALL.into_iter().filter(|code| *code != Code::Ok);
@@ -187,17 +242,18 @@ pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
     for (name, unit, help) in GAUGES {
         describe_gauge!(*name, *unit, *help);
     }
-    describe_histogram!(
-        TICK_TO_FLUSH,
-        Unit::Seconds,
-        "Time from a tick's arrival until all frames were written, in seconds."
-    );
+    for (name, of, _, help) in HISTOGRAMS {
+        describe_histogram!(*name, Unit::Seconds, *help);
+        if *of == Of::Node {
+            drop(histogram!(*name));
+        }
+    }
     describe_histogram!(
         OLD[0],
         Unit::Milliseconds,
         "Time from a tick's arrival until all frames were written, in milliseconds (old name)."
     );
-    let (_, _) = (histogram!(TICK_TO_FLUSH), histogram!(OLD[0]));
+    drop(histogram!(OLD[0]));
     for name in ["marchland_edge_clients", "marchland_disk_short"] {
         gauge!(name).set(0.0);
     }
@@ -325,7 +381,7 @@ mod tests {
             .iter()
             .map(|counter| counter.name)
             .chain(gauges)
-            .chain([TICK_TO_FLUSH])
+            .chain(HISTOGRAMS.iter().map(|(name, ..)| *name))
             .chain(OLD.iter().copied())
             .collect()
     }

@@ -3,7 +3,6 @@
 //! After any failure the loop forgets all that it has in memory, and starts again from the committed state. Senders
 //! repeat what was not answered.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +18,7 @@ use marchland_region_core::service::{Conditions, Job, due_ms, subscriptions_key,
 use marchland_router::{DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, Era, GroupId, point};
+use metrics::gauge;
 use prost::Message;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
@@ -26,6 +26,7 @@ use tokio::time::{Instant, timeout};
 
 use super::batch::{Batch, Cache};
 use super::listeners::Listeners;
+use super::metrics::LeaderGauge;
 use super::{ServiceHub, Work};
 use crate::clocks::NodeClock;
 use crate::game::served::WithServices;
@@ -149,6 +150,7 @@ impl<S: Seams> Leader<S> {
         let mut term = Term { progress, conditions, kept_key, ..Term::default() };
         let _tasks = (raft.id().serial() == 1).then(|| RunsTasks::start(&self.hub.runs_tasks));
         let (mut heartbeat_at, mut congestion_until) = (Instant::now() + HEARTBEAT_EVERY, Instant::now());
+        let backlog = LeaderGauge(gauge!("marchland_service_backlog", "group" => raft.id().to_string()));
         loop {
             let until_due = Duration::from_millis(term.due_ms.saturating_sub(self.clock.wall_ms()));
             let wait = until_due.min(heartbeat_at.saturating_duration_since(Instant::now()));
@@ -156,6 +158,8 @@ impl<S: Seams> Leader<S> {
             if Instant::now() >= heartbeat_at {
                 raft.majority_ago().filter(|ago| *ago <= MAJORITY_WITHIN).ok_or(Interrupted::NoMajority)?;
                 term.listeners.heartbeat();
+                let unacknowledged: u64 = self.outboxes(setup.groups).await?.iter().map(|(_, count)| count).sum();
+                backlog.set(inbox.len() as u64 + unacknowledged);
                 heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
             }
             term.conditions.now_ms = term.conditions.now_ms.max(self.clock.wall_ms());
@@ -163,7 +167,9 @@ impl<S: Seams> Leader<S> {
                 continue;
             }
             if Instant::now() >= congestion_until {
-                term.conditions.congested = self.congested(setup.groups).await?;
+                let outboxes = self.outboxes(setup.groups).await?.into_iter();
+                term.conditions.congested =
+                    outboxes.filter(|(_, count)| *count >= CONGESTED_AT).map(|(to, _)| to).collect();
                 congestion_until = Instant::now() + CONGESTION_VALID_FOR;
             }
             self.run_batch(&mut term, first.into_iter().chain(std::iter::from_fn(|| inbox.try_recv().ok()))).await?;
@@ -236,12 +242,13 @@ impl<S: Seams> Leader<S> {
         Ok(Subscriptions { character, ..Subscriptions::decode(stored.unwrap_or_default()).unwrap_or_default() })
     }
 
-    async fn congested(&self, groups: u32) -> Result<BTreeSet<GroupId>, ReadError> {
-        let mut congested = BTreeSet::new();
+    /// How many of this group's messages wait for each service group.
+    async fn outboxes(&self, groups: u32) -> Result<Vec<(GroupId, u64)>, ReadError> {
+        let mut outboxes = Vec::new();
         for to in (1..=groups).map(|number| GroupId::service(self.group.group().id().world(), number)) {
             let channel = self.group.records().channel(to).await?.unwrap_or_default();
-            congested.extend((channel.posted_seq - channel.acked_seq >= CONGESTED_AT).then_some(to));
+            outboxes.push((to, channel.posted_seq - channel.acked_seq));
         }
-        Ok(congested)
+        Ok(outboxes)
     }
 }

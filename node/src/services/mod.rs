@@ -3,16 +3,19 @@
 //! - `leader.rs`: the loop of one group;
 //! - `batch.rs`: runs jobs, and collects their effects for one log entry;
 //! - `watchdog.rs`: abandons a handler that hangs;
-//! - `listeners.rs`: the streams of edges.
+//! - `listeners.rs`: the streams of edges;
+//! - `metrics.rs`: counts and times jobs.
 
 mod batch;
 mod leader;
 mod listeners;
+pub(crate) mod metrics;
 mod watchdog;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{
     DeliverAnswer, DeliverRequest, ListenRequest, Notices, ServiceReply, ServiceRequest, Trouble, TroubleKind,
 };
@@ -82,6 +85,8 @@ struct Tables {
     /// For each handler, the abandoned threads that still run it.
     hung: BTreeMap<&'static str, usize>,
     streams: u64,
+    /// Their names, from this node's configuration.
+    webhooks: Vec<String>,
 }
 
 /// What the service groups of one node share. Cheap to clone.
@@ -121,8 +126,15 @@ impl ServiceHub {
         self.tables().inboxes.get(&group).cloned()
     }
 
+    pub(crate) fn add_webhook(&self, name: &str) {
+        self.tables().webhooks.push(name.to_owned());
+    }
+
     /// `None` unless this node leads the group. The request may have taken effect all the same.
-    pub(crate) async fn request(&self, group: GroupId, request: ServiceRequest) -> Option<ServiceReply> {
+    pub(crate) async fn request(&self, group: GroupId, mut request: ServiceRequest) -> Option<ServiceReply> {
+        if let Some(What::Webhook(request)) = &mut request.what {
+            request.configured.clone_from(&self.tables().webhooks);
+        }
         self.inbox(group)?.ask(|done| Work::Request(request, done)).await
     }
 
