@@ -1,12 +1,13 @@
 //! Ids, units and limits that every other crate shares.
 //!
-//! This crate depends on nothing: newtypes for whatever could be mixed up, the limits of the system in one place with
+//! This crate depends on no other: newtypes for whatever could be mixed up, the limits of the system in one place with
 //! the relations between them proved at compile time, the two seams that need no library ([`seam::Clock`], [`point!`];
 //! [`planted!`] is for its tests), how text files are read ([`text`]), and how commands print ([`output`]).
 
 pub mod era;
 pub mod ids;
 pub mod limits;
+pub mod names;
 pub mod output;
 pub mod planted;
 pub mod points;
