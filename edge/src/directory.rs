@@ -106,11 +106,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
-    /// Where a character is, by the map if that suffices.
+    /// Asks the directory where a character is.
     pub(crate) async fn locate(self: &Rc<Self>, character: CharacterId) -> Whereabouts {
-        if let Some(only) = self.only_region() {
-            return Whereabouts::At(only);
-        }
         let place = self.line.enter(Errand::Resume);
         place.called().await;
         let _turn = place.take_turn();

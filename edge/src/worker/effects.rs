@@ -68,7 +68,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     });
                 });
             }
-            Effect::Locate { character } => match self.only_region() {
+            // The only region has lost a character that was playing, so only the directory knows what became of it.
+            Effect::Locate { character } => match self.only_region().filter(|_| !conn.borrow().session.is_playing()) {
                 Some(only) => conn.borrow_mut().session.handle_located(now, Whereabouts::At(only), more),
                 None => {
                     let (worker, conn) = (self.clone(), conn.clone());

@@ -126,6 +126,22 @@ async fn players_of_a_region_that_stands_still_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_during_a_failover_ends_the_session_in_a_world_of_one_region() {
+    let world = World::start(0).await;
+    let edge = world.edge(world.options()).await;
+    let mut client = join(edge.local_addr(), "ada").await.unwrap();
+    world.lock().erased = Some(client.welcome().character_id);
+    world.lock().admits_late = u32::MAX;
+    world.move_owner(2);
+    let error = loop {
+        if let Err(error) = client.next().await {
+            break error;
+        }
+    };
+    assert_eq!(error.code(), Some(Code::Kicked), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn owners_come_and_go_and_the_client_does_not_notice() {
     let world = World::start(40).await;
     let edge = world.edge(world.options()).await;

@@ -173,6 +173,8 @@ pub struct Inner {
     /// Attaches are answered with `NotAdmitted` so many times.
     pub admits_late: u32,
     pub sign_ins: u32,
+    /// The directory no longer knows this character.
+    pub erased: Option<u64>,
     /// Nobody publishes while this is set.
     pub paused: bool,
     /// The serial of the instance that it hosts.
@@ -243,6 +245,7 @@ impl World {
                 detached: Vec::new(),
                 admits_late: 0,
                 sign_ins: 0,
+                erased: None,
                 paused: false,
                 instance: None,
                 is_deserted: false,
@@ -804,6 +807,9 @@ impl Directory for Node {
             if let Some(session) = region.sessions.get(&character) {
                 let move_number = region.ents[session.slot].as_ref().unwrap().move_number;
                 reply = LocateReply { group, region: region.region, move_number, ..reply };
+            }
+            if region.erased == Some(character) {
+                reply.code = Code::BadResume as u32;
             }
             let [min_x, max_x] = region.ground;
             reply.map.push(Neighbour { region: region.region, group, min_x, min_z: -500.0, max_x, max_z: 500.0 });
