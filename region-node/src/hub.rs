@@ -26,7 +26,7 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_proto::records::{Motion, OwnState};
-use marchland_types::{CellId, CharacterId, GroupId, LogIndex, MapEpoch, NodeId, RegionId, ReplicaId, Tick, planted};
+use marchland_types::{CellId, CharacterId, GroupId, LogIndex, MapEpoch, NodeId, RegionId, ReplicaId, Tick};
 use smallvec::SmallVec;
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
@@ -280,8 +280,7 @@ impl Hub {
     /// Whether the edge was told to start over and has not done so yet. Inputs that it had sent by then come after others
     /// that were lost: taken, they would be gaps.
     pub fn is_unaware(&self, edge: EdgeId) -> bool {
-        // Planted: what an edge sent before it knew is taken, and what was lost passed over.
-        self.links.get(&edge).is_none_or(|link| link.unaware) && !planted!("command-gap-accepted")
+        self.links.get(&edge).is_none_or(|link| link.unaware)
     }
 
     /// The edge wants cells; a full view of each follows.

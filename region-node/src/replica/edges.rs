@@ -3,7 +3,7 @@
 use marchland_proto::cluster::{EdgeToRegion, NodeToEdge};
 use marchland_proto::storage::DetachOrder;
 use marchland_region_core::Game;
-use marchland_types::{CellId, CharacterId, NodeId, SecretTag};
+use marchland_types::{CellId, CharacterId, NodeId, SecretTag, planted};
 use tokio::sync::mpsc;
 
 use super::Replica;
@@ -50,6 +50,10 @@ impl<G: Game> Replica<G> {
         };
         let detaches: Vec<_> = message.detaches.into_iter().filter(names_its_own).collect();
         if hub.is_unaware(edge) {
+            // Planted: inputs that an edge sent before it knew of the loss are taken.
+            if planted!("command-gap-accepted") {
+                message.inputs.into_iter().for_each(|inputs| self.backlog.session(inputs));
+            }
             // Farewells are said once, and are true whenever they come.
             detaches.into_iter().for_each(|order| self.backlog.detach(order));
             return;
