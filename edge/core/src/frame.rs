@@ -309,7 +309,8 @@ fn put_events(out: &mut Vec<u8>, views: &Views, viewer: &Viewer, config: &Intere
         for event in view.events_after(part.sent.unwrap_or(newest)) {
             let (dx, dz) = (event.x as f32 - at[0] as f32, event.z as f32 - at[2] as f32);
             let entitled = event.audience.as_ref().is_none_or(|list| list.binary_search(&viewer.character()).is_ok());
-            if !entitled || dx * dx + dz * dz > radius * radius || event.body.len() > room {
+            let is_muted = event.unless.iter().any(|topic| viewer.pushes.topics.contains(topic));
+            if !entitled || is_muted || dx * dx + dz * dz > radius * radius || event.body.len() > room {
                 continue;
             }
             put_message(out, 13, |out| {

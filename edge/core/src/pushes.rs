@@ -36,6 +36,8 @@ impl EncodedPush {
 /// The pushes that wait for one client's next frames.
 #[derive(Clone, Debug, Default)]
 pub struct Pushes {
+    /// The client's subscriptions. They also hide the area events of the speakers that it has muted.
+    pub topics: Vec<Bytes>,
     waiting: VecDeque<EncodedPush>,
     needs_resync: bool,
 }

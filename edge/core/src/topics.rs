@@ -40,6 +40,11 @@ impl Topics {
         self.by_character.contains_key(&character)
     }
 
+    /// A character's subscriptions.
+    pub fn of(&self, character: u64) -> impl Iterator<Item = Bytes> {
+        self.by_character.get(&character).into_iter().flatten().cloned()
+    }
+
     /// The subscribers of a topic.
     pub fn subscribers(&self, topic: &[u8]) -> impl Iterator<Item = u64> + use<'_> {
         self.by_topic.get(topic).into_iter().flatten().copied()

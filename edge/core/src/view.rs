@@ -144,6 +144,7 @@ pub(crate) struct Event {
     pub(crate) z: i32,
     pub(crate) body: Bytes,
     pub(crate) audience: Option<Box<[u64]>>,
+    pub(crate) unless: Vec<Bytes>,
 }
 
 /// What a batch was.
@@ -720,6 +721,7 @@ fn event_of(event: &CellEvent, revision: u32) -> Event {
         z: event.z,
         body: event.body.clone(),
         audience: event.audience.as_ref().map(sorted),
+        unless: event.unless.clone(),
     }
 }
 

@@ -13,6 +13,7 @@ use marchland_proto::cluster::notice::What;
 use marchland_proto::cluster::topics_client::TopicsClient;
 use marchland_proto::cluster::{ListenRequest, Notice, Publication};
 use marchland_proto::net::{ClusterClient, Transport};
+use marchland_proto::storage::Subscriptions;
 use marchland_types::limits::SERVICE_GROUPS_MAX;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId, ReplicaId};
@@ -97,25 +98,33 @@ impl<S> Feeds<S> {
 
     fn take(&mut self, at: usize, notice: Notice) {
         match notice.what {
-            Some(What::Subscriptions(all)) if self.feeds[at].topics.has(all.character) => {
-                self.feeds[at].topics.set(all)
-            }
+            Some(What::Subscriptions(all)) if self.feeds[at].topics.has(all.character) => self.subscribe(at, all),
             Some(What::Listening(all)) => {
                 let Some(listener) = self.listeners.get_mut(&all.character) else { return };
-                self.feeds[at].topics.set(all);
                 if listener.unconfirmed == 1 << at {
                     listener.conn.borrow_mut().viewer.iter_mut().for_each(|viewer| viewer.pushes.resync());
                 }
                 listener.unconfirmed &= !(1 << at);
+                self.subscribe(at, all);
             }
             Some(What::Publication(push)) => self.publish(at, &push),
             Some(What::Subscriptions(_)) | None => {}
         }
     }
 
+    fn subscribe(&mut self, at: usize, all: Subscriptions) {
+        let character = all.character;
+        self.feeds[at].topics.set(all);
+        let Some(listener) = self.listeners.get(&character) else { return };
+        if let Some(viewer) = &mut listener.conn.borrow_mut().viewer {
+            viewer.pushes.topics = self.feeds.iter().flat_map(|feed| feed.topics.of(character)).collect();
+        }
+    }
+
     fn publish(&self, at: usize, push: &Publication) {
         let Some(encoded) = EncodedPush::new(push.code, &push.body) else { return };
-        let muting: BTreeSet<_> = self.feeds.iter().flat_map(|feed| feed.topics.subscribers(&push.unless)).collect();
+        let subscribers = |topic| self.feeds.iter().flat_map(move |feed| feed.topics.subscribers(topic));
+        let muting: BTreeSet<_> = subscribers(&push.unless).chain(subscribers(&push.unless_account)).collect();
         for character in self.feeds[at].topics.audience(push).filter(|character| !muting.contains(character)) {
             let Some(Listener { conn, unconfirmed }) = self.listeners.get(&character) else { continue };
             let may_mute = || !push.unless.is_empty() && self.feeds.iter().any(|feed| !feed.topics.has(character));

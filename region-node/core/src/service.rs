@@ -39,6 +39,8 @@ pub enum Space {
     Due = 3,
     /// A character's `Subscriptions`.
     Subscriptions = 4,
+    /// Marks a key that stores something about a character, ordered by the character.
+    Tracked = 5,
 }
 
 impl Space {
@@ -85,7 +87,10 @@ pub fn call_key(call: &OutsideCall) -> String {
 pub fn group_of_request(world: WorldId, groups: u32, request: &ServiceRequest) -> GroupId {
     match &request.what {
         Some(What::Call(call)) => group_of(world, groups, OUTSIDE, &call_key(call)),
-        Some(What::Events(_) | What::Save(_) | What::List(_)) | None => group_of(world, groups, EVENTS, ""),
+        Some(What::Export(export)) => GroupId::service(world, export.group.clamp(1, groups.max(1))),
+        Some(What::Events(_) | What::Webhook(_) | What::Save(_) | What::List(_)) | None => {
+            group_of(world, groups, EVENTS, "")
+        }
     }
 }
 
@@ -98,7 +103,7 @@ pub enum Job {
     Timer(Bytes, Bytes),
     /// A request from outside the game.
     Request(ServiceRequest),
-    /// A character was renamed or erased. Every group gets this, and is named here.
+    /// A character was renamed, deleted, undeleted or erased. Every group gets this, and is named here.
     News(GroupId, CharacterNews),
 }
 
@@ -113,6 +118,8 @@ pub enum Query {
     Named(String),
     /// The same by id.
     Character(CharacterId),
+    /// The answer is a character's encoded `DirectoryCharacter` and `DirectoryAccount`, even if it was erased.
+    Standing(CharacterId),
 }
 
 /// Keys and values, in key order.
@@ -177,6 +184,8 @@ pub struct Output {
     pub reply: Option<ServiceReply>,
     /// The world should have at least this many regions for instances. The wish is not stored, so it must be repeated.
     pub pool_wanted: u32,
+    /// The handler has failed, as opposed to refusing its message. Only for metrics.
+    pub has_failed: bool,
 }
 
 /// The undelivered messages that a group keeps, by their state.

@@ -314,11 +314,15 @@ fn events_reach_those_who_are_near_and_entitled() {
             .then(|| marchland_proto::cluster::Audience { kind: 1, characters: characters.to_vec() }),
         ..CellEvent::default()
     };
-    let events = vec![event(0, 1, &[]), event(51 * 64, 2, &[]), event(0, 3, &[5]), event(0, 4, &[5, 1])];
+    let mut events = vec![event(0, 1, &[]), event(51 * 64, 2, &[]), event(0, 3, &[5]), event(0, 4, &[5, 1])];
+    events.extend(
+        [(5, "muted"), (6, "other")].map(|(kind, by)| CellEvent { unless: vec![by.into()], ..event(0, kind, &[]) }),
+    );
+    scene.viewer.pushes.topics = vec!["muted".into()];
     batch.cells.push(CellPart { cell: cell_of([0; 3]), events, ..CellPart::default() });
     scene.view().apply(&batch);
     let kinds: Vec<_> = scene.send().area_events.iter().map(|event| event.kind).collect();
-    assert_eq!(kinds, [1, 4]);
+    assert_eq!(kinds, [1, 4, 6]);
     assert!(scene.tick(true, false).unwrap().area_events.is_empty(), "once");
 }
 

@@ -360,8 +360,17 @@ impl<'a, G: Game> Context<'a, G> {
             z: quantize(position[2]),
             body,
             audience: audience_record(audience),
+            unless: Vec::new(),
         };
         self.outputs.areas.push(AreaEvent { cell: CellId::of(position[0], position[2]), event });
+    }
+
+    /// Runs `work`, and hides what it announces from the subscribers of these topics.
+    pub fn hiding_from<T>(&mut self, topics: &[Bytes], work: impl FnOnce(&mut Self) -> T) -> T {
+        let before = self.outputs.areas.len();
+        let result = work(self);
+        self.outputs.areas.iter_mut().skip(before).for_each(|area| area.event.unless = topics.to_vec());
+        result
     }
 
     /// Tells everyone near an entity something, best effort.
