@@ -48,7 +48,7 @@ pub use marchland_maps::Reader as MapReader;
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
 pub use marchland_region_core::{Audience, Item, Pcg};
-pub use marchland_types::{CharacterId, EntityId as Entity, ItemId};
+pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
 pub use tracing;
 
@@ -63,14 +63,14 @@ pub use crate::map::MapObject;
 pub use crate::rules::{AnyGround, Rules};
 pub use crate::schedule::Schedule;
 pub use crate::service::{
-    Answer, Character, CharacterChanged, Forward, Handler, LoggedEvent, Presence, RowKey, ServiceCtx, Task, TaskError,
-    To, forward, forward_event,
+    Answer, Character, CharacterChanged, CharacterEvent, Fate, Forward, Handler, LoggedEvent, Presence, Reindex,
+    RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
 };
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 
 /// The version of this layer's behaviour that new worlds get. An existing world keeps its own until its next upgrade.
-pub const BEHAVIOUR: u32 = 2;
+pub const BEHAVIOUR: u32 = 3;
 
 /// What most rules need.
 pub mod prelude {

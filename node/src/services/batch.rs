@@ -8,11 +8,11 @@ use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, Notice, ServiceRep
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    ChannelAck, CharacterNews, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite,
+    ChannelAck, CharacterNews, DirectoryAccount, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite,
 };
 use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Writes};
 use marchland_router::KeyedService;
-use marchland_router_core::fold;
+use marchland_router_core::{Key, fold};
 use marchland_types::limits::CHARACTER_NEWS_CODE;
 use marchland_types::{GroupId, GroupKind, planted};
 use prost::Message;
@@ -109,7 +109,9 @@ impl<'a, S: Seams> Batch<'a, S> {
 
     pub(super) async fn run(&mut self, job: Job) -> Result<Option<ServiceReply>, Interrupted> {
         self.knows_characters &= matches!(job, Job::Message(_));
-        let Output { writes, posts, notices, reply, pool_wanted } = self.output(job).await?;
+        let timer = super::metrics::JobTimer::start(&job);
+        let Output { writes, posts, notices, reply, pool_wanted, has_failed } = self.output(job).await?;
+        timer.finish(has_failed);
         if pool_wanted > 0 {
             // It need not wait for the commit, because a region too many is only a standby.
             self.leader.hub.pool_wanted.send_replace(pool_wanted);
@@ -176,13 +178,20 @@ impl<'a, S: Seams> Batch<'a, S> {
                 return Ok(self.writes.merge(from..to, *limit, stored));
             }
             Query::Named(name) => directory.character_named(&fold(name)).await?,
-            Query::Character(id) => directory.character(*id).await?,
+            Query::Character(id) | Query::Standing(id) => directory.character(*id).await?,
         };
         if found.is_none() && !std::mem::replace(&mut self.knows_characters, true) {
             catch_up().await;
             return Box::pin(self.read(query)).await;
         }
-        Ok(Vec::from_iter(found.map(|it| (it.character.to_be_bytes().to_vec().into(), it.name.into()))))
+        Ok(match (found, query) {
+            (Some(found), Query::Standing(_)) => {
+                let account = directory.records().read::<DirectoryAccount>(Key::Account(found.account.clone())).await?;
+                vec![(found.encode_to_vec().into(), account.unwrap_or_default().encode_to_vec().into())]
+            }
+            (Some(it), _) if it.erased_index == 0 => vec![(it.character.to_be_bytes().to_vec().into(), it.name.into())],
+            _ => Vec::new(),
+        })
     }
 
     /// The log entry, unless nothing has changed. The cache is ahead of the store from here until it is committed.

@@ -66,21 +66,23 @@ impl App {
         }
         let map_entities = map_entities(&app.spawners, map.as_ref(), &mut app.errors);
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
-        app.check_routes();
+        let land = map.map_or_else(|| Land::open(app.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
+        let (content_hash, own_filters) = (app.content_hash(land.hash(), &map_entities), app.filters.len());
+        app.add_extensions();
+        app.check_routes(own_filters);
         let schema = app.schema();
         app.check_types(&schema);
         if !app.errors.is_empty() {
             return Err(SetupErrors(app.errors));
         }
-        let land = map.map_or_else(|| Land::open(app.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
-        let content_hash = app.content_hash(land.hash(), &map_entities);
         Ok(Rules::new(app, land, map_entities, schema, content_hash))
     }
 
-    fn check_routes(&mut self) {
+    fn check_routes(&mut self, own_filters: usize) {
         for (at, filter) in self.filters.iter().enumerate() {
             let matching = self.routes.values_mut().filter(|route| filter.matches(route.name));
-            if matching.map(|route| route.filters.push(at)).count() == 0 {
+            let matching = matching.filter(|it| at < own_filters || self.extensions.codes.contains(&code_of(it.name)));
+            if matching.map(|route| route.filters.push(at)).count() == 0 && at < own_filters {
                 self.errors.push(SetupError::UnusedFilter(filter.pattern));
             }
         }
@@ -96,6 +98,9 @@ impl App {
         let unhandled = self.messages.iter().filter(|(code, message)| message.received.is_none() && !is_served(**code));
         self.errors.extend(unhandled.map(|(_, message)| SetupError::NoHandler(message.name)));
         self.errors.extend(self.plugins.missing());
+        let marked = self.services.staff.keys().chain(&self.services.reads).copied();
+        let unknown = Vec::from_iter(marked.filter(|name| !self.has_outside_name(name)).map(SetupError::NoCommand));
+        self.errors.extend(unknown);
         self.errors.extend(self.max_speed.filter(|speed| !(speed.is_finite() && *speed > 0.0)).map(SetupError::Speed));
     }
 

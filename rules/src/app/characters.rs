@@ -12,6 +12,7 @@ use crate::wire::{self, Source};
 use crate::{Component, Ctx, Entity, Error, Item, Message, Result, Rules, Table};
 
 type Check = Box<dyn Fn(&str, &str) -> Result + Send + Sync>;
+pub(crate) type NameCheck = Box<dyn Fn(&str) -> Result + Send + Sync>;
 type Apply = Box<dyn Fn(&mut Ctx<'_>, Entity, &str) -> Result + Send + Sync>;
 pub(crate) type Summarise = Box<dyn Fn(&SavedCharacter<'_>) -> Result<Json> + Send + Sync>;
 
@@ -89,6 +90,12 @@ impl App {
         if let Some(Creation { plugin: first, .. }) = self.creation.replace(creation) {
             self.errors.push(SetupError::Duplicate { what: "the hook", name: "character_options", first, second });
         }
+        self
+    }
+
+    /// Adds a check of the name of every new or renamed character. Changing it needs no upgrade.
+    pub fn check_names(&mut self, check: impl Fn(&str) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.name_checks.push(Box::new(check));
         self
     }
 

@@ -25,6 +25,8 @@ pub enum SetupError {
     MissingPlugin { plugin: &'static str, required: &'static str },
     #[error("the filter `{0}` matches no route")]
     UnusedFilter(&'static str),
+    #[error("`open_to` or `read_only` names `{0}`, but the game has no such command")]
+    NoCommand(&'static str),
     #[error("{0} has an `on_returned` handler, but no `on` handler")]
     NoHandler(&'static str),
     #[error(

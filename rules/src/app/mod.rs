@@ -3,6 +3,7 @@
 mod build;
 mod characters;
 mod error;
+mod extension;
 mod hooks;
 mod plugin;
 mod routes;
@@ -54,6 +55,9 @@ pub struct App {
     /// The codes of the stored types that built-in plugins add in behaviour 2. They are left out of the content hash,
     /// which must stay the same for an unchanged game.
     pub(crate) unhashed: BTreeSet<u32>,
+    pub(crate) extensions: extension::Extensions,
+    pub(crate) speech: BTreeMap<u32, extension::ActionFilter>,
+    pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
     pub(crate) retired: Vec<&'static str>,
     /// Each is a `Table` of its type, with its hash.

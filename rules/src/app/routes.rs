@@ -114,6 +114,9 @@ impl App {
         notify: bool,
         handler: Handler,
     ) -> &mut Self {
+        if self.yields(name) {
+            return self;
+        }
         self.check_name(name);
         let plugin = self.plugins.current();
         let route = Route { name, request, reply, notify, handler, filters: Vec::new(), plugin };

@@ -11,7 +11,10 @@ use super::{App, SetupError, TypeInfo};
 use crate::schema::Role;
 use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector, encode, to_json};
 use crate::wire::{self, Source};
-use crate::{Answer, CharacterChanged, Ctx, Entity, Error, Handler, Message, Presence, Result, Task};
+use crate::{
+    Answer, CharacterChanged, CharacterEvent, CharacterId, Ctx, Entity, Error, Handler, Message, Presence, Result,
+    ServiceCtx, Staff, Task,
+};
 
 impl App {
     /// Turns on messages to any character, topics and the event log. Every other method that needs services calls it.
@@ -45,8 +48,34 @@ impl App {
         self.serve(handler)
     }
 
-    /// Runs a handler when a character is renamed or erased: for the key that is the character's id, and for each key
-    /// to whose topic the character is subscribed. The handler may pass the change on to other keys.
+    /// Runs a handler when a character is renamed, deleted, undeleted or erased. It runs for the key that is the
+    /// character's id, for each key to which the character is subscribed, and for each that
+    /// [tracks](ServiceCtx::track) it.
+    pub fn on_character_event<S: Message + Default>(
+        &mut self,
+        handler: impl Handler<S, CharacterEvent, ()>,
+    ) -> &mut Self {
+        self.serve(handler)
+    }
+
+    /// Adds a service's data to a player's export, under `name`. It runs for the same keys as
+    /// [`App::on_character_event`]. The player reads the result, so it must not contain the secrets of others.
+    pub fn on_character_export<S: Message + Default, R: Message>(
+        &mut self,
+        name: &'static str,
+        export: impl Fn(&ServiceCtx<'_>, &S, CharacterId) -> Result<Option<R>> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.services().services.exporter(name, export);
+        self
+    }
+
+    /// Names keys of the service `S` that [track](ServiceCtx::track) every character, such as a service's only key.
+    pub fn track_all<S: Message>(&mut self, keys: fn(&ServiceCtx<'_>) -> Vec<String>) -> &mut Self {
+        self.services().services.tracking_all.insert(S::CODE, keys);
+        self
+    }
+
+    /// Like [`App::on_character_event`], but only for renames and erasures, and not for keys that only track.
     pub fn on_character_changed<S: Message + Default>(
         &mut self,
         handler: impl Handler<S, CharacterChanged, ()>,
@@ -86,7 +115,37 @@ impl App {
         name: &'static str,
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
-        self.add_endpoint::<S, M, A>(name, false, HandlerId::of(&handler)).serve(handler)
+        if !self.yields(name) {
+            self.add_endpoint::<S, M, A>(name, HandlerId::of(&handler));
+        }
+        self.serve(handler)
+    }
+
+    /// Lets a role below operator use a service command or a character command.
+    pub fn open_to(&mut self, staff: Staff, name: &'static str) -> &mut Self {
+        self.services.staff.insert(name, staff);
+        self
+    }
+
+    /// Declares that a service command changes nothing. Its results are then stored for a minute instead of a week.
+    pub fn read_only(&mut self, name: &'static str) -> &mut Self {
+        self.services.reads.insert(name);
+        self
+    }
+
+    /// For [`App::extend`]: the three methods above in one, so that they never apply to a command of the game.
+    #[doc(hidden)]
+    pub fn staff_command<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        staff: Staff,
+        name: &'static str,
+        handler: impl Handler<S, M, A>,
+    ) -> &mut Self {
+        if !self.yields(name) {
+            // Those that change something have an empty reply.
+            self.open_to(staff, name).services.reads.extend((A::Reply::CODE != <()>::CODE).then_some(name));
+        }
+        self.service_command(name, handler)
     }
 
     pub(crate) fn built_in_command<S: Message + Default, M: Message, A: Answer>(
@@ -95,15 +154,11 @@ impl App {
         is_read: bool,
         handler: impl Handler<S, M, A>,
     ) {
-        self.add_endpoint::<S, M, A>(name, is_read, HandlerId::of(&handler)).services.built_in(handler);
+        self.services.reads.extend(is_read.then_some(name));
+        self.add_endpoint::<S, M, A>(name, HandlerId::of(&handler)).services.built_in(handler);
     }
 
-    fn add_endpoint<S: Message, M: Message, A: Answer>(
-        &mut self,
-        name: &'static str,
-        is_read: bool,
-        handler: HandlerId,
-    ) -> &mut Self {
+    fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, handler: HandlerId) -> &mut Self {
         self.check_outside_name(name);
         let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
             Ok(request) => Ok(encode(&request)),
@@ -111,7 +166,7 @@ impl App {
         };
         let (request, reply) = (TypeInfo::of::<M>(), TypeInfo::of::<A::Reply>());
         let to = Selector::of::<S, M>();
-        self.services.endpoints.insert(name, Endpoint { to, handler, request, reply, store, is_read });
+        self.services.endpoints.insert(name, Endpoint { to, handler, request, reply, store });
         self
     }
 
@@ -161,11 +216,15 @@ impl App {
         self
     }
 
+    pub(super) fn has_outside_name(&self, name: &str) -> bool {
+        let services = &self.services;
+        services.endpoints.contains_key(name) || services.queries.contains_key(name) || self.commands.contains_key(name)
+    }
+
     /// Commands and queries share their names, because an API key lists what it may call.
     pub(super) fn check_outside_name(&mut self, name: &'static str) {
         self.check_name(name);
-        let is_taken = self.services.endpoints.contains_key(name) || self.services.queries.contains_key(name);
-        if is_taken || self.commands.contains_key(name) {
+        if self.has_outside_name(name) {
             let first = self.commands.get(name).map_or("one plugin", |command| command.plugin);
             self.errors.push(SetupError::Duplicate { what: "command", name, first, second: self.plugins.current() });
         }

@@ -8,7 +8,8 @@ use crate::delivery::Carrier;
 use crate::delivery::target::{Players, Terms};
 use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::service::mail::Draft;
-use crate::service::topics::Listeners;
+use crate::service::standing::account_number;
+use crate::service::topics::{Listeners, muting, muting_account};
 use crate::{Audience, Entity, Error, Message, Recipients, Result, Rules};
 
 impl Ctx<'_> {
@@ -20,17 +21,30 @@ impl Ctx<'_> {
     /// | a character's id or name | waits while it is offline, and is repeated until a session acknowledges it |
     /// | any other [`Recipients`] | reaches those who are connected |
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
+        let speaker = self.speaker.and_then(|who| self.character_id(who));
         let draft = match to.into().0 {
             Players::Session(character) => return self.tell_session(character, event),
             Players::Near(entity) => return self.tell_near(entity, event),
             Players::Character(to) => Draft::event(to, &event),
-            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, None),
+            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, speaker),
             Players::Listeners(Listeners::Subscribers) => {
                 return Err(Error::Misused("only a service's key has subscribers; use `To::topic` in a region"));
             }
-            Players::Listeners(to) => self.rules.publication(to, &event)?.via(self.raw.region(), None),
+            Players::Listeners(to) => self.rules.publication(to, &event)?.via(self.raw.region(), speaker),
         };
         self.send_draft(draft, Terms::default())
+    }
+
+    /// Marks this handler's further events to [`To::near`](crate::To::near), topics and all players as a character's
+    /// words. Players who have blocked its account do not get them.
+    pub fn speak_for(&mut self, character: Entity) {
+        self.speaker = Some(character);
+    }
+
+    /// The topics whose subscribers do not hear a character.
+    pub(crate) fn muting(&self, who: Entity) -> Result<Vec<bytes::Bytes>> {
+        let account = self.account(who).ok().map(|account| muting_account(account_number(account)));
+        Ok([muting(self.character(who)?.id)].iter().chain(&account).map(|topic| topic.bytes().into()).collect())
     }
 
     fn tell_session<E: Message>(&mut self, character: Entity, event: E) -> Result {
@@ -59,7 +73,8 @@ impl Ctx<'_> {
         let position = self.raw.position(near).ok_or(Error::NoEntity(near))?;
         let found = AREA_EVENTS_MAX + usize::from(!self.raw.can_announce());
         Error::check_limit(found, AREA_EVENTS_MAX, || "the announcements of one route or tick".into())?;
-        self.raw.announce(position, E::CODE, body, &Audience::Public);
+        let muting = self.speaker.map(|who| self.muting(who)).transpose()?.unwrap_or_default();
+        self.raw.hiding_from(&muting, |raw| raw.announce(position, E::CODE, body, &Audience::Public));
         Ok(())
     }
 }

@@ -39,6 +39,8 @@ pub struct Ctx<'a> {
     pub(crate) rules: &'a Rules,
     /// The entity for which the handler runs. It is the sender of messages.
     subject: Option<Entity>,
+    /// See [`Ctx::speak_for`].
+    speaker: Option<Entity>,
     /// Writes that open transactions must check or replicate when they commit.
     touched: Vec<Touch>,
     /// Changed components that their owners have not been sent yet.
@@ -71,6 +73,7 @@ impl<'a> Ctx<'a> {
             raw,
             rules,
             subject: None,
+            speaker: None,
             touched,
             unsent,
             outbox,

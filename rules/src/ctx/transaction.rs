@@ -73,9 +73,9 @@ impl Ctx<'_> {
         subject: Option<Entity>,
         work: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
-        let outer = std::mem::replace(&mut self.subject, subject);
+        let outer = (std::mem::replace(&mut self.subject, subject), self.speaker.take());
         let result = self.attempt(work);
-        self.subject = outer;
+        (self.subject, self.speaker) = outer;
         result
     }
 

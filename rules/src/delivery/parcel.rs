@@ -1,5 +1,7 @@
 //! [`Parcel`]: a durable message, whatever its receiver.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 
 use super::{Fallback, Sender, version_1};
@@ -7,7 +9,7 @@ use crate::ctx::mail::{Envelope, Kind};
 use crate::instances::registry;
 use crate::service::home::{Home, Names};
 use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo};
-use crate::{Error, Message, Rules};
+use crate::{CharacterId, Error, Message, Rules};
 
 /// A message in the form in which it can be sent again.
 #[derive(Message, Clone)]
@@ -80,6 +82,22 @@ impl Parcel {
         }
     }
 
+    /// The characters that sent it or were to receive it.
+    pub(super) fn characters(&self) -> BTreeSet<CharacterId> {
+        let (fallback, ends) = match self {
+            Self::Envelope(envelope) => (&envelope.fallback, [envelope.to.character, None]),
+            Self::Mail(mail) => {
+                let receiver = mail.to.key.parse().ok().filter(|_| mail.to.service == Home::CODE).map(CharacterId);
+                (&mail.fallback, [receiver, mail.caller.as_ref().map(|caller| caller.id)])
+            }
+        };
+        let sender = match fallback.as_ref().and_then(|fallback| fallback.from.as_ref()) {
+            Some(Sender::Entity { address, .. }) => address.character,
+            Some(Sender::Key { .. }) | None => None,
+        };
+        ends.into_iter().flatten().chain(sender).collect()
+    }
+
     pub(super) fn hops(&self) -> u32 {
         if let Self::Mail(mail) = self { mail.hops } else { 0 }
     }
@@ -104,7 +122,7 @@ impl Parcel {
     }
 
     /// The name of its type and its fields as JSON, for operators.
-    pub(super) fn describe(&self, rules: &Rules) -> (String, String) {
+    pub(crate) fn describe(&self, rules: &Rules) -> (String, String) {
         let (code, body) = match self.letter() {
             Some(Letter { content: Content::Command { name, .. }, body, .. }) => {
                 return (name, String::from_utf8_lossy(&body).into_owned());

@@ -4,14 +4,26 @@ use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page
 use super::{Carrier, Parcel};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
 use crate::service::mail::{Content, Draft, Mail};
-use crate::{App, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
+use crate::{App, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
 
 /// The commands take any key, and pass themselves on to the store's.
 #[derive(Message, Default)]
 #[message(name = "MarchlandKeptDesk")]
 struct Desk;
 
+/// Finds the kept messages from or to a character.
+#[derive(Message)]
+#[message(name = "MarchlandKeptParty")]
+struct Party {
+    character: CharacterId,
+    slot: u64,
+}
+
+/// Each takes a read.
+const PURGED_AT_ONCE: usize = 16;
+
 pub(crate) fn register(app: &mut App) {
+    app.services.built_in(purge).rows.insert(Party::CODE);
     app.services.built_in(add).built_in(list).built_in(retry).built_in(discard).rows.insert(Kept::CODE);
     app.built_in_command(kept::LIST, true, pass_on::<List, Page>);
     app.built_in_command(kept::RETRY, false, pass_on::<Retry, KeptMessage>);
@@ -24,6 +36,29 @@ fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command
 
 fn add(cx: &mut ServiceCtx<'_>, index: &mut Index, kept: Kept) -> Result {
     index.add(cx, 0, kept)
+}
+
+/// Drops the events from or to an erased character. Other messages may carry goods, so they only lose its name.
+fn purge(cx: &mut ServiceCtx<'_>, index: &mut Index, event: CharacterEvent) -> Result {
+    let mut parties = cx.rows::<Party>(event.id, PURGED_AT_ONCE)?;
+    parties.retain(|party| party.character == event.id && matches!(event.fate, Fate::Erased { .. }));
+    for &Party { character, slot } in &parties {
+        cx.remove_row::<Party>((character, slot))?;
+        let Some(mut kept) = cx.row::<Kept>(slot)? else { continue };
+        if kept.parcel.is_event() {
+            index.remove(cx, &kept)?;
+        } else if let Parcel::Mail(Mail { caller: Some(caller), .. }) = &mut kept.parcel
+            && caller.id == character
+        {
+            // The index has counted its size.
+            caller.name = "?".repeat(caller.name.len());
+            cx.put_row(slot, &kept)?;
+        }
+    }
+    if parties.len() == PURGED_AT_ONCE {
+        cx.post_always(&Mail::new::<Index, _>("", &event));
+    }
+    Ok(())
 }
 
 fn list(cx: &mut ServiceCtx<'_>, index: &mut Index, list: List) -> Result<Page> {
@@ -49,6 +84,10 @@ impl Slots for ServiceCtx<'_> {
         if kept.state == KeptState::Retrying {
             self.start_timer(retry, kept.id(), Schedule::at(kept.due), Retry { id: kept.id() })?;
         }
+        for character in kept.parcel.characters() {
+            self.put_row((character, kept.slot()), &Party { character, slot: kept.slot() })?;
+            self.track(character)?;
+        }
         self.put_row(kept.slot(), kept)
     }
 
@@ -56,6 +95,7 @@ impl Slots for ServiceCtx<'_> {
         if kept.state == KeptState::Retrying {
             self.stop_timer::<Retry>(kept.id())?;
         }
+        kept.parcel.characters().into_iter().try_for_each(|id| self.remove_row::<Party>((id, kept.slot())))?;
         self.remove_row::<Kept>(kept.slot())
     }
 }

@@ -6,7 +6,9 @@ use super::registry::{self, Despawn, Entry, Name, Registry, Request};
 use super::{InstanceInfo, InstancePage, InstanceQuery};
 use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
 use crate::service::mail::{Draft, check_key};
-use crate::{App, Error, Forward, Message, OrRefuse, Result, ServiceCtx, refuse};
+use crate::{
+    App, CharacterEvent, CharacterId, Error, Fate, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse,
+};
 
 /// The commands take any key, and pass themselves on to the registry's.
 #[derive(Message, Default)]
@@ -64,6 +66,35 @@ pub(super) fn register(app: &mut App) {
     app.built_in_command("instance.standbys", false, pass_on::<Standbys, ()>);
     app.built_in_command("instance.show", true, pass_on::<Named, InstanceInfo>);
     app.built_in_command("instance.list", true, pass_on::<InstanceQuery, InstancePage>);
+    app.open_to(Staff::Viewer, "instance.show").open_to(Staff::Viewer, "instance.list");
+    app.track_all::<Registry>(|_| vec![String::new()]).services.built_in(close_personal);
+    app.on_character_export("instances", |cx, _: &Registry, id| {
+        let instances = Vec::from_iter(personal(cx, id)?.into_iter().map(|(_, info)| info));
+        Ok((!instances.is_empty()).then_some(Personal { instances }))
+    });
+}
+
+#[derive(Message)]
+struct Personal {
+    instances: Vec<InstanceInfo>,
+}
+
+/// The instances that belong to one character, such as its house.
+fn personal(cx: &ServiceCtx<'_>, id: CharacterId) -> Result<Vec<(Name, InstanceInfo)>> {
+    with_id(cx, &format!("character {id}"))
+}
+
+fn close_personal(cx: &mut ServiceCtx<'_>, registry: &mut Registry, event: CharacterEvent) -> Result {
+    let Fate::Erased { .. } = event.fate else { return Ok(()) };
+    let mut all = personal(cx, event.id)?.into_iter();
+    all.try_for_each(|(name, _)| registry::despawn(cx, registry, Despawn { name }).map(drop))
+}
+
+fn with_id(cx: &ServiceCtx<'_>, id: &str) -> Result<Vec<(Name, InstanceInfo)>> {
+    let names = cx.rules.app.templates.plans.keys().map(|&template| Name { template, id: id.to_owned() });
+    // All reads come before the first error, so that one more run is enough.
+    let looked_up: Vec<_> = names.map(|name| Ok(registry::find(cx, &name)?.map(|it| (name, it.info)))).collect();
+    looked_up.into_iter().filter_map(Result::transpose).collect()
 }
 
 fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
@@ -89,16 +120,11 @@ fn resolve(cx: &ServiceCtx<'_>, id: String, template: Option<String>) -> Result<
     if let Some(template) = template {
         return Ok(Name { template: templates.named(&template)?.0, id });
     }
-    let names = templates.plans.keys().map(|&template| Name { template, id: id.clone() });
-    // All reads come before the first error, so that one more run is enough.
-    let looked_up: Vec<_> =
-        names.map(|name| Ok(registry::find(cx, &name)?.map(|it| (name, it.info.template)))).collect();
-    let found: Vec<_> = looked_up.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
-    match &found[..] {
+    match &with_id(cx, &id)?[..] {
         [] => refuse(format!("there is no instance {id:?}")),
         [(name, _)] => Ok(name.clone()),
         [(_, one), (_, other), ..] => {
-            refuse(format!("{one} and {other} both have an instance {id:?}: name the template"))
+            refuse(format!("{} and {} both have an instance {id:?}: name the template", one.template, other.template))
         }
     }
 }

@@ -115,7 +115,10 @@ impl Rules {
         if let Some(code) = &*self.test_code.lock().unwrap_or_else(PoisonError::into_inner) {
             return Ok(ctx.attempt(|ctx| code(ctx)).map(|()| Bytes::new())?);
         }
-        let order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
+        let mut order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
+        if ctx.behaviour() >= 3 {
+            crate::schema::json::make_integers(&mut order.arguments);
+        }
         let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
         let Some(command) = self.app.commands.get(name.as_str()) else {
             let known: Vec<_> = self.own_commands().map(|(name, _)| *name).collect();

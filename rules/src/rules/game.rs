@@ -23,7 +23,7 @@ use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
 use crate::instances::visit::Visit;
 use crate::service::to_json;
-use crate::{Entity, SavedCharacter};
+use crate::{Ctx, Entity, SavedCharacter};
 
 const MAX_SPEED: f32 = 5.0;
 /// Ticks between two attempts to deliver held messages and missed changes.
@@ -179,6 +179,7 @@ impl Game for Rules {
     }
 
     fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
+        self.app.name_checks.iter().try_for_each(|check| check(name)).map_err(|error| error.to_string())?;
         match (&self.app.creation, self.wrapped()) {
             (Some(creation), _) => (creation.check)(name, options).map_err(|error| error.to_string()),
             (None, Some(game)) => game.check_character(name, options),
@@ -241,8 +242,16 @@ impl Game for Rules {
     }
 
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
-        match (self.app.routes.get(&action.code), self.wrapped()) {
+        let exists = !self.app.extensions.codes.contains(&action.code) || raw.behaviour() >= 3;
+        match (self.app.routes.get(&action.code).filter(|_| exists), self.wrapped()) {
             (Some(route), _) => self.with_ctx(raw, |ctx| self.call_route(ctx, who, route, action.body)),
+            (None, Some(game))
+                if let Some(filter) = self.app.speech.get(&action.code).filter(|_| raw.behaviour() >= 3) =>
+            {
+                let filter = |ctx: &mut Ctx<'_>| Ok((filter(ctx, who, action.body)?, ctx.muting(who)?));
+                let (body, muting) = self.with_ctx(raw, |ctx| ctx.attempt_as(Some(who), filter))?;
+                raw.hiding_from(&muting, |raw| game.command(raw, who, Action { code: action.code, body: &body }))
+            }
             (None, Some(game)) => game.command(raw, who, action),
             (None, None) => Err(Refusal::unknown_action()),
         }

@@ -106,13 +106,14 @@ impl Rules {
         let mut add = |queue, name: &str, ty: &TypeInfo| all.push(QueuedType::new(queue, name, ty.name, ty.types()));
         app.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
         if app.services.groups > 0 {
-            app.events.values().for_each(|event| add(Queue::Event, event.name, event));
+            let is_own = |name| !app.extensions.codes.contains(&crate::code_of(name));
+            app.events.values().filter(|it| is_own(it.name)).for_each(|event| add(Queue::Event, event.name, event));
             app.query_results.iter().for_each(|(name, result)| add(Queue::Query, name, result));
             for (name, command) in app.commands.iter().filter(|(_, command)| command.for_character) {
                 add(Queue::Command, name, &command.request);
                 add(Queue::Reply, name, &command.reply);
             }
-            for (name, endpoint) in &app.services.endpoints {
+            for (name, endpoint) in app.services.endpoints.iter().filter(|(name, _)| is_own(name)) {
                 // A release must be able to extend a built-in reply without changing the state hash.
                 if app.services.handlers.get(&endpoint.to).is_some_and(|handler| handler.plugin.is_some()) {
                     add(Queue::Reply, name, &endpoint.reply);

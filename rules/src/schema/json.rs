@@ -51,6 +51,32 @@ pub(crate) fn plain_name(name: &str) -> String {
     name.to_lowercase().replace([' ', '_', '-', '\u{a0}', '.', '[', ']'], "")
 }
 
+fn each_scalar(json: &mut Json, change: &impl Fn(&mut Json)) {
+    match json {
+        Json::Array(values) => values.iter_mut().for_each(|value| each_scalar(value, change)),
+        Json::Object(fields) => fields.values_mut().for_each(|value| each_scalar(value, change)),
+        scalar => change(scalar),
+    }
+}
+
+/// Turns `3.0`, as Godot writes every number, into `3`. Larger numbers than 2^53 may have been rounded, so they stay.
+pub(crate) fn make_integers(json: &mut Json) {
+    each_scalar(json, &|value| {
+        if let Some(number) = value.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < (1u64 << 53) as f64) {
+            *value = (number as i64).into();
+        }
+    });
+}
+
+/// Replaces each string that is exactly one of the `former` names.
+pub(crate) fn rename(json: &mut Json, former: &[String], name: &str) {
+    each_scalar(json, &|value| {
+        if former.iter().any(|former| value.as_str() == Some(former)) {
+            *value = name.into();
+        }
+    });
+}
+
 /// Where JSON comes from, which decides how strictly it is read.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Origin {

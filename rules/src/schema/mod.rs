@@ -4,7 +4,7 @@
 //! that an upgrade can refuse rules that would misread it.
 
 mod change;
-mod json;
+pub(crate) mod json;
 mod queued;
 mod sample;
 

@@ -4,11 +4,11 @@
 
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::GroupId;
-use marchland_region_core::service::MESSAGE_CODE;
+use marchland_region_core::service::{MESSAGE_CODE, Query, Space};
 
 use super::mail::{Address, Mail};
-use super::{Catalogue, ServiceCtx, decode};
-use crate::{Bytes, Ctx, Message};
+use super::{Catalogue, ServiceCtx, decode, encode};
+use crate::{Bytes, Ctx, Message, Result};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandBehaviour")]
@@ -16,15 +16,49 @@ struct Behaviour {
     version: u32,
 }
 
+/// For Marchland's own plugins: every key that has a state gets this once, when its world reaches behaviour 3.
+#[doc(hidden)]
+#[derive(Message)]
+#[message(name = "MarchlandReindex")]
+pub struct Reindex;
+
+#[derive(Message)]
+#[message(name = "MarchlandSweep")]
+struct Sweep {
+    from: Bytes,
+}
+
+/// About a thousand keys a second in each group.
+const REINDEXED_AT_ONCE: usize = 64;
+
 pub(crate) fn record_key() -> Bytes {
     Address::of::<Behaviour>("").state_key()
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(|_: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
-        known.version = known.version.max(version);
-        Ok(())
+    catalogue.built_in(reindex).built_in(|cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
+        let before = known.version;
+        known.version = before.max(version);
+        if before < 3 && version >= 3 { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
     });
+}
+
+/// Sends one page of [`Reindex`] messages. The timer paces the pages, and stays in this group.
+fn reindex(cx: &mut ServiceCtx<'_>, _: &mut Behaviour, Sweep { from }: Sweep) -> Result {
+    for service in cx.watchers::<Reindex>() {
+        let [start, end] = [service, service + 1].map(|service| Space::State.key(&[&service.to_be_bytes()]));
+        if from >= end {
+            continue;
+        }
+        let page = cx.read(Query::Range(start.max(from.clone()), end, REINDEXED_AT_ONCE + 1))?;
+        for (to, _) in page.iter().take(REINDEXED_AT_ONCE).filter_map(|(key, _)| Address::split(&key[1..])) {
+            cx.post_always(&Mail::encoded(to, Reindex::CODE, encode(&Reindex).into()));
+        }
+        if let Some((next, _)) = page.get(REINDEXED_AT_ONCE) {
+            return cx.at(cx.now(), reindex, Sweep { from: next.clone() });
+        }
+    }
+    Ok(())
 }
 
 impl ServiceCtx<'_> {

@@ -210,6 +210,14 @@ impl<'a> ServiceCtx<'a> {
         Err(Error::NotLoaded)
     }
 
+    /// Runs `work` for another key of this group, and drops its effects.
+    pub(super) fn read_as<T>(&self, mail: &Mail, work: impl FnOnce(&mut ServiceCtx<'_>) -> T) -> T {
+        let mut other = ServiceCtx::new(self.rules, self.conditions, self.reads, mail);
+        let result = work(&mut other);
+        self.missing.borrow_mut().extend(other.missing.into_inner());
+        result
+    }
+
     pub(crate) fn is_missing_reads(&self) -> bool {
         !self.missing.borrow().is_empty()
     }

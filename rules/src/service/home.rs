@@ -10,18 +10,18 @@
 //! across borders, delivery after a sign-out, and presence. The region's half is in `ctx/mailbox.rs` and
 //! `ctx/letters.rs`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use marchland_region_core::{GroupId, mix};
+use marchland_region_core::{Code, GroupId, mix};
 use marchland_types::{RegionId, planted};
 
 use super::erasure::erase;
-use super::mail::{Address, Content, Draft, Letter, Mail, ReplyTo};
+use super::mail::{Address, Content, Draft, Letter, Mail};
 use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
 use crate::delivery::{Fallback, Sender};
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
-use crate::{CharacterId, Error, Message, OrRefuse, Result, code_of};
+use crate::{CharacterId, Error, Message, Result, code_of};
 
 pub(crate) const OFFLINE: Error = Error::Undeliverable("the character is offline");
 const UNKNOWN: Error = Error::Undeliverable("there is no such character");
@@ -48,7 +48,11 @@ pub(crate) struct Home {
     /// Up to this number, only events and replies are left. `None` if the last report was of behaviour 1.
     pub(super) applied: Option<u64>,
     /// The stored letters by their quota.
-    quotas: BTreeMap<u32, u64>,
+    pub(super) quotas: BTreeMap<u32, u64>,
+    /// Its names since it last signed in, oldest first, if it was renamed. Its snapshots contain an earlier one.
+    pub(super) names: Vec<String>,
+    /// Authors of letters, who are no longer tracked once the home is empty. Any beyond a window's worth stay tracked.
+    authors: BTreeSet<CharacterId>,
 }
 
 /// Has one stateless key for each name as it was typed.
@@ -128,7 +132,7 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
             cx.character(character)?.ok_or(UNKNOWN)?;
         }
         match (&letter.content, home.region) {
-            (Content::Query { name, caller }, None) => return answer_from_snapshot(cx, name, caller),
+            (Content::Query { name, caller }, None) => return answer_from_snapshot(cx, home, name, caller),
             (_, None) if letter.is_transient => return Err(OFFLINE),
             (Content::Command { caller, .. }, None) => {
                 fallback.iter_mut().for_each(|fallback| fallback.is_unattended = true);
@@ -149,15 +153,20 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
     }
     // A call that ends with an event has succeeded once that is stored.
     letter.fallback = fallback.filter(|_| !letter.is_for_client());
+    if cx.behaviour() >= 3 && matches!(letter.content, Content::Event) && !letter.is_transient {
+        letter.author = cx.caller().ok().map(|caller| caller.id).filter(|id| *id != character);
+        letter.author.map_or(Ok(()), |author| cx.track(author))?;
+        home.authors.extend(letter.author.filter(|_| home.authors.len() < WINDOW as usize));
+    }
     home.last += 1;
     cx.put_row(home.last, &letter)?;
     send_window(cx, home)
 }
 
-fn answer_from_snapshot(cx: &mut ServiceCtx<'_>, query: &str, caller: &str) -> Result {
-    let snapshot = cx.row::<Snapshot>(query)?.or_refuse("the character has not played since this query was added");
-    let result = snapshot.map(|snapshot| snapshot.body).map_err(Into::into);
-    ReplyTo::Outside { key: caller.to_owned() }.mail(result).iter().for_each(|mail| cx.post_always(mail));
+fn answer_from_snapshot(cx: &mut ServiceCtx<'_>, home: &Home, query: &str, caller: &str) -> Result {
+    let missing = (Code::Refused, "the character has not played since this query was added".into());
+    let (code, body) = cx.row::<Snapshot>(query)?.map_or(missing, |snapshot| (Code::Ok, snapshot.body));
+    cx.post_always(&outside::finished(caller, code, body, home.names.clone()));
     Ok(())
 }
 
@@ -200,6 +209,9 @@ fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Resu
         (home.confirmed, home.quotas) = (home.last, BTreeMap::new());
     }
     home.confirmed = delete(cx, home, home.confirmed, report.confirmed, |_| true)?;
+    if home.confirmed == home.last {
+        std::mem::take(&mut home.authors).into_iter().for_each(|author| cx.untrack(author));
+    }
     if home.confirmed < report.confirmed {
         cx.post_always(cx.mail);
     }
@@ -217,6 +229,9 @@ fn take_report(cx: &mut ServiceCtx<'_>, home: &mut Home, report: Report) -> Resu
     if report.number > home.report {
         if home.region != report.region && !home.is_erased {
             announce(cx, Presence { region: report.region });
+        }
+        if home.region.is_none() && report.region.is_some() {
+            home.names.clear();
         }
         (home.report, home.region) = (report.number, report.region);
         // Planted: a letter that was sent to the character's previous region counts as delivered.
@@ -239,7 +254,7 @@ fn answer_missed_calls(cx: &mut ServiceCtx<'_>, home: &Home) -> Result {
     let count = (home.last - home.confirmed).min(WINDOW) as usize;
     for letter in if count == 0 { Vec::new() } else { cx.rows::<Letter>(home.confirmed + 1, count)? } {
         match &letter.content {
-            Content::Query { name, caller } => answer_from_snapshot(cx, name, caller)?,
+            Content::Query { name, caller } => answer_from_snapshot(cx, home, name, caller)?,
             Content::Command { caller, .. } => cx.post_always(&outside::queued(caller)),
             _ => {}
         }
@@ -248,9 +263,8 @@ fn answer_missed_calls(cx: &mut ServiceCtx<'_>, home: &Home) -> Result {
 }
 
 fn announce(cx: &mut ServiceCtx<'_>, presence: Presence) {
-    let watchers = cx.rules.app.services.handlers.keys().filter(|it| it.message == Presence::CODE && !it.is_returned);
-    for watcher in watchers {
-        let to = Address { service: watcher.service, key: cx.key().to_owned() };
+    for service in cx.watchers::<Presence>() {
+        let to = Address { service, key: cx.key().to_owned() };
         cx.post_always(&Mail::encoded(to, Presence::CODE, presence.encode().into()));
     }
 }

@@ -118,7 +118,7 @@ impl ReplyTo {
             &Self::Session { character, epoch, seq } => {
                 Some(Letter::new(Content::Reply { epoch, seq }, code as u32, body).mail(character.into()))
             }
-            Self::Outside { key } => Some(outside::finished(key, code, body)),
+            Self::Outside { key } => Some(outside::finished(key, code, body, Vec::new())),
         }
     }
 }
@@ -210,11 +210,13 @@ pub(crate) struct Letter {
     pub(crate) fallback: Option<Fallback>,
     /// The quota that it counts towards in its home, or 0.
     pub(crate) quota: u32,
+    /// The other character whose call ended with this event.
+    pub(crate) author: Option<CharacterId>,
 }
 
 impl Letter {
     pub(crate) fn new(content: Content, code: u32, body: Bytes) -> Self {
-        Self { content, code, body, is_transient: false, returns_to: None, fallback: None, quota: 0 }
+        Self { content, code, body, is_transient: false, returns_to: None, fallback: None, quota: 0, author: None }
     }
 
     /// The message that brings a stored letter to its home again.

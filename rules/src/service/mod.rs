@@ -5,25 +5,29 @@
 //! | `mail.rs` | the messages between regions and keys |
 //! | `run.rs` | runs one job: the handler, then its reply or its failure |
 //! | `ctx.rs`, `rows.rs`, `timers.rs`, `topics.rs` | what a handler can do |
-//! | `home.rs`, `erasure.rs` | the built-in service that reaches characters |
-//! | `changes.rs` | tells keys that a character was renamed or erased |
-//! | `outside.rs`, `events.rs` | the built-in services for the studio's website |
+//! | `home.rs`, `erasure.rs`, `authors.rs` | the built-in service that reaches characters |
+//! | `changes.rs`, `export.rs`, `standing.rs` | what keys know about a character, and how they hear of changes |
+//! | `outside.rs`, `events.rs`, `webhooks.rs` | the built-in services for the studio's website |
 //! | `behaviour.rs` | the version of the framework's behaviour |
 //! | `task.rs` | background tasks |
 
+mod authors;
 pub(crate) mod behaviour;
 mod changes;
 mod ctx;
 mod erasure;
 pub(crate) mod events;
+mod export;
 pub(crate) mod home;
 pub(crate) mod mail;
 pub(crate) mod outside;
 mod rows;
 pub(crate) mod run;
+pub(crate) mod standing;
 mod task;
 mod timers;
 pub(crate) mod topics;
+mod webhooks;
 
 use std::any::{TypeId, type_name};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,12 +35,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::service::TaskBody;
 use serde_json::Value as Json;
 
-pub use self::changes::CharacterChanged;
+pub use self::behaviour::Reindex;
+pub use self::changes::{CharacterChanged, CharacterEvent, Fate};
 pub use self::ctx::ServiceCtx;
 pub use self::home::Presence;
 use self::mail::Outcome;
 pub use self::mail::{Answer, Character, Forward, To, forward, forward_event};
+pub use self::outside::Staff;
 pub use self::rows::RowKey;
+pub use self::standing::Standing;
 pub use self::task::{LoggedEvent, Task, TaskError};
 use crate::app::TypeInfo;
 use crate::schema::Types;
@@ -115,13 +122,12 @@ pub(crate) struct Endpoint {
     pub(crate) reply: TypeInfo,
     /// Converts a request from plain protobuf to the stored form.
     pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
-    /// It changes nothing, so its result need not be remembered for long.
-    pub(crate) is_read: bool,
 }
 
 /// Converts a stored value of one type to JSON.
 pub(crate) type ToJson = fn(&[u8]) -> Result<Json>;
 
+type KeyNames = fn(&ServiceCtx<'_>) -> Vec<String>;
 type Describe = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<Vec<u8>> + Send + Sync>;
 
 /// See [`App::character_query`](crate::App::character_query).
@@ -140,6 +146,11 @@ pub(crate) struct Catalogue {
     pub(crate) endpoints: BTreeMap<&'static str, Endpoint>,
     pub(crate) queries: BTreeMap<&'static str, CharacterQuery>,
     pub(crate) exports: BTreeMap<u32, (&'static str, ToJson)>,
+    /// The commands that change nothing, so that their results need not be remembered for long.
+    pub(crate) reads: BTreeSet<&'static str>,
+    pub(crate) staff: BTreeMap<&'static str, Staff>,
+    pub(crate) tracking_all: BTreeMap<u32, KeyNames>,
+    exporters: Vec<export::Exporter>,
     pub(crate) events_kept: Option<u64>,
     pub(crate) tasks: Vec<(String, TaskBody)>,
 }
@@ -150,7 +161,7 @@ impl Catalogue {
         if self.groups == 0 {
             self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
             let all = [behaviour::register, home::register, topics::register, outside::register, events::register];
-            all.iter().for_each(|add| add(self));
+            all.into_iter().chain([changes::register, authors::register]).for_each(|add| add(self));
         }
     }
 

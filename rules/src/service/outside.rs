@@ -14,10 +14,11 @@ use marchland_region_core::{Code, hash};
 use serde_json::{Value as Json, json};
 
 use super::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
-use super::{Catalogue, ServiceCtx, To};
+use super::{Catalogue, CharacterEvent, Fate, ServiceCtx, To};
 use crate::app::TypeInfo;
 use crate::delivery::{Carrier, kept};
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::schema::json::{make_integers, rename};
 use crate::{CharacterId, Error, Message, Result, Rules};
 
 /// Long enough for the caller to fetch it.
@@ -35,6 +36,19 @@ pub(crate) struct Outside {
     is_query: bool,
     is_queued: bool,
     result: Option<Finished>,
+    /// The target of the call.
+    character: Option<CharacterId>,
+    /// That character is erased, so only the outcome is kept.
+    is_erased: bool,
+}
+
+/// A role below operator. See [`App::open_to`](crate::App::open_to).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Staff {
+    /// Anyone who may look at the cluster.
+    Viewer,
+    /// Game masters, but not viewers.
+    GameMaster,
 }
 
 #[derive(Message)]
@@ -42,6 +56,8 @@ pub(crate) struct Outside {
 struct Finished {
     code: u32,
     body: Bytes,
+    /// The last of these names replaces the others in the result.
+    names: Vec<String>,
 }
 
 #[derive(Message)]
@@ -53,14 +69,15 @@ struct Queued;
 struct Forget;
 
 pub(super) fn register(catalogue: &mut Catalogue) {
+    catalogue.built_in(erase);
     catalogue.built_in(finish).built_in(forget).built_in(|_: &mut ServiceCtx<'_>, call: &mut Outside, _: Queued| {
         call.is_queued = !call.name.is_empty();
         Ok(())
     });
 }
 
-pub(super) fn finished(key: &str, code: Code, body: Bytes) -> Mail {
-    Mail::new::<Outside, _>(key, &Finished { code: code as u32, body })
+pub(super) fn finished(key: &str, code: Code, body: Bytes, names: Vec<String>) -> Mail {
+    Mail::new::<Outside, _>(key, &Finished { code: code as u32, body, names })
 }
 
 pub(crate) fn queued(key: &str) -> Mail {
@@ -82,14 +99,28 @@ fn finish(cx: &mut ServiceCtx<'_>, call: &mut Outside, result: Finished) -> Resu
         return Ok(());
     }
     call.result = Some(result);
+    call.redact();
     // Only from now on, because a call may wait for its character for any time.
-    let is_read = cx.rules.app.services.endpoints.get(call.name.as_str()).is_some_and(|endpoint| endpoint.is_read);
-    let kept = if is_read { QUERY_KEPT } else { IDEMPOTENCY_KEPT };
+    let kept = if cx.rules.app.services.reads.contains(call.name.as_str()) { QUERY_KEPT } else { IDEMPOTENCY_KEPT };
     if call.is_query { Ok(()) } else { cx.at(cx.now() + kept, forget, Forget) }
 }
 
-fn forget(_: &mut ServiceCtx<'_>, call: &mut Outside, _: Forget) -> Result {
-    *call = Outside::default();
+impl Outside {
+    fn redact(&mut self) {
+        if let Some(result) = self.result.as_mut().filter(|_| self.is_erased) {
+            (result.body, result.names) = ("the character was deleted".into(), Vec::new());
+        }
+    }
+}
+
+fn erase(_: &mut ServiceCtx<'_>, call: &mut Outside, CharacterEvent { id, fate }: CharacterEvent) -> Result {
+    call.is_erased |= call.character == Some(id) && matches!(fate, Fate::Erased { .. });
+    call.redact();
+    Ok(())
+}
+
+fn forget(cx: &mut ServiceCtx<'_>, call: &mut Outside, _: Forget) -> Result {
+    std::mem::take(call).character.into_iter().for_each(|id| cx.untrack(id));
     Ok(())
 }
 
@@ -99,7 +130,7 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
     Error::check_limit(key_bytes, IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the idempotency key".into())?;
     Error::check_limit(call.actor.len(), IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the caller's name".into())?;
     Error::check_limit(call.arguments.len(), MESSAGE_MAX_BYTES, || "the bytes of the arguments".into())?;
-    let arguments = match call.arguments.trim() {
+    let mut arguments = match call.arguments.trim() {
         "" => json!({}),
         text => serde_json::from_str(text).map_err(|error| Error::Malformed(format!("invalid JSON: {error}")))?,
     };
@@ -111,12 +142,16 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
             false => Ok(reply(ServiceOutcome::Invalid, "this idempotency key was used for a different call")),
         };
     }
+    make_integers(&mut arguments);
     let mail = match address(cx, call, &arguments)? {
         Ok(mail) => mail,
         Err(unknown) => return Ok(reply(ServiceOutcome::NotFound, unknown)),
     };
+    let is_for_character = matches!(call.target, Some(Target::Character(_))) && cx.behaviour() >= 3;
+    let character = mail.to.key.parse().ok().filter(|_| is_for_character).map(CharacterId);
+    character.map_or(Ok(()), |id| cx.track(id))?;
     cx.post(mail)?;
-    *state = Outside { name: call.name.clone(), fingerprint, is_query: call.is_query, ..Outside::default() };
+    *state = Outside { name: call.name.clone(), fingerprint, is_query: call.is_query, character, ..Outside::default() };
     if call.is_query {
         cx.at(cx.now() + QUERY_KEPT, forget, Forget)?;
     }
@@ -148,6 +183,9 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
             let Some(endpoint) = app.services.endpoints.get(name.as_str()) else {
                 return unknown("service command");
             };
+            if needs_upgrade(cx, &name) {
+                return Ok(Err(format!("{name:?} needs behaviour 3: run `marchland admin world upgrade`")));
+            }
             check_key(key)?;
             if cx.keeps_messages() {
                 app.services.check_handler(endpoint.to, endpoint.handler)?;
@@ -180,12 +218,20 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
     Ok(Ok(letter.mail(if call.is_query { To::if_online(found.id) } else { found.id.into() })))
 }
 
+fn needs_upgrade(cx: &ServiceCtx<'_>, name: &str) -> bool {
+    cx.behaviour() < 3 && cx.rules.app.extensions.codes.contains(&crate::code_of(name))
+}
+
 fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {
-    let Some(Finished { code, body }) = &call.result else {
+    let Some(Finished { code, body, names }) = &call.result else {
         return Ok(reply(if call.is_queued { ServiceOutcome::Queued } else { ServiceOutcome::Running }, ""));
     };
     let outcome = match Code::from_u32(*code) {
-        Some(Code::Ok) => return Ok(reply(ServiceOutcome::Done, result_json(rules, call, body)?)),
+        Some(Code::Ok) => {
+            let mut json = if call.is_erased { Json::Null } else { result_json(rules, call, body)? };
+            names.split_last().inspect(|(name, former)| rename(&mut json, former, name));
+            return Ok(reply(ServiceOutcome::Done, json));
+        }
         Some(Code::Internal) => ServiceOutcome::Failed,
         _ => ServiceOutcome::Refused,
     };
@@ -202,17 +248,24 @@ fn result_json(rules: &Rules, call: &Outside, body: &[u8]) -> Result<Json> {
     Ok(ty.and_then(|ty| ty.types().to_json(ty.name, body).ok()).unwrap_or_default())
 }
 
-pub(super) fn list(rules: &Rules) -> ServiceReply {
-    let (app, mut calls) = (&rules.app, BTreeMap::new());
+pub(super) fn list(cx: &ServiceCtx<'_>) -> ServiceReply {
+    let (app, mut calls) = (&cx.rules.app, BTreeMap::new());
     let mut add = |name: &'static str, kind: &str, request: Option<&TypeInfo>| {
         let arguments = request.map(TypeInfo::field_types).unwrap_or_default();
         let request = request.map(TypeInfo::describe_json);
-        calls.insert(name, json!({ "name": name, "kind": kind, "arguments": arguments, "request": request }));
+        let role = match app.services.staff.get(name) {
+            Some(Staff::Viewer) => "viewer",
+            Some(Staff::GameMaster) => "game_master",
+            None if kind == "character_query" => "viewer",
+            None => "operator",
+        };
+        let call = json!({ "name": name, "kind": kind, "role": role, "arguments": arguments, "request": request });
+        calls.insert(name, call);
     };
     app.services.endpoints.iter().for_each(|(name, it)| add(name, "service_command", Some(&it.request)));
     app.services.queries.keys().for_each(|name| add(name, "character_query", None));
     let for_characters = app.commands.iter().filter(|(_, it)| it.for_character);
     for_characters.for_each(|(name, it)| add(name, "character_command", Some(&it.request)));
-    calls.retain(|name, _| !name.starts_with(kept::PREFIX));
+    calls.retain(|name, _| !name.starts_with(kept::PREFIX) && !needs_upgrade(cx, name));
     reply(ServiceOutcome::Done, Json::from_iter(calls.into_values()))
 }

@@ -16,7 +16,7 @@ use marchland_types::planted;
 use super::events::Log;
 use super::mail::{Address, Mail, Outcome, ReplyTo};
 use super::outside::Outside;
-use super::{ServiceCtx, behaviour, events, outside};
+use super::{ServiceCtx, behaviour, events, export, outside, webhooks};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
 use crate::limits::MESSAGE_MAX_BYTES;
@@ -47,7 +47,8 @@ impl Services for Rules {
         if let Job::Timer(key, _) = job {
             reads.push(Query::Get(key.clone()));
         }
-        Plan { handler: handler.map(|handler| handler.name), reads }
+        let is_export = matches!(job, Job::Request(ServiceRequest { what: Some(What::Export(_)) }));
+        Plan { handler: handler.map(|handler| handler.name).or(is_export.then_some("a character's export")), reads }
     }
 
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>> {
@@ -60,8 +61,12 @@ impl Services for Rules {
             Job::Timer(key, body) if cx.record(key).ok().flatten().as_ref() != Some(body) => {}
             Job::Timer(key, _) => cx.handle(Some(key)),
             Job::Message(_) => cx.handle(None),
-            // It fails only for lack of a read, and then runs again.
-            Job::News(group, news) => drop(cx.pass_on(*group, news)),
+            Job::News(group, news) => {
+                if let Some(error) = cx.guarded(|cx| cx.pass_on(*group, news)).err().filter(|_| !cx.is_missing_reads())
+                {
+                    self.log.failure("the news of a character", &error, cx.now());
+                }
+            }
         }
         cx.finish()
     }
@@ -92,7 +97,7 @@ impl ServiceCtx<'_> {
             }
         };
         let Some(error) = result.err().filter(|_| !self.is_missing_reads()) else { return };
-        self.out = Output::default();
+        self.out = Output { has_failed: !error.is_refusal() && error != Error::Congested, ..Output::default() };
         timer.inspect(|timer| _ = self.consume_timer(timer));
         if timer.is_some() && !repeats && error == Error::Congested {
             return self.put_timer(self.now() + TIMER_RETRY, self.mail);
@@ -137,9 +142,12 @@ impl ServiceCtx<'_> {
 
     fn answer_request(&mut self, request: &ServiceRequest) -> ServiceReply {
         let result = self.guarded(|cx| match &request.what {
+            _ if cx.conditions.is_abandoned => Err(Error::Hung),
             Some(What::Call(call)) => cx.with_state(|cx, state| outside::call(cx, state, call)),
-            Some(What::List(_)) => Ok(outside::list(cx.rules)),
+            Some(What::Export(request)) => export::page(cx, request),
+            Some(What::List(_)) => Ok(outside::list(cx)),
             Some(What::Events(query)) => cx.with_state(|cx, log| events::read(cx, log, query)),
+            Some(What::Webhook(request)) => cx.with_state(|cx, log| webhooks::answer(cx, log, request)),
             Some(What::Save(cursor)) => events::save(cx, cursor),
             None => Err(Error::Malformed("it asks for nothing that this version knows".into())),
         });

@@ -19,10 +19,18 @@ use crate::{CharacterId, Error, Message, Result, Rules};
 #[message(name = "MarchlandTopic")]
 pub(crate) struct Topic;
 
-/// The subscribers of such a key do not receive pushes from the character that it names.
+/// The subscribers of such a key do not receive pushes from the character or account that it names.
 #[derive(Message)]
 #[message(name = "MarchlandMuted")]
 struct Muted;
+
+pub(crate) fn muting(speaker: CharacterId) -> Address {
+    Address::of::<Muted>(speaker)
+}
+
+pub(crate) fn muting_account(account: u64) -> Address {
+    Address::of::<Muted>(format!("a{account:x}"))
+}
 
 #[derive(Message)]
 #[message(name = "MarchlandSubscribe")]
@@ -92,7 +100,12 @@ impl ServiceCtx<'_> {
     /// Hides the pushes that are sent [for](ServiceCtx::speak_for) a speaker from a listener, or shows them again. Only
     /// the key that has muted a speaker can undo it.
     pub fn mute(&mut self, listener: CharacterId, speaker: CharacterId, is_muted: bool) -> Result {
-        self.set_subscribed(listener, &Address::of::<Muted>(speaker), is_muted).map(drop)
+        self.set_subscribed(listener, &muting(speaker), is_muted).map(drop)
+    }
+
+    /// Like [`ServiceCtx::mute`], for all characters of an [account](crate::Standing::account).
+    pub fn mute_account(&mut self, listener: CharacterId, account: u64, is_muted: bool) -> Result {
+        self.set_subscribed(listener, &muting_account(account), is_muted).map(drop)
     }
 
     /// Marks this handler's further pushes as a character's words, so that [`ServiceCtx::mute`] applies to them.
@@ -110,8 +123,12 @@ impl ServiceCtx<'_> {
             Listeners::Characters { ids } if ids.is_empty() => return Ok(()),
             Listeners::Characters { ids } => (Bytes::new(), ids.iter().map(|id| id.0).collect()),
         };
-        let unless = speaker.or(self.speaker).map(|it| Address::of::<Muted>(it).bytes()).unwrap_or_default().into();
-        let publication = Publication { topic, characters, unless, code, body };
+        let mut publication = Publication { topic, characters, code, body, ..Publication::default() };
+        if let Some(speaker) = speaker.or(self.speaker) {
+            let account = self.standing(speaker)?.map(|it| muting_account(it.account).bytes());
+            publication.unless = muting(speaker).bytes().into();
+            publication.unless_account = account.unwrap_or_default().into();
+        }
         self.out.notices.push(Notice { what: Some(notice::What::Publication(publication)) });
         Ok(())
     }

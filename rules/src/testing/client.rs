@@ -10,6 +10,7 @@ use marchland_proto::storage::{Admit, SessionInputs, StoredInput, stored_input};
 use marchland_region_core::testing::Country;
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M};
 
+use super::services::ServiceGroups;
 use crate::ctx::replicate::apply_components;
 use crate::data::FRAMEWORK_CODE;
 use crate::{CharacterId, Rules};
@@ -20,7 +21,10 @@ const EVENTS_MAX: usize = 65_536;
 #[derive(Default)]
 pub(super) struct Client {
     pub(super) character: u64,
+    /// Empty once it is erased.
     pub(super) name: String,
+    pub(super) account: String,
+    pub(super) is_deleted: bool,
     /// The region that keeps the character while it is offline.
     pub(super) kept_in: Option<u32>,
     pub(super) epoch: u64,
@@ -36,16 +40,16 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) fn new(character: u64, name: &str) -> Self {
-        Self { character, name: name.to_owned(), ..Self::default() }
+    pub(super) fn new(character: u64, name: &str, account: &str) -> Self {
+        Self { character, name: name.to_owned(), account: account.to_owned(), ..Self::default() }
     }
 
     /// Starts a new session.
     pub(super) fn sign_in(&mut self, country: &mut Country<Rules>, region: u32, options: &str) {
         let (character, name, epoch) = (self.character, std::mem::take(&mut self.name), self.epoch + 1);
-        let (account, options) = (name.clone(), options.to_owned());
+        let (account, options) = (self.account.clone(), options.to_owned());
         country.enter_with(region, Admit { character, name: name.clone(), account, options, ..Admit::default() });
-        *self = Self { character, name, epoch, ..Self::default() };
+        *self = Self { epoch, ..Self::new(character, &name, &self.account) };
     }
 
     /// Queues an input, and returns its number.
@@ -64,7 +68,7 @@ impl Client {
         country.pending(region).sessions.push(SessionInputs { character, epoch, attach: 1, inputs, acked_reply_seq });
     }
 
-    pub(super) fn receive(&mut self, country: &Country<Rules>) {
+    pub(super) fn receive(&mut self, country: &Country<Rules>, services: &ServiceGroups) {
         // A region keeps replies until they are acknowledged, so this also finds those from before a handoff.
         let Some(region) = country.place_of(self.character).map(|number| country.region(number)) else { return };
         let Some(session) = region.session(CharacterId(self.character)) else { return };
@@ -82,7 +86,8 @@ impl Client {
         let Some([x, _, z]) = region.world().position(session.entity) else { return };
         for area in country.effects.values().flat_map(|effects| &effects.area_events) {
             let offset = glam::Vec2::new((area.event.x - quantize(x)) as f32, (area.event.z - quantize(z)) as f32);
-            if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M {
+            let is_muted = area.event.unless.iter().any(|topic| services.topics(self.character).contains(topic));
+            if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M && !is_muted {
                 self.events.push_back((area.event.kind, area.event.body.clone()));
             }
         }

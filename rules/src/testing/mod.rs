@@ -154,7 +154,7 @@ impl TestWorld {
     pub fn tick(&mut self) {
         self.clients.values_mut().for_each(|client| client.send(&mut self.country));
         self.country.tick();
-        self.clients.values_mut().for_each(|client| client.receive(&self.country));
+        self.clients.values_mut().for_each(|client| client.receive(&self.country, &self.services));
         self.run_services();
         if self.restarts {
             (1..=self.regions).for_each(|region| self.country.restore(region));

@@ -27,13 +27,18 @@ impl TestWorld {
     /// Signs a player in, and returns their character. Its account has the same name. A name that was used before
     /// returns to its character.
     pub fn join(&mut self, name: &str) -> Entity {
-        self.sign_in(name, "")
+        self.join_as(name, name)
+    }
+
+    /// Like [`TestWorld::join`], for an account with several characters.
+    pub fn join_as(&mut self, account: &str, name: &str) -> Entity {
+        self.sign_in(account, name, "")
     }
 
     /// Creates a character with [options](crate::App::character_options), and signs its player in.
     pub fn create(&mut self, name: &str, options: Json) -> Result<Entity, Refused> {
         self.rules.check_character(name, &options.to_string()).map_err(Refused)?;
-        Ok(self.sign_in(name, &options.to_string()))
+        Ok(self.sign_in(name, name, &options.to_string()))
     }
 
     /// The [summary](crate::App::character_summary) of a character, online or not.
@@ -44,18 +49,20 @@ impl TestWorld {
         serde_json::from_str(&Dossier::of(&*self.rules, &record).ok()?.summary?).ok()
     }
 
-    fn sign_in(&mut self, name: &str, options: &str) -> Entity {
+    fn sign_in(&mut self, account: &str, name: &str, options: &str) -> Entity {
         let known = self.clients.iter().find(|(_, client)| client.name == name).map(|(entity, _)| *entity);
         let character = self.clients.len() as u64 + 1;
         let online_in =
             known.filter(|entity| self.clients[entity].kept_in.is_none()).map(|entity| self.wait_for(entity));
         let known = known.and_then(|entity| self.clients.remove(&entity));
-        let mut client = known.unwrap_or_else(|| Client::new(character, name));
+        let mut client = known.unwrap_or_else(|| Client::new(character, name, account));
         // Like a server, it spreads new characters over the regions, which then hand them to the right one.
         let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.founded + 1);
         client.sign_in(&mut self.country, region, options);
+        self.services.entering = Some(Client::new(client.character, name, &client.account));
         self.tick();
-        client.receive(&self.country);
+        self.services.entering = None;
+        client.receive(&self.country, &self.services);
         let effects = self.country.effects.values().flat_map(|effects| &effects.attached);
         let attached =
             effects.filter(|answer| answer.character == client.character).map(|answer| answer.entity).next_back();

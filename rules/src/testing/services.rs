@@ -6,9 +6,12 @@ use std::fmt::Display;
 use bytes::Bytes;
 use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::service_request::What;
-use marchland_proto::cluster::{EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice};
+use marchland_proto::cluster::{
+    CharacterExport, EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice,
+};
 use marchland_proto::storage::{
-    ChannelAck, ChannelMessage, CharacterNews, GameMessage, Subscriptions, channel_message,
+    ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryCharacter, GameMessage, Subscriptions,
+    channel_message,
 };
 use marchland_region_core::WholeWorld;
 use marchland_region_core::service::{
@@ -18,6 +21,7 @@ use marchland_region_core::service::{
 use marchland_types::{GroupId, GroupKind, WorldId};
 use serde_json::Value as Json;
 
+use super::client::Client;
 use super::{PATIENCE_TICKS, Refused, TestWorld};
 use crate::service::behaviour;
 use crate::service::mail::Address;
@@ -37,9 +41,17 @@ pub(super) struct ServiceGroups {
     /// Regions whose messages do not arrive.
     held: BTreeSet<u32>,
     calls: u64,
+    /// A character that the directory has, but whose entity is not known yet.
+    pub(super) entering: Option<Client>,
 }
 
 impl ServiceGroups {
+    pub(super) fn topics(&self, character: u64) -> Vec<Bytes> {
+        let lists = self.records.values().filter_map(|all| all.get(&subscriptions_key(CharacterId(character))));
+        let lists = lists.map(|list| prost::Message::decode(list.clone()).expect("a valid record"));
+        lists.flat_map(|list: Subscriptions| list.topics).collect()
+    }
+
     pub(super) fn is_held(&self, region: u32) -> bool {
         self.held.contains(&region)
     }
@@ -126,10 +138,26 @@ impl TestWorld {
             Query::Range(from, to, limit) => {
                 return records.flat_map(|all| all.range(from.clone()..to.clone())).take(limit).map(pair).collect();
             }
+            Query::Standing(id) => return Vec::from_iter(self.standing(id)),
             Query::Named(name) => characters.into_iter().find(|it| it.name.to_lowercase() == name.to_lowercase()),
             Query::Character(id) => characters.into_iter().find(|it| it.character == id.0),
         };
         Vec::from_iter(character.map(|it| (it.character.to_be_bytes().to_vec().into(), it.name.clone().into())))
+    }
+
+    fn standing(&self, CharacterId(id): CharacterId) -> Option<(Bytes, Bytes)> {
+        let all = || self.clients.values().chain(&self.services.entering);
+        let Client { name, account, is_deleted, .. } = all().find(|it| it.character == id)?;
+        let characters = all().filter(|it| it.account == *account && !it.name.is_empty()).map(|it| it.character);
+        let character = DirectoryCharacter {
+            name: name.clone(),
+            account: account.clone(),
+            erase_at_ms: (*is_deleted).into(),
+            erased_index: name.is_empty().into(),
+            ..DirectoryCharacter::default()
+        };
+        let account = DirectoryAccount { characters: characters.collect(), ..DirectoryAccount::default() };
+        Some((prost::Message::encode_to_vec(&character).into(), prost::Message::encode_to_vec(&account).into()))
     }
 
     fn post(&mut self, from: GroupId, to: GroupId, body: Bytes) {
@@ -146,24 +174,60 @@ impl TestWorld {
     }
 
     fn publish(&mut self, push: &Publication) {
-        let records = &self.services.records;
         for client in self.clients.values_mut().filter(|client| client.kept_in.is_none()) {
-            let lists = records.values().filter_map(|all| all.get(&subscriptions_key(CharacterId(client.character))));
-            let lists = lists.map(|list| prost::Message::decode(list.clone()).expect("a valid record"));
-            let topics: Vec<_> = lists.flat_map(|list: Subscriptions| list.topics).collect();
+            let topics = self.services.topics(client.character);
             let is_named = push.characters.is_empty() || push.characters.contains(&client.character);
-            if is_named && (push.topic.is_empty() || topics.contains(&push.topic)) && !topics.contains(&push.unless) {
+            let is_muted = topics.contains(&push.unless) || topics.contains(&push.unless_account);
+            if is_named && (push.topic.is_empty() || topics.contains(&push.topic)) && !is_muted {
                 client.events.push_back((push.code, push.body.clone()));
             }
         }
     }
 
-    /// Tells the services that an offline character was renamed, or with `None` that it was erased.
+    /// Tells the services that an offline character was renamed, or with `None` that it was erased. An account is
+    /// erased with its last character.
     #[track_caller]
     pub fn change_character(&mut self, character: Entity, name: Option<&str>) {
-        let client = self.clients.get_mut(&character).filter(|it| it.kept_in.is_some()).expect("an offline character");
-        name.unwrap_or_default().clone_into(&mut client.name);
-        let news = CharacterNews { character: client.character, name: client.name.clone() };
+        let old_name = std::mem::replace(&mut self.client(character).name, name.unwrap_or_default().to_owned());
+        let account = &self.clients[&character].account;
+        let account_remains = self.clients.values().any(|it| it.account == *account && !it.name.is_empty());
+        self.tell_services(character, CharacterNews { old_name, account_remains, ..CharacterNews::default() });
+    }
+
+    /// Tells the services that an offline character was deleted or undeleted.
+    #[track_caller]
+    pub fn set_deleted(&mut self, character: Entity, deleted: bool) {
+        self.client(character).is_deleted = deleted;
+        self.tell_services(character, CharacterNews { deleted, undeleted: !deleted, ..CharacterNews::default() });
+    }
+
+    /// What the services add to a character's export. Each part has a `service`, a `key` and `data`.
+    #[track_caller]
+    pub fn export(&mut self, character: Entity) -> Vec<Json> {
+        let (character, mut parts) = (self.client(character).character, Vec::new());
+        for group in 1..=self.rules.groups() {
+            let mut next = Some(String::new());
+            while let Some(after) = next {
+                let page = self.request(What::Export(CharacterExport { character, group, after }));
+                let page = page.expect("the export succeeds").unwrap_or_default();
+                parts.extend(page["parts"].as_array().cloned().unwrap_or_default());
+                next = page["next"].as_str().map(str::to_owned);
+            }
+        }
+        parts
+    }
+
+    /// Whether the value of any record of the services contains this text, for tests of erasure.
+    #[must_use]
+    pub fn services_contain(&self, text: &str) -> bool {
+        let mut values = self.services.records.values().flat_map(Records::values);
+        values.any(|value| String::from_utf8_lossy(value).contains(text))
+    }
+
+    #[track_caller]
+    fn tell_services(&mut self, character: Entity, news: CharacterNews) {
+        let client = self.clients.get(&character).filter(|it| it.kept_in.is_some()).expect("an offline character");
+        let news = CharacterNews { character: client.character, name: client.name.clone(), ..news };
         for group in
             (1..=self.rules.groups()).map(|number| GroupId::service(self.world_id(), number)).collect::<Vec<_>>()
         {

@@ -27,3 +27,38 @@ fn options_are_checked_and_applied_once_and_the_summary_follows_the_character() 
     let ada = world.join("Ada");
     assert_eq!(world.summary(ada), Some(json!({ "gold": 2 })));
 }
+
+#[derive(Message, Clone, Default)]
+struct Sign {
+    by: String,
+}
+
+#[test]
+fn every_key_that_tracks_a_character_hears_of_it_in_order_and_is_exported() {
+    use marchland::{CharacterEvent, Fate};
+    fn put(cx: &mut ServiceCtx, sign: &mut Sign, (): ()) -> Result {
+        (cx.key() != "300").or_refuse("this message is kept, with its caller")?;
+        sign.by.clone_from(&cx.caller()?.name);
+        cx.track(cx.caller()?.id)
+    }
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.service_groups(1)
+            .serve(put)
+            .route("put", |ctx, _, (): ()| (0..=300).try_for_each(|key| ctx.submit(put, key, ())));
+        app.on_character_export("signs", |_, sign: &Sign, _| Ok(Some(sign.clone())));
+        app.on_character_event(|_: &mut ServiceCtx, sign: &mut Sign, event: CharacterEvent| {
+            sign.by =
+                if let Fate::Renamed { to, .. } = event.fate { format!("{} {to}", sign.by) } else { String::new() };
+            Ok(())
+        });
+    });
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.act(ada, "put", ()).unwrap();
+    world.leave(ada);
+    ["Ida", "Eva"].into_iter().for_each(|name| world.change_character(ada, Some(name)));
+    assert_eq!(world.export(ada).iter().filter(|part| part["data"]["by"] == "Ada Ida Eva").count(), 300);
+    world.change_character(ada, None);
+    assert!(!world.services_contain("Ada") && !world.services_contain("Eva"));
+    assert_eq!(world.kept().len(), 1);
+}

@@ -1,0 +1,51 @@
+//! Collects what a group's keys store about a character. It writes nothing, so the cluster keeps no copy.
+
+use marchland_proto::cluster::{CharacterExport, ServiceOutcome, ServiceReply};
+use marchland_region_core::GroupId;
+use serde_json::{Value as Json, json};
+
+use super::mail::{Address, Mail};
+use super::{Catalogue, ServiceCtx, encode, outside, to_json};
+use crate::{Bytes, CharacterId, Message, Result};
+
+/// The keys of one page share the reads of one handler.
+const PAGE_KEYS: usize = 8;
+
+type Export = Box<dyn Fn(&mut ServiceCtx<'_>, CharacterId) -> Result<Option<Json>> + Send + Sync>;
+
+pub(crate) struct Exporter {
+    service: u32,
+    name: &'static str,
+    run: Export,
+}
+
+impl Catalogue {
+    pub(crate) fn exporter<S: Message + Default, R: Message>(
+        &mut self,
+        name: &'static str,
+        export: impl Fn(&ServiceCtx<'_>, &S, CharacterId) -> Result<Option<R>> + Send + Sync + 'static,
+    ) {
+        let run: Export = Box::new(move |cx, id| {
+            let found = cx.with_state(|cx, state: &mut S| export(cx, state, id))?;
+            found.map(|data| to_json::<R>(&encode(&data))).transpose()
+        });
+        self.exporters.push(Exporter { service: S::CODE, name, run });
+    }
+}
+
+pub(super) fn page(cx: &ServiceCtx<'_>, request: &CharacterExport) -> Result<ServiceReply> {
+    let (id, own) = (CharacterId(request.character), GroupId::service(cx.conditions.world, request.group));
+    let exporters = &cx.rules.app.services.exporters;
+    let after = request.after.split_once(' ');
+    let after = after.and_then(|(service, key)| Some(Address { service: service.parse().ok()?, key: key.into() }));
+    let keys = cx.keys_knowing(own, id, &exporters.iter().map(|it| it.service).collect(), after, PAGE_KEYS)?;
+    let mut parts = Vec::new();
+    for to in &keys {
+        for Exporter { name, run, .. } in exporters.iter().filter(|it| it.service == to.service) {
+            let data = cx.read_as(&Mail::encoded(to.clone(), 0, Bytes::new()), |cx| run(cx, id))?;
+            parts.extend(data.map(|data| json!({ "service": name, "key": to.key, "data": data })));
+        }
+    }
+    let next = keys.get(PAGE_KEYS - 1).map(|last| format!("{} {}", last.service, last.key));
+    Ok(outside::reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next })))
+}
