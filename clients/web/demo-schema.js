@@ -19,6 +19,9 @@ export const schema = {
     {"code": 202648328, "name": "GroupChanged", "type": "GroupChanged"},
     {"code": 195346691, "name": "GroupInvitation", "type": "GroupInvitation"},
     {"code": 114675794, "name": "MatchChanged", "type": "MatchChanged"},
+    {"code": 87081373, "name": "SocialGuildRenamed", "type": "SocialGuildRenamed"},
+    {"code": 122207578, "name": "SocialGuildRequest", "type": "SocialGuildRequest"},
+    {"code": 33902820, "name": "SocialLineRemoved", "type": "SocialLineRemoved"},
   ],
   "format": 1,
   "name": "frontier",
@@ -27,6 +30,7 @@ export const schema = {
     {"code": 117201153, "name": "chat.history", "notify": false, "reply": "ChatHistory", "request": "ChatRecall"},
     {"code": 175101503, "name": "chat.join", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 108202634, "name": "chat.leave", "notify": false, "reply": "Empty", "request": "ByName"},
+    {"code": 263464609, "name": "chat.report", "notify": false, "reply": "Empty", "request": "SocialReportRequest"},
     {"code": 32296242, "name": "chat.say", "notify": false, "reply": "Empty", "request": "ChatSay"},
     {"code": 266774044, "name": "fight.show", "notify": false, "reply": "FightState", "request": "Empty"},
     {"code": 61307439, "name": "fight.strike", "notify": false, "reply": "Empty", "request": "Empty"},
@@ -37,11 +41,15 @@ export const schema = {
     {"code": 16999600, "name": "friends.unblock", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 129862586, "name": "guild.accept", "notify": false, "reply": "Empty", "request": "GroupAccept"},
     {"code": 228290846, "name": "guild.create", "notify": false, "reply": "Empty", "request": "ByName"},
+    {"code": 149196888, "name": "guild.decline", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 166469298, "name": "guild.info", "notify": false, "reply": "GroupInfo", "request": "Empty"},
     {"code": 259638091, "name": "guild.invite", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 109070580, "name": "guild.kick", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 84559425, "name": "guild.leave", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 93361582, "name": "guild.promote", "notify": false, "reply": "Empty", "request": "GroupPromote"},
+    {"code": 138083847, "name": "guild.request", "notify": false, "reply": "Empty", "request": "ByName"},
+    {"code": 6197404, "name": "guild.requests", "notify": false, "reply": "SocialGuildRequests", "request": "Empty"},
+    {"code": 5747938, "name": "guild.search", "notify": false, "reply": "SocialGuildPage", "request": "SocialGuildSearch"},
     {"code": 58392715, "name": "guild.set_motd", "notify": false, "reply": "Empty", "request": "GuildMotd"},
     {"code": 80824251, "name": "house.enter", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 55554939, "name": "instance.leave", "notify": false, "reply": "Empty", "request": "Empty"},
@@ -267,6 +275,13 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "MarchlandCharacter": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "character"},
+        {"name": "name", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
     "MatchChanged": {
       "fields": [
         {"name": "queue", "number": 1, "type": "string"},
@@ -297,6 +312,54 @@ export const schema = {
         {"name": "Blocked", "number": 4, "type": "unit"},
       ],
       "kind": "enum",
+    },
+    "SocialGuildPage": {
+      "fields": [
+        {"name": "guilds", "number": 1, "type": {"list": {"named": "ByName"}}},
+        {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialGuildRenamed": {
+      "fields": [
+        {"name": "name", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialGuildRequest": {
+      "fields": [
+        {"name": "name", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialGuildRequests": {
+      "fields": [
+        {"name": "requests", "number": 1, "type": {"list": {"named": "MarchlandCharacter"}}},
+      ],
+      "kind": "struct",
+    },
+    "SocialGuildSearch": {
+      "fields": [
+        {"name": "text", "number": 1, "type": "string"},
+        {"name": "after", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialLineRemoved": {
+      "fields": [
+        {"name": "channel", "number": 1, "type": {"named": "ChatChannel"}},
+        {"name": "to", "number": 2, "type": "string"},
+        {"name": "number", "number": 3, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "SocialReportRequest": {
+      "fields": [
+        {"name": "name", "number": 1, "type": "string"},
+        {"name": "reason", "number": 2, "type": "string"},
+        {"name": "line", "number": 3, "type": {"optional": {"named": "ChatLine"}}},
+      ],
+      "kind": "struct",
     },
     "Tally": {
       "fields": [

@@ -250,6 +250,14 @@ export interface LeaderboardQuery {
   previous: boolean;
 }
 
+/** A character, as services know it. */
+export interface MarchlandCharacter {
+  /** Never changes. */
+  id: bigint;
+  /** As its player first wrote it. */
+  name: string;
+}
+
 /** The event that tells the members of a ticket what has become of it. */
 export interface MatchChanged {
   /** The queue's name. */
@@ -285,6 +293,60 @@ export type Relation =
   | 'Outgoing'
   /** Its chat, requests and invitations do not reach this character. */
   | 'Blocked';
+
+/** The reply of `guild.search`. */
+export interface SocialGuildPage {
+  /** Ordered by the part that matches. */
+  guilds: ByName[];
+  /** Empty on the last page. */
+  next: string;
+}
+
+/** The event that tells a guild's members that a game master has renamed it. */
+export interface SocialGuildRenamed {
+  /** The new name. */
+  name: string;
+}
+
+/** The event that tells a guild's officers of a request to join. */
+export interface SocialGuildRequest {
+  /** The character that asks. */
+  name: string;
+}
+
+/** The reply of `guild.requests`. */
+export interface SocialGuildRequests {
+  /** Oldest first. */
+  requests: MarchlandCharacter[];
+}
+
+/** The request of `guild.search`. */
+export interface SocialGuildSearch {
+  /** The start of any word of the name, in any case. An empty text lists all guilds. */
+  text: string;
+  /** `next` of the previous page. */
+  after: string;
+}
+
+/** The event for a line that a game master has removed. Its fields are those of the [`ChatLine`]. */
+export interface SocialLineRemoved {
+  /** Where it was said. */
+  channel: ChatChannel;
+  /** The name of a named channel. */
+  to: string;
+  /** Its number in that channel. */
+  number: bigint;
+}
+
+/** The request of `chat.report`. */
+export interface SocialReportRequest {
+  /** The accused character. It is ignored if there is a `line`. */
+  name: string;
+  /** One line of plain text. */
+  reason: string;
+  /** A line as it was received. Its text and name are ignored. */
+  line?: ChatLine | undefined;
+}
 
 /** The state of one character's key, and the reply of `tally.add`. */
 export interface Tally {
@@ -325,6 +387,7 @@ export interface GameTypes {
     'chat.history': { request: ChatRecall; reply: ChatHistory };
     'chat.join': { request: ByName; reply: Empty };
     'chat.leave': { request: ByName; reply: Empty };
+    'chat.report': { request: SocialReportRequest; reply: Empty };
     'chat.say': { request: ChatSay; reply: Empty };
     'fight.show': { request: Empty; reply: FightState };
     'fight.strike': { request: Empty; reply: Empty };
@@ -335,11 +398,15 @@ export interface GameTypes {
     'friends.unblock': { request: ByName; reply: Empty };
     'guild.accept': { request: GroupAccept; reply: Empty };
     'guild.create': { request: ByName; reply: Empty };
+    'guild.decline': { request: ByName; reply: Empty };
     'guild.info': { request: Empty; reply: GroupInfo };
     'guild.invite': { request: ByName; reply: Empty };
     'guild.kick': { request: ByName; reply: Empty };
     'guild.leave': { request: Empty; reply: Empty };
     'guild.promote': { request: GroupPromote; reply: Empty };
+    'guild.request': { request: ByName; reply: Empty };
+    'guild.requests': { request: Empty; reply: SocialGuildRequests };
+    'guild.search': { request: SocialGuildSearch; reply: SocialGuildPage };
     'guild.set_motd': { request: GuildMotd; reply: Empty };
     'house.enter': { request: Empty; reply: Empty };
     'instance.leave': { request: Empty; reply: Empty };
@@ -364,5 +431,8 @@ export interface GameTypes {
     GroupChanged: GroupChanged;
     GroupInvitation: GroupInvitation;
     MatchChanged: MatchChanged;
+    SocialGuildRenamed: SocialGuildRenamed;
+    SocialGuildRequest: SocialGuildRequest;
+    SocialLineRemoved: SocialLineRemoved;
   };
 }

@@ -4,14 +4,16 @@
 //! character that has left or was kicked gets no later line.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
-use marchland::CharacterChanged;
 use marchland::prelude::*;
+use marchland::{CharacterChanged, Reindex, Staff};
 
-use crate::contacts::{Contacts, Relation, friends, unless_blocked};
+use crate::contacts::{Contacts, friends, unless_blocked};
 use crate::groups::{GroupKind, Memberships};
+use crate::names::{self, CHANNELS, Claim, key_of_name};
 use crate::rosters::Roster;
-use crate::{ByName, check_text, find, key_of_name};
+use crate::{ByName, blocks, check_text, find_live, history, reports};
 
 /// The text of one line.
 pub const LINE_MAX_BYTES: usize = 256;
@@ -19,7 +21,9 @@ pub const LINE_MAX_BYTES: usize = 256;
 pub const HISTORY_MAX: u64 = 100;
 /// The lines in one reply of `chat.history`.
 pub const HISTORY_PAGE: usize = 20;
-const WORLD: &str = "world";
+/// How long a character's last local lines and whispers are kept for reports.
+pub const EVIDENCE_KEPT: Duration = Duration::from_hours(7 * 24);
+pub(crate) const WORLD: &str = "world";
 
 /// Where a line is said.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +92,18 @@ pub struct ChatHistory {
     pub before: u64,
 }
 
+/// The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "SocialLineRemoved")]
+pub struct LineRemoved {
+    /// Where it was said.
+    pub channel: ChatChannel,
+    /// The name of a named channel.
+    pub to: String,
+    /// Its number in that channel.
+    pub number: u64,
+}
+
 #[derive(Message)]
 struct ChatMute {
     minutes: u32,
@@ -95,23 +111,28 @@ struct ChatMute {
 
 #[derive(Component)]
 #[component(name = "SocialMuted")]
-struct Muted {
-    until: Time,
+pub(crate) struct Muted {
+    pub(crate) until: Time,
 }
 
 /// The world's channel, or a named one.
 #[derive(Message, Default)]
 #[message(name = "SocialChannel")]
-struct Channel {
+pub(crate) struct Channel {
     members: u64,
 }
 
-/// A row instead of a part of the state, so that a line does not rewrite a guild's roster.
+/// Undoes joining a channel whose name is refused.
 #[derive(Message)]
-#[message(name = "SocialLineCount")]
-struct LineCount {
-    last: u64,
+#[message(name = "SocialEvict")]
+struct Evict {
+    id: CharacterId,
 }
+
+/// Has one stateless key for each channel as a game master named it.
+#[derive(Message, Default)]
+#[message(name = "SocialChatDesk")]
+struct Desk;
 
 #[derive(Message)]
 #[message(name = "SocialListen")]
@@ -127,10 +148,11 @@ struct Relay {
     nearby: Vec<CharacterId>,
 }
 
-type Filter = Box<dyn Fn(&str) -> Result<String> + Send + Sync>;
+type Filter = Arc<dyn Fn(&str) -> Result<String> + Send + Sync>;
 
-/// Adds the routes `chat.say`, `chat.history`, `chat.join` and `chat.leave`, and the character command `chat.mute`. It
-/// requires [`friends`], which has the block lists.
+/// Adds the routes `chat.say`, `chat.history`, `chat.join`, `chat.leave` and `chat.report`, and commands for game
+/// masters. It requires [`friends`], which has the block lists.
+#[derive(Clone)]
 pub struct Chat {
     radius_m: f32,
     rate: (u32, Duration),
@@ -139,7 +161,7 @@ pub struct Chat {
 
 impl Default for Chat {
     fn default() -> Self {
-        Self { radius_m: 30.0, rate: (10, Duration::from_secs(5)), filter: Box::new(|text| Ok(text.to_owned())) }
+        Self { radius_m: 30.0, rate: (10, Duration::from_secs(5)), filter: Arc::new(|text| Ok(text.to_owned())) }
     }
 }
 
@@ -156,36 +178,74 @@ impl Chat {
         Self { rate: (lines, period), ..self }
     }
 
-    /// Passes every line through a function, which returns the text to send or refuses it.
+    /// Passes every line and message of the day through a function, which returns the text to send or refuses it. A new
+    /// name of a character, a guild or a channel is refused if the function refuses or censors it.
     #[must_use]
     pub fn filter(self, filter: impl Fn(&str) -> Result<String> + Send + Sync + 'static) -> Self {
-        Self { filter: Box::new(filter), ..self }
+        Self { filter: Arc::new(filter), ..self }
+    }
+
+    pub(crate) fn filtered(&self, text: &str, max_bytes: usize) -> Result<String> {
+        check_text(text, max_bytes)?;
+        let text = (self.filter)(text.trim())?;
+        check_text(&text, max_bytes).map(|()| text)
+    }
+
+    /// A filter that only changes the case, or adds to every line, has found nothing wrong.
+    pub(crate) fn check_name(&self, name: &str) -> Result {
+        (self.filter)(name)?.to_lowercase().contains(&name.to_lowercase()).or_refuse("this name is not allowed")
     }
 }
 
 impl Plugin for Chat {
     fn build(self, app: &mut App) {
-        app.requires(friends).plugin(rate_limit("chat.say", self.rate.0, self.rate.1)).setting(self);
+        app.requires(friends).plugin(rate_limit("chat.say", self.rate.0, self.rate.1)).setting(self.clone());
+        app.check_names(move |name| self.check_name(name));
         app.route("chat.say", say).route("chat.history", history).character_command("chat.mute", mute);
         for (route, is_wanted) in [("chat.join", true), ("chat.leave", false)] {
-            app.route(route, move |_, _, ByName { name }| {
-                Ok(forward(listen, key_of_name("#", &name)?, Listen { is_wanted }))
+            app.route(route, move |ctx, _, ByName { name }| {
+                Ok(forward(listen, key_of_name(ctx.behaviour(), "#", &name)?, Listen { is_wanted }))
             });
         }
         app.serve(post::<Channel>).serve(post::<Roster>).serve(recall::<Channel>).serve(recall::<Roster>);
         app.serve(listen).serve(relay).serve(without_blocked).serve(unless_blocked::<ChatLine>);
         app.on_character_changed(changed).component::<Muted>().event::<ChatLine>();
-        keep_history(app);
+        app.plugin(history::keep).open_to(Staff::GameMaster, "chat.mute").extend(moderation);
     }
 }
 
-/// Registers what [`forget`] needs.
-pub(crate) fn keep_history(app: &mut App) {
-    app.rows::<ChatLine>().rows::<LineCount>();
+fn moderation(app: &mut App) {
+    app.plugin(names::register).plugin(reports::register).serve(evict).serve(reindex).serve(history::expire);
+    app.on(|ctx, who, muted: Muted| ctx.insert(who, muted));
+    app.track_all::<Channel>(|_| vec![WORLD.into()]).on_character_event(history::hear::<Channel>);
+    app.on_character_export("chat", history::export::<Channel>).on_character_export("chat", history::export::<Roster>);
+    app.on_character_export("chat", history::export::<Contacts>);
+    app.serve(history::remove::<Channel>).serve(history::remove::<Roster>).event::<LineRemoved>();
+    app.staff_command(Staff::GameMaster, "chat.remove", |cx: &mut ServiceCtx<'_>, _: &mut Desk, line| {
+        Ok(match Place::of_key(cx.key().to_lowercase()) {
+            Place::Channel(key) => forward(history::remove::<Channel>, key, line),
+            Place::Roster(key) => forward(history::remove::<Roster>, key, line),
+        })
+    });
 }
 
 fn mute(ctx: &mut Ctx<'_>, who: Entity, ChatMute { minutes }: ChatMute) -> Result {
-    ctx.insert(who, Muted { until: ctx.now() + Duration::from_mins(minutes.into()) })
+    let (ordered, until) = (ctx.now(), ctx.now() + Duration::from_mins(minutes.into()));
+    if ctx.behaviour() >= 3 {
+        ctx.submit(blocks::mute, ctx.character(who)?.id, blocks::Mute { ordered, until })?;
+    }
+    ctx.insert(who, Muted { until })
+}
+
+/// For a route of your own that shows a player's text to others, such as an emote or a sign. It applies mutes and the
+/// word filter, and returns the text to show. It also calls [`Ctx::speak_for`], and keeps the text for reports.
+pub fn screen(ctx: &mut Ctx<'_>, who: Entity, text: &str) -> Result<String> {
+    let line = line_of(ctx, who, ChatChannel::Local, text)?;
+    ctx.speak_for(who);
+    match ctx.send(To::key(relay, line.from), Relay { line: line.clone(), nearby: Vec::new() }.or_drop()) {
+        Ok(()) | Err(Error::Congested) => Ok(line.text),
+        Err(error) => Err(error),
+    }
 }
 
 pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
@@ -195,29 +255,38 @@ pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
 }
 
 /// The key of a channel with a history.
-enum Place {
+pub(crate) enum Place {
     Channel(String),
     Roster(String),
 }
 
-fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str) -> Result<Place> {
+impl Place {
+    pub(crate) fn of_key(key: String) -> Self {
+        if key == WORLD || key.starts_with('#') { Self::Channel(key) } else { Self::Roster(key) }
+    }
+}
+
+pub(crate) fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str) -> Result<Place> {
     match channel {
         ChatChannel::World => Ok(Place::Channel(WORLD.into())),
-        ChatChannel::Named => key_of_name("#", name).map(Place::Channel),
+        ChatChannel::Named => key_of_name(ctx.behaviour(), "#", name).map(Place::Channel),
         ChatChannel::Party => Memberships::need(ctx, who, GroupKind::Party).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Guild => Memberships::need(ctx, who, GroupKind::Guild).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Local | ChatChannel::Whisper => refuse("this channel has no history"),
     }
 }
 
-fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -> Result<Forward<()>> {
-    let (chat, now, Character { id, name }) = (ctx.setting::<Chat>()?, ctx.now(), ctx.character(who)?);
+fn line_of(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, text: &str) -> Result<ChatLine> {
+    let (chat, Character { id, name }) = (ctx.setting::<Chat>()?, ctx.character(who)?);
     check_unmuted(ctx, who)?;
-    check_text(&text, LINE_MAX_BYTES)?;
-    let text = (chat.filter)(text.trim())?;
+    let text = chat.filtered(text, LINE_MAX_BYTES)?;
     (!text.is_empty()).or_refuse("the line is empty")?;
-    check_text(&text, LINE_MAX_BYTES)?;
-    let mut line = ChatLine { channel, to: String::new(), from: id, name, text, time: now, number: 0 };
+    Ok(ChatLine { channel, to: String::new(), from: id, name, text, time: ctx.now(), number: 0 })
+}
+
+fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -> Result<Forward<()>> {
+    let mut line = line_of(ctx, who, channel, &text)?;
+    let (chat, id) = (ctx.setting::<Chat>()?, line.from);
     Ok(match channel {
         ChatChannel::Local => {
             let near = ctx.near(ctx.position(who)?, chat.radius_m).into_iter().filter_map(|it| ctx.character_id(it));
@@ -246,9 +315,11 @@ fn history(ctx: &mut Ctx<'_>, who: Entity, request: ChatRecall) -> Result<Forwar
 
 fn relay(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Relay { line, nearby }: Relay) -> Result<Forward<()>> {
     if line.channel == ChatChannel::Whisper {
-        let Character { id, name: to } = find(cx, &line.to)?;
+        let Character { id, name: to } = find_live(cx, &line.to)?;
+        history::keep_evidence(cx, &line, Some(id))?;
         return Ok(forward(unless_blocked::<ChatLine>, id, ChatLine { to, ..line }));
     }
+    history::keep_evidence(cx, &line, None)?;
     cx.speak_for(line.from);
     cx.push(nearby, line).map(Forward::reply)
 }
@@ -259,15 +330,12 @@ fn check_member(cx: &ServiceCtx<'_>) -> Result {
 
 fn post<S>(cx: &mut ServiceCtx<'_>, _: &mut S, line: ChatLine) -> Result {
     check_member(cx)?;
-    let number = cx.row::<LineCount>(())?.map_or(0, |count| count.last) + 1;
-    let line = ChatLine { number, ..line };
-    cx.put_row((), &LineCount { last: number })?;
-    cx.put_row(Reverse(number), &line)?;
-    if number > HISTORY_MAX {
-        cx.remove_row::<ChatLine>(Reverse(number - HISTORY_MAX))?;
+    let line = history::append(cx, line)?;
+    if cx.key() != WORLD {
+        cx.track(line.from)?;
     }
     cx.speak_for(line.from);
-    if cx.key() == WORLD { cx.broadcast(line) } else { cx.publish(line) }
+    history::push(cx, line)
 }
 
 fn recall<S>(cx: &mut ServiceCtx<'_>, _: &mut S, request: ChatRecall) -> Result<Forward<ChatHistory>> {
@@ -279,33 +347,46 @@ fn recall<S>(cx: &mut ServiceCtx<'_>, _: &mut S, request: ChatRecall) -> Result<
     Ok(forward(without_blocked, cx.caller()?.id, ChatHistory { lines, before }))
 }
 
-fn without_blocked(_: &mut ServiceCtx<'_>, contacts: &mut Contacts, mut page: ChatHistory) -> Result<ChatHistory> {
-    page.lines.retain(|line| contacts.relation(line.from) != Relation::Blocked);
+fn without_blocked(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, mut page: ChatHistory) -> Result<ChatHistory> {
+    for line in std::mem::take(&mut page.lines) {
+        page.lines.extend((!contacts.hides(cx, line.from)?).then_some(line));
+    }
     Ok(page)
 }
 
-fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: Listen) -> Result {
-    let who = cx.caller()?.id;
-    if is_wanted {
-        channel.members += u64::from(cx.subscribe(who)?);
-    } else {
-        channel.members -= u64::from(cx.unsubscribe(who)?);
+fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: Listen) -> Result<Forward<()>> {
+    let (id, name) = (cx.caller()?.id, &cx.key()[1..]);
+    if !is_wanted {
+        return evict(cx, channel, Evict { id }).map(Forward::reply);
     }
-    if channel.members == 0 { forget(cx) } else { Ok(()) }
+    let is_new = channel.members == 0;
+    channel.members += u64::from(cx.subscribe(id)?);
+    if cx.behaviour() < 3 {
+        return Ok(Forward::reply(()));
+    }
+    if is_new {
+        names::check_new(cx, name)?;
+    }
+    // Every member claims the name, because the first one's claim may still be refused.
+    let claim = Claim { key: cx.key().to_owned(), name: name.to_owned() };
+    Ok(forward(names::claim, CHANNELS, claim).or_undo(Evict { id }))
+}
+
+fn evict(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Evict { id }: Evict) -> Result {
+    if cx.unsubscribe(id)? { shrink(cx, channel) } else { Ok(()) }
+}
+
+fn shrink(cx: &mut ServiceCtx<'_>, channel: &mut Channel) -> Result {
+    channel.members = channel.members.saturating_sub(1);
+    if channel.members == 0 { history::forget(cx).and_then(|()| names::announce(cx, CHANNELS, None)) } else { Ok(()) }
 }
 
 /// Only a named channel has subscribers.
 fn changed(cx: &mut ServiceCtx<'_>, channel: &mut Channel, change: CharacterChanged) -> Result {
-    if change.name.is_some() || channel.members == 0 {
-        return Ok(());
-    }
-    channel.members -= 1;
-    if channel.members == 0 { forget(cx) } else { Ok(()) }
+    if change.name.is_some() || channel.members == 0 { Ok(()) } else { shrink(cx, channel) }
 }
 
-/// Deletes a key's history, so that the next group with its name cannot read it.
-pub(crate) fn forget(cx: &mut ServiceCtx<'_>) -> Result {
-    let Some(LineCount { last }) = cx.row(())? else { return Ok(()) };
-    cx.remove_row::<LineCount>(())?;
-    (last.saturating_sub(HISTORY_MAX) + 1..=last).try_for_each(|number| cx.remove_row::<ChatLine>(Reverse(number)))
+fn reindex(cx: &mut ServiceCtx<'_>, channel: &mut Channel, _: Reindex) -> Result {
+    history::track_speakers(cx)?;
+    names::announce(cx, CHANNELS, cx.key().strip_prefix('#').filter(|_| channel.members > 0))
 }

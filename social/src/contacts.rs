@@ -11,7 +11,7 @@
 use marchland::prelude::*;
 use marchland::{CharacterChanged, Presence};
 
-use crate::{ByName, find};
+use crate::{ByName, blocks, find, find_live, history};
 
 /// Friends and outgoing requests of one character.
 pub const FRIENDS_MAX: usize = 100;
@@ -19,6 +19,8 @@ pub const FRIENDS_MAX: usize = 100;
 pub const REQUESTS_MAX: usize = 20;
 /// Characters that one character has blocked.
 pub const BLOCKED_MAX: usize = 40;
+/// The same for all characters of an account together. Each block takes a subscription.
+pub const ACCOUNT_BLOCKS_MAX: usize = 120;
 
 /// What another character is to this one.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,6 +122,11 @@ pub fn friends(app: &mut App) {
     app.plugin(rate_limit("friends.add", 20, Duration::from_secs(60)));
     app.serve(relate).serve(asked).serve_returned(not_asked).serve(hear).serve(list).on_presence(moved);
     app.on_character_changed(changed).event::<Contact>();
+    app.extend(|app| {
+        app.plugin(blocks::register).plugin(history::keep).on_character_export("contacts", |cx, all: &Contacts, id| {
+            Ok((cx.key_character()? == id && !all.all.is_empty()).then(|| ContactList { contacts: all.all.clone() }))
+        });
+    });
 }
 
 impl Contacts {
@@ -127,12 +134,26 @@ impl Contacts {
         self.all.iter().find(|contact| contact.id == other).map_or(Relation::None, |contact| contact.relation)
     }
 
+    pub(crate) fn blocked(&self) -> Vec<CharacterId> {
+        self.all.iter().filter(|contact| contact.relation == Relation::Blocked).map(|contact| contact.id).collect()
+    }
+
+    /// Whether this key's player must not see the text of `other`.
+    pub(crate) fn hides(&self, cx: &ServiceCtx<'_>, other: CharacterId) -> Result<bool> {
+        Ok(self.relation(other) == Relation::Blocked || blocks::shuns(cx, other)?)
+    }
+
     fn count(&self, relations: &[Relation]) -> usize {
         self.all.iter().filter(|contact| relations.contains(&contact.relation)).count()
     }
 
     /// Adds, changes or removes an entry, and tells the player.
-    fn set(&mut self, cx: &mut ServiceCtx<'_>, Character { id, name }: Character, relation: Relation) -> Result {
+    pub(crate) fn set(
+        &mut self,
+        cx: &mut ServiceCtx<'_>,
+        Character { id, name }: Character,
+        relation: Relation,
+    ) -> Result {
         let contact = Contact { id, name, relation, region: 0 };
         self.all.retain(|other| other.id != id);
         if relation != Relation::None {
@@ -151,9 +172,10 @@ fn list(_: &mut ServiceCtx<'_>, contacts: &mut Contacts, (): ()) -> Result<Conta
 }
 
 fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish }: Relate) -> Result<Forward<()>> {
-    // A blocked character does not know this key, which therefore keeps a name that may have changed or gone.
+    // The list can have a name that the directory no longer knows.
     let blocked =
         contacts.all.iter().find(|it| wish == Wish::Unblock && it.relation == Relation::Blocked && it.name == name);
+    let find = if wish == Wish::Add { find_live } else { find };
     let other = blocked.map_or_else(|| find(cx, &name), |it| Ok(Character { id: it.id, name: it.name.clone() }))?;
     let me = cx.key_character()?;
     (other.id != me).or_refuse("that is your own name")?;
@@ -165,6 +187,8 @@ fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish 
             let has_room = contacts.count(&[Relation::Friend, Relation::Outgoing]) < FRIENDS_MAX;
             has_room.or_refuse(format!("you cannot have more than {FRIENDS_MAX} friends"))?;
             contacts.set(cx, other, Relation::Outgoing)?;
+            // If a block drops the request, the other key does not know this one.
+            cx.track(id)?;
             return Ok(forward(asked, id, Asked { to: id }));
         }
         (Wish::Remove, Relation::Friend | Relation::Incoming | Relation::Outgoing) => {
@@ -177,10 +201,12 @@ fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish 
             contacts.set(cx, other, Relation::Blocked)?;
             contacts.tell(cx, id, Happened::Removed)?;
             cx.mute(me, id, true)?;
+            blocks::check_room(cx).and_then(|()| blocks::update(cx, contacts))?;
         }
         (Wish::Unblock, Relation::Blocked) => {
             contacts.set(cx, other, Relation::None)?;
             cx.mute(me, id, false)?;
+            blocks::update(cx, contacts)?;
         }
         (Wish::Add, Relation::Friend)
         | (Wish::Remove, Relation::None | Relation::Blocked)
@@ -195,6 +221,7 @@ fn asked(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, _: Asked) -> Result {
     match contacts.relation(by.id) {
         // A blocked player cannot tell this from a request that is not answered.
         Relation::Blocked | Relation::Incoming => Ok(()),
+        Relation::None if blocks::shuns(cx, by.id)? => Ok(()),
         Relation::None => {
             (contacts.count(&[Relation::Incoming]) < REQUESTS_MAX).or_refuse("this character has too many requests")?;
             contacts.set(cx, by, Relation::Incoming)
@@ -240,15 +267,19 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, News { from, what, reg
 /// Offline friends are not told of moves. They ask when they sign in.
 fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -> Result {
     let was_offline = std::mem::replace(&mut contacts.region, presence.region.unwrap_or(0)) == 0;
+    if was_offline && cx.behaviour() >= 3 {
+        unless_congested(blocks::signed_in(cx))?;
+    }
     let is_told = |contact: &&Contact| contact.relation == Relation::Friend && (was_offline || contact.region != 0);
     for friend in contacts.all.iter().filter(is_told) {
-        match contacts.tell(cx, friend.id, if was_offline { Happened::SignedIn } else { Happened::Moved }) {
-            // That friend misses one update, which is better than this key forgetting where its character is.
-            Ok(()) | Err(Error::Congested) => {}
-            Err(error) => return Err(error),
-        }
+        unless_congested(contacts.tell(cx, friend.id, if was_offline { Happened::SignedIn } else { Happened::Moved }))?;
     }
     Ok(())
+}
+
+/// Missing one update is better than this key forgetting where its character is.
+fn unless_congested(result: Result) -> Result {
+    if result == Err(Error::Congested) { Ok(()) } else { result }
 }
 
 /// The character's own key passes the change on to its contacts.
@@ -263,6 +294,10 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
         return Ok(());
     }
     let Some(contact) = contacts.all.iter_mut().find(|contact| contact.id == change.id) else { return Ok(()) };
+    if contact.relation == Relation::Blocked && cx.behaviour() >= 3 {
+        // See `blocks.rs`.
+        return Ok(());
+    }
     let Some(name) = change.name else {
         let gone = Character { id: contact.id, name: contact.name.clone() };
         return cx.mute(me, gone.id, false).and_then(|()| contacts.set(cx, gone, Relation::None));
@@ -278,5 +313,5 @@ pub(crate) fn unless_blocked<E: Message>(
     event: E,
 ) -> Result<Forward<()>> {
     (contacts.relation(cx.caller()?.id) != Relation::Blocked).or_refuse("this character is ignoring you")?;
-    Ok(forward_event(cx.key_character()?, event))
+    Ok(if blocks::shuns(cx, cx.caller()?.id)? { Forward::reply(()) } else { forward_event(cx.key_character()?, event) })
 }

@@ -7,8 +7,10 @@
 use marchland::prelude::*;
 
 use crate::contacts::friends;
+use crate::names::key_of_name;
 use crate::rosters::{self, Act, Action, Join, Seated};
-use crate::{ByName, absence, chat, check_text, key_of_name};
+use crate::switching::{self, Switch};
+use crate::{ByName, Chat, absence, chat, check_text, guild_tools};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -159,15 +161,29 @@ impl Memberships {
     fn take(ctx: &mut Ctx<'_>, who: Entity, kind: GroupKind, key: String) -> Result<Seat> {
         let all = ctx.get_mut::<Self>(who)?;
         all.key(kind).is_none().or_refuse(format!("you are already in a {}", kind.word()))?;
-        let seat = Seat { kind, key, ticket: all.next_ticket() };
-        all.seats.push(seat.clone());
-        Ok(seat)
+        Ok(all.add(kind, key))
+    }
+
+    fn add(&mut self, kind: GroupKind, key: String) -> Seat {
+        let seat = Seat { kind, key, ticket: self.next_ticket() };
+        self.seats.push(seat.clone());
+        seat
+    }
+
+    /// Takes a second seat in a party, which counts once the first is given up.
+    fn switch(&mut self, old: String, new: String) -> Result<Forward<()>> {
+        let is_only = self.seats.iter().filter(|seat| seat.kind == GroupKind::Party).count() == 1;
+        (is_only && old != new).or_refuse("you are already in a party")?;
+        let new = self.add(GroupKind::Party, new);
+        let refund = Seated { seat: new.clone(), is_member: false, companions: Vec::new() };
+        Ok(forward(switching::switch, old.clone(), Switch { old, new }).or_undo(refund))
     }
 
     fn give_up(ctx: &mut Ctx<'_>, who: Entity, seat: &Seat) -> Result {
         let seats = &mut ctx.get_mut::<Self>(who)?.seats;
         let is_current = seats.extract_if(.., |other| other == seat).count() > 0;
-        if is_current && seat.kind == GroupKind::Party { ctx.pin(who, Vec::new()) } else { Ok(()) }
+        let is_last = seats.iter().all(|other| other.kind != seat.kind);
+        if is_current && is_last && seat.kind == GroupKind::Party { ctx.pin(who, Vec::new()) } else { Ok(()) }
     }
 }
 
@@ -199,7 +215,7 @@ pub fn parties(app: &mut App) {
         }
         _ => Ok(()),
     });
-    app.plugin(absence::register).on_left(|ctx, who| {
+    app.extend(switching::register).plugin(absence::register).on_left(|ctx, who| {
         // Behaviour 1 does not wait for absent members.
         let (1, Ok(seat)) = (ctx.behaviour(), Memberships::need(ctx, who, GroupKind::Party)) else { return Ok(()) };
         Memberships::give_up(ctx, who, &seat)?;
@@ -208,29 +224,32 @@ pub fn parties(app: &mut App) {
 }
 
 /// Adds the routes `guild.create`, `guild.invite`, `guild.accept`, `guild.leave`, `guild.kick`, `guild.promote`,
-/// `guild.set_motd` and `guild.info`, and the service commands `guild.show` and `guild.expel`, whose key is the guild's
-/// name. It requires [`friends`], which has the block lists.
+/// `guild.set_motd` and `guild.info`, and the routes and commands of [`guild_tools`].
+/// It requires [`friends`], which has the block lists.
 pub fn guilds(app: &mut App) {
     let routes = ["guild.accept", "guild.leave", "guild.kick", "guild.promote", "guild.info"];
     add_common(app, GroupKind::Guild, routes).plugin(rate_limit("guild.invite", 20, Duration::from_secs(60)));
     app.route("guild.create", |ctx, who, ByName { name }| {
-        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", &name)?)?;
+        check_unmuted(ctx, who)?;
+        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name(ctx.behaviour(), "guild ", &name)?)?;
         Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: Some(name.trim().to_owned()) }))
     });
-    app.route("guild.invite", |ctx, who, ByName { name }| act(ctx, who, GroupKind::Guild, Action::Invite { name }));
-    app.route("guild.set_motd", |ctx, who, GuildMotd { text }| {
+    app.route("guild.invite", |ctx, who, ByName { name }| {
+        check_unmuted(ctx, who).and_then(|()| act(ctx, who, GroupKind::Guild, Action::Invite { name }))
+    });
+    app.route("guild.set_motd", |ctx, who, GuildMotd { mut text }| {
         check_text(&text, MOTD_MAX_BYTES).and_then(|()| chat::check_unmuted(ctx, who))?;
+        if let (3.., Ok(chat), false) = (ctx.behaviour(), ctx.setting::<Chat>(), text.is_empty()) {
+            text = chat.filtered(&text, MOTD_MAX_BYTES)?;
+        }
         act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
     });
-    app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| {
-        Ok(forward(rosters::info, key_of_name("guild ", cx.key())?, ()))
-    });
-    app.serve(rosters::expel).service_command(
-        "guild.expel",
-        |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, member: ByName| {
-            Ok(forward(rosters::expel, key_of_name("guild ", cx.key())?, member))
-        },
-    );
+    app.plugin(guild_tools::register);
+}
+
+/// A guild's name is a player's text, and an invitation carries it to another player.
+fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
+    if ctx.behaviour() >= 3 { chat::check_unmuted(ctx, who) } else { Ok(()) }
 }
 
 /// Lets parties enter the template whose parameters are `P`. See [`lead_party`]. A character that leaves the party
@@ -265,11 +284,6 @@ pub fn lead_party<P: Message>(ctx: &Ctx<'_>, who: Entity, parameters: P) -> Resu
     })
 }
 
-/// Has one stateless key for each name as an operator typed it.
-#[derive(Message, Default)]
-#[message(name = "SocialGuildNames")]
-struct GuildNames;
-
 /// Marks that the handlers of both kinds are registered.
 struct Registered;
 
@@ -277,6 +291,9 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     let [accept, leave, kick, promote, info] = routes;
     app.route(accept, move |ctx, who, GroupAccept { key }| {
         key.starts_with(kind.word()).or_refuse("you are not invited")?;
+        if let (3.., GroupKind::Party, Ok(old)) = (ctx.behaviour(), kind, Memberships::need(ctx, who, kind)) {
+            return ctx.get_mut::<Memberships>(who)?.switch(old.key, key);
+        }
         let seat = Memberships::take(ctx, who, kind, key)?;
         Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: None }))
     });

@@ -1,15 +1,18 @@
 //! Leaderboards. Each season of a board is its own key, and the time says which season it is. A reset therefore needs
 //! no work, and happens even while the world is down.
 
-use marchland::CharacterChanged;
 use marchland::prelude::*;
+use marchland::{CharacterChanged, Staff};
 
 use crate::ranking::{Position, Ranked, Ranking};
+use crate::seasons;
 
 /// The characters in one season of one board.
 pub const ENTRIES_MAX: u32 = 50_000;
 /// The entries in one reply.
 pub const PAGE_MAX: u32 = 50;
+/// How long after its end a season still takes the scores that were on their way.
+pub const SEASON_SETTLES: Duration = Duration::from_secs(5);
 const PAGE_DEFAULT: u32 = 10;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -121,24 +124,47 @@ struct Delete;
 /// Has one stateless key for each board.
 #[derive(Message, Default)]
 #[message(name = "SocialBoards")]
-struct Boards;
+pub(crate) struct Boards;
+
+type Reward = Box<dyn Fn(&mut ServiceCtx<'_>, LeaderboardEntry) -> Result + Send + Sync>;
 
 /// Adds the routes `leaderboard.top` and `leaderboard.around`, and the service command `leaderboard.page`, whose key is
 /// the board's name. Only rules can [`submit`] scores.
 #[derive(Default)]
-pub struct Leaderboards(BTreeMap<&'static str, (Keep, Reset)>);
+pub struct Leaderboards {
+    pub(crate) boards: BTreeMap<&'static str, (Keep, Reset)>,
+    pub(crate) rewards: BTreeMap<&'static str, (u32, Reward)>,
+}
 
 impl Leaderboards {
     /// Adds a board. Its name has at most 40 bytes.
     #[must_use]
     pub fn board(mut self, name: &'static str, keep: Keep, reset: Reset) -> Self {
         assert!(name.len() <= 40, "the name of leaderboard {name} is longer than 40 bytes");
-        self.0.insert(name, (keep, reset));
+        self.boards.insert(name, (keep, reset));
+        self
+    }
+
+    /// Runs `reward` exactly once for each of the best `top` entries when a season of `board` has ended, or at the next
+    /// start if the world was down then. A message that it sends waits while the character is offline.
+    ///
+    /// # Panics
+    /// Unless the board was added before, and has seasons.
+    #[must_use]
+    pub fn on_season_end(
+        mut self,
+        board: &'static str,
+        top: u32,
+        reward: impl Fn(&mut ServiceCtx<'_>, LeaderboardEntry) -> Result + Send + Sync + 'static,
+    ) -> Self {
+        let has_seasons = self.get(board).is_ok_and(|(_, reset)| reset != Reset::Never);
+        assert!(has_seasons, "on_season_end needs an earlier board {board} with seasons");
+        assert!(self.rewards.insert(board, (top, Box::new(reward))).is_none(), "{board} has two on_season_end hooks");
         self
     }
 
     fn get(&self, board: &str) -> Result<(Keep, Reset)> {
-        self.0.get(board).copied().or_refuse("there is no leaderboard with this name")
+        self.boards.get(board).copied().or_refuse("there is no leaderboard with this name")
     }
 
     fn read(
@@ -148,18 +174,30 @@ impl Leaderboards {
         around: Option<CharacterId>,
     ) -> Result<Forward<LeaderboardPage>> {
         (query.count <= PAGE_MAX).or_refuse(format!("a page has at most {PAGE_MAX} entries"))?;
-        let season = self.get(&query.board)?.1.season(now);
-        (season.is_some() || !query.previous).or_refuse("this leaderboard has only one season")?;
-        let season = season.map(|(start, length)| (start.saturating_sub(u64::from(query.previous) * length), length));
-        let ends = season.map(|(start, length)| Time::from_unix_ms(start.saturating_add(length)));
-        Ok(forward(read, key(&query.board, season), Read { query, around, ends }))
+        let (key, ends) = self.season(&query.board, now, query.previous)?;
+        Ok(forward(read, key, Read { query, around, ends }))
+    }
+
+    /// The key and the end of the season that includes `time`, or of the one before it.
+    pub(crate) fn season(&self, board: &str, time: Time, previous: bool) -> Result<(String, Option<Time>)> {
+        let season = self.get(board)?.1.season(time);
+        (season.is_some() || !previous).or_refuse("this leaderboard has only one season")?;
+        let season = season.map(|(start, length)| (start.saturating_sub(u64::from(previous) * length), length));
+        Ok((key(board, season), season.map(|(start, length)| Time::from_unix_ms(start.saturating_add(length)))))
+    }
+
+    /// The keys of all seasons that can be read.
+    pub(crate) fn keys(&self, now: Time) -> Vec<String> {
+        let seasons = self.boards.keys().flat_map(|board| [true, false].map(|it| self.season(board, now, it)));
+        seasons.flatten().map(|(key, _)| key).collect()
     }
 }
 
 impl Plugin for Leaderboards {
     fn build(self, app: &mut App) {
         app.setting(self).serve(record).serve(read).serve(delete).rows::<Ranked>().rows::<Position>();
-        app.on_character_changed(tell_seasons).on_character_changed(changed);
+        app.on_character_changed(tell_seasons).on_character_changed(changed).extend(seasons::register);
+        app.open_to(Staff::Viewer, "leaderboard.page").read_only("leaderboard.page");
         app.route("leaderboard.top", |ctx, _, query| ctx.setting::<Self>()?.read(ctx.now(), query, None));
         app.route("leaderboard.around", |ctx, who, query| {
             ctx.setting::<Self>()?.read(ctx.now(), query, ctx.character_id(who))
@@ -188,7 +226,7 @@ pub fn submit(ctx: &mut Ctx<'_>, who: Entity, board: &str, score: i64) -> Result
     ctx.submit(record, key(board, season), Score { board: board.to_owned(), character, score, deleted_at })
 }
 
-fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, new: Score) -> Result {
+fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, mut new: Score) -> Result {
     if let Some(time) = new.deleted_at {
         if time <= cx.now() {
             return Ok(());
@@ -196,6 +234,9 @@ fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, new: Score) -> Result 
         if ranking.len() == 0 {
             cx.at(time, delete, Delete)?;
         }
+    }
+    if cx.behaviour() >= 3 && !seasons::admits(cx, &mut new.character)? {
+        return Ok(());
     }
     let old = cx.row::<Position>(new.character.id)?;
     let score = match (cx.setting::<Leaderboards>()?.get(&new.board)?.0, old) {
@@ -224,16 +265,12 @@ fn read(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, Read { query, around, en
 }
 
 fn delete(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, _: Delete) -> Result {
-    if ranking.delete_some(cx)? { cx.at(cx.now(), delete, Delete) } else { Ok(()) }
+    if seasons::is_busy(cx)? || ranking.delete_some(cx)? { cx.at(cx.now(), delete, Delete) } else { Ok(()) }
 }
 
 fn tell_seasons(cx: &mut ServiceCtx<'_>, _: &mut Boards, change: CharacterChanged) -> Result {
-    for (board, (_, reset)) in &cx.setting::<Leaderboards>()?.0 {
-        let current = reset.season(cx.now());
-        let previous = current.map(|(start, length)| Some((start.saturating_sub(length), length)));
-        previous.into_iter().chain([current]).try_for_each(|it| cx.submit(changed, key(board, it), change.clone()))?;
-    }
-    Ok(())
+    let keys = cx.setting::<Leaderboards>()?.keys(cx.now());
+    keys.into_iter().try_for_each(|key| cx.submit(changed, key, change.clone()))
 }
 
 fn changed(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, CharacterChanged { id, name }: CharacterChanged) -> Result {

@@ -16,13 +16,21 @@
 extern crate marchland_rules as marchland;
 
 mod absence;
+mod blocks;
 pub mod chat;
 pub mod contacts;
 pub mod groups;
+pub mod guild_tools;
+mod history;
 pub mod leaderboards;
 pub mod matchmaking;
+pub mod names;
 mod ranking;
+pub mod reports;
+mod roster_notes;
 mod rosters;
+mod seasons;
+mod switching;
 
 use marchland::prelude::*;
 
@@ -47,16 +55,13 @@ fn check_text(text: &str, max_bytes: usize) -> Result {
     (!text.contains(breaks_line)).or_refuse("the text must not contain control characters")
 }
 
-/// The key for the name of a guild or a channel. Names that differ only in case are the same.
-fn key_of_name(prefix: &str, name: &str) -> Result<String> {
-    const NAME_MAX_BYTES: usize = 32;
-    let name = name.trim();
-    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_'".contains(c));
-    (name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word))
-        .or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes of letters, digits and single spaces"))?;
-    Ok(format!("{prefix}{}", name.to_lowercase()))
-}
-
 fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
     cx.find(name.trim())?.or_refuse("there is no character with this name")
+}
+
+/// Like [`find`], for a character that is to receive something.
+fn find_live(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
+    let found = find(cx, name)?;
+    cx.standing(found.id)?.is_none_or(|it| !it.is_deleted).or_refuse("there is no character with this name")?;
+    Ok(found)
 }

@@ -8,28 +8,30 @@ use crate::groups::{
     GUILD_MAX, GroupChange, GroupChanged, GroupInfo, GroupInvitation, GroupKind, GroupMember, GroupRank, PARTY_MAX,
     Seat,
 };
-use crate::{ByName, absence, chat, find, matchmaking};
+use crate::names::{self, Claim, GUILDS, Names};
+use crate::roster_notes::{self, Notes};
+use crate::{ByName, absence, find, find_live, guild_tools, history, matchmaking};
 
 /// The open invitations of one group. A further one replaces the oldest.
 const INVITATIONS_MAX: usize = 50;
 
 #[derive(Message, Clone)]
 #[message(name = "SocialMember")]
-struct Member {
-    character: Character,
+pub(crate) struct Member {
+    pub(crate) character: Character,
     entity: Entity,
-    rank: GroupRank,
+    pub(crate) rank: GroupRank,
     ticket: u64,
 }
 
 #[derive(Message, Default)]
 #[message(name = "SocialRoster")]
 pub(crate) struct Roster {
-    is_guild: bool,
-    name: String,
-    motd: String,
+    pub(crate) is_guild: bool,
+    pub(crate) name: String,
+    pub(crate) motd: String,
     /// In the order in which they joined.
-    members: Vec<Member>,
+    pub(crate) members: Vec<Member>,
     /// Oldest first.
     invited: Vec<CharacterId>,
 }
@@ -80,9 +82,20 @@ pub(crate) struct Seated {
     pub(crate) companions: Vec<Entity>,
 }
 
+/// Takes a new guild's name to the list of names, and brings the answer back.
+#[derive(Message, Clone)]
+#[message(name = "SocialFounding")]
+struct Founding {
+    seat: Seat,
+    founder: CharacterId,
+    /// `None` if it was refused.
+    name: Option<String>,
+}
+
 pub(crate) fn register(app: &mut App) {
     app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>).on_character_changed(changed);
-    app.event::<GroupInvitation>().event::<GroupChanged>().plugin(chat::keep_history);
+    app.event::<GroupInvitation>().event::<GroupChanged>().plugin(history::keep);
+    app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register));
 }
 
 impl Roster {
@@ -104,7 +117,7 @@ impl Roster {
         self.position(find(cx, name)?.id).or_refuse(format!("this character is not in the {}", self.kind().word()))
     }
 
-    fn check_room(&self) -> Result {
+    pub(crate) fn check_room(&self) -> Result {
         let most = if self.is_guild { GUILD_MAX } else { PARTY_MAX };
         (self.members.len() < most).or_refuse(format!("a {} cannot have more than {most} members", self.kind().word()))
     }
@@ -134,6 +147,7 @@ impl Roster {
         let member = self.members.remove(at);
         self.announce(cx, change, &member)?;
         cx.unsubscribe(member.character.id)?;
+        Notes::change(cx, |notes| _ = notes.deleted.remove(&member.character.id))?;
         if !self.is_guild && cx.behaviour() >= 2 {
             absence::forget(cx, member.character.id)?;
             matchmaking::withdraw_party_of(cx, member.character.id)?;
@@ -141,26 +155,56 @@ impl Roster {
         if change == GroupChange::Kicked {
             self.seat(cx, &member, false)?;
         }
-        // `max_by_key` returns the last of equals, which is the earliest member here.
-        let Some(heir) = self.members.iter_mut().rev().max_by_key(|other| other.rank) else {
-            *self = Self::default();
-            return chat::forget(cx);
-        };
-        if std::mem::replace(&mut heir.rank, GroupRank::Leader) != GroupRank::Leader {
-            let heir = heir.clone();
-            self.announce(cx, GroupChange::Ranked, &heir)?;
+        if self.members.is_empty() {
+            return self.disband(cx, false);
         }
+        self.find_leader(cx)?;
         self.seat_party(cx)
+    }
+
+    /// Makes the earliest member of the highest rank the leader. A deleted character leads only if all are deleted.
+    pub(crate) fn find_leader(&mut self, cx: &mut ServiceCtx<'_>) -> Result {
+        let deleted = Notes::of(cx)?.deleted;
+        // `max_by_key` returns the last of equals.
+        let heir = self.members.iter().rev().max_by_key(|it| (!deleted.contains(&it.character.id), it.rank));
+        let Some(heir) = heir.filter(|heir| heir.rank != GroupRank::Leader).cloned() else { return Ok(()) };
+        for member in &mut self.members {
+            let is_heir = member.character.id == heir.character.id;
+            member.rank = if is_heir { GroupRank::Leader } else { member.rank.min(GroupRank::Officer) };
+        }
+        self.announce(cx, GroupChange::Ranked, &heir)
+    }
+
+    /// Removes all members, and all that the key has stored.
+    pub(crate) fn disband(&mut self, cx: &mut ServiceCtx<'_>, tells_members: bool) -> Result {
+        for member in &self.members {
+            let Character { id, name } = member.character.clone();
+            cx.push(
+                tells_members.then_some(id),
+                GroupChanged { kind: self.kind(), change: GroupChange::Kicked, name },
+            )?;
+            cx.unsubscribe(id)?;
+            self.seat(cx, member, false)?;
+        }
+        if std::mem::take(self).is_guild {
+            guild_tools::drop_requests(cx, None)?;
+            names::announce(cx, GUILDS, None)?;
+            Notes::of(cx)?.motd_by.into_iter().for_each(|author| cx.untrack(author));
+            cx.remove_row::<Notes>(())?;
+        }
+        history::forget(cx)
     }
 }
 
-pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, founds }: Join) -> Result {
+pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, founds }: Join) -> Result<Forward<()>> {
     let (character, entity) = (cx.caller()?.clone(), cx.caller_entity()?);
     let mut member = Member { character, entity, rank: GroupRank::Member, ticket: seat.ticket };
     let id = member.character.id;
+    let claims_name = founds.is_some() && seat.kind == GroupKind::Guild && cx.behaviour() >= 3;
     match founds {
         Some(name) => {
             roster.members.is_empty().or_refuse("a guild with this name exists")?;
+            let name = if claims_name { names::check_new(cx, &name)? } else { name };
             (roster.is_guild, roster.name, member.rank) = (seat.kind == GroupKind::Guild, name, GroupRank::Leader);
         }
         None => {
@@ -170,8 +214,37 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
     }
     roster.members.push(member.clone());
     cx.subscribe(id)?;
-    roster.announce(cx, GroupChange::Joined, &member)?;
-    if roster.is_guild { roster.seat(cx, &member, true) } else { roster.seat_party(cx) }
+    if claims_name {
+        let refused = Founding { seat, founder: id, name: None };
+        let founding = Founding { name: Some(roster.name.clone()), ..refused.clone() };
+        return Ok(forward(claim, GUILDS, founding).or_undo(refused));
+    }
+    welcome(cx, roster, &member).map(Forward::reply)
+}
+
+fn welcome(cx: &mut ServiceCtx<'_>, roster: &mut Roster, member: &Member) -> Result {
+    roster.announce(cx, GroupChange::Joined, member)?;
+    if !roster.is_guild {
+        return roster.seat_party(cx);
+    }
+    guild_tools::drop_requests(cx, Some(member.character.id))?;
+    roster.seat(cx, member, true).and_then(|()| roster.find_leader(cx))
+}
+
+fn claim(cx: &mut ServiceCtx<'_>, list: &mut Names, founding: Founding) -> Result<Forward<()>> {
+    let key = founding.seat.key.clone();
+    names::claim(cx, list, Claim { key: key.clone(), name: founding.name.clone().unwrap_or_default() })?;
+    Ok(forward(founded, key, founding))
+}
+
+fn founded(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Founding { seat, founder, name }: Founding) -> Result {
+    // The founder may have left, and another guild may have taken the key.
+    let founder = roster.position(founder).map(|at| roster.members[at].clone()).filter(|it| it.ticket == seat.ticket);
+    match (founder, name) {
+        (Some(founder), Some(_)) => welcome(cx, roster, &founder),
+        (Some(_), None) => roster.disband(cx, false),
+        (None, _) => Ok(()),
+    }
 }
 
 pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, action }: Act) -> Result<Forward<()>> {
@@ -188,7 +261,10 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         Action::LeaveIfUnused => {}
         Action::Invite { name } => {
             need(GroupRank::Officer).and_then(|()| roster.check_room())?;
-            let id = find(cx, &name)?.id;
+            let id = find_live(cx, &name)?.id;
+            if roster.is_guild {
+                guild_tools::drop_requests(cx, Some(id))?;
+            }
             roster.position(id).is_none().or_refuse("this character is a member already")?;
             roster.invited.retain(|other| *other != id);
             roster.invited.drain(..(roster.invited.len() + 1).saturating_sub(INVITATIONS_MAX));
@@ -203,7 +279,7 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         }
         Action::Promote { name, rank } => {
             need(GroupRank::Leader)?;
-            let other = roster.named(cx, &name)?;
+            let other = find_live(cx, &name).and_then(|_| roster.named(cx, &name))?;
             (other != me).or_refuse("make another member the leader instead")?;
             if rank == GroupRank::Leader {
                 roster.members[me].rank = GroupRank::Officer;
@@ -214,6 +290,10 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         Action::SetMotd { text } => {
             need(GroupRank::Officer)?;
             roster.motd = text;
+            if cx.behaviour() >= 3 {
+                cx.track(actor.character.id)?;
+                Notes::change(cx, |notes| notes.motd_by = Some(actor.character.id))?;
+            }
             roster.announce(cx, GroupChange::Motd, &actor)?;
         }
     }
@@ -228,15 +308,15 @@ pub(crate) fn lead<P: Message>(cx: &mut ServiceCtx<'_>, roster: &mut Roster, par
 }
 
 /// An operator has no caller, and sees any group.
-pub(crate) fn info(cx: &mut ServiceCtx<'_>, roster: &mut Roster, (): ()) -> Result<GroupInfo> {
+pub(crate) fn info(cx: &mut ServiceCtx<'_>, roster: &mut Roster, (): ()) -> Result<Forward<GroupInfo>> {
     match cx.caller() {
-        Ok(caller) if roster.position(caller.id).is_none() => return Ok(GroupInfo::default()),
+        Ok(caller) if roster.position(caller.id).is_none() => return Ok(Forward::reply(GroupInfo::default())),
         Ok(_) => {}
         Err(_) => (!roster.members.is_empty()).or_refuse("there is no guild with this name")?,
     }
     let member = |Member { character, rank, .. }: Member| GroupMember { id: character.id, name: character.name, rank };
     let members = roster.members.iter().cloned().map(member).collect();
-    Ok(GroupInfo { name: roster.name.clone(), motd: roster.motd.clone(), members })
+    roster_notes::show(cx, GroupInfo { name: roster.name.clone(), motd: roster.motd.clone(), members })
 }
 
 pub(crate) fn expel(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ByName { name }: ByName) -> Result {

@@ -24,6 +24,12 @@ signal group_changed(event: _GroupChanged)
 signal group_invitation(event: _GroupInvitation)
 ## The event that tells the members of a ticket what has become of it.
 signal match_changed(event: _MatchChanged)
+## The event that tells a guild's members that a game master has renamed it.
+signal social_guild_renamed(event: _SocialGuildRenamed)
+## The event that tells a guild's officers of a request to join.
+signal social_guild_request(event: _SocialGuildRequest)
+## The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
+signal social_line_removed(event: _SocialLineRemoved)
 
 ## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.
 enum EntityKind {
@@ -133,8 +139,16 @@ const InstanceReady := _InstanceReady
 const LeaderboardEntry := _LeaderboardEntry
 const LeaderboardPage := _LeaderboardPage
 const LeaderboardQuery := _LeaderboardQuery
+const MarchlandCharacterMessage := _MarchlandCharacterMessage
 const MatchChanged := _MatchChanged
 const MatchJoin := _MatchJoin
+const SocialGuildPage := _SocialGuildPage
+const SocialGuildRenamed := _SocialGuildRenamed
+const SocialGuildRequest := _SocialGuildRequest
+const SocialGuildRequests := _SocialGuildRequests
+const SocialGuildSearch := _SocialGuildSearch
+const SocialLineRemoved := _SocialLineRemoved
+const SocialReportRequest := _SocialReportRequest
 const Tally := _Tally
 const TallyAdd := _TallyAdd
 const Components := _Components
@@ -143,6 +157,8 @@ const ContactListReply := _ContactListReply
 const FightStateReply := _FightStateReply
 const GroupInfoReply := _GroupInfoReply
 const LeaderboardPageReply := _LeaderboardPageReply
+const SocialGuildPageReply := _SocialGuildPageReply
+const SocialGuildRequestsReply := _SocialGuildRequestsReply
 const TallyReply := _TallyReply
 
 ## The player's components. They arrive just after [method MarchlandClient.enter] returns.
@@ -192,6 +208,18 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _MatchChanged.decode(body)
 		if event != null:
 			match_changed.emit(event)
+	if code == 87081373:
+		var event := _SocialGuildRenamed.decode(body)
+		if event != null:
+			social_guild_renamed.emit(event)
+	if code == 122207578:
+		var event := _SocialGuildRequest.decode(body)
+		if event != null:
+			social_guild_request.emit(event)
+	if code == 33902820:
+		var event := _SocialLineRemoved.decode(body)
+		if event != null:
+			social_line_removed.emit(event)
 
 
 func _on_own_changed(_codes: Array[int]) -> void:
@@ -243,6 +271,17 @@ static func chat_leave(client: MarchlandClient, name: String) -> MarchlandReply:
 	var message := _ByName.new()
 	message.name = name
 	return await client.act(108202634, message.encode())
+
+
+## Calls [code]chat.report[/code]. The request of `chat.report`.
+static func chat_report(
+	client: MarchlandClient, name: String, reason: String, line: _ChatLine
+) -> MarchlandReply:
+	var message := _SocialReportRequest.new()
+	message.name = name
+	message.reason = reason
+	message.line = line
+	return await client.act(263464609, message.encode())
 
 
 ## Calls [code]chat.say[/code]. The request of `chat.say`.
@@ -322,6 +361,13 @@ static func guild_create(client: MarchlandClient, name: String) -> MarchlandRepl
 	return await client.act(228290846, message.encode())
 
 
+## Calls [code]guild.decline[/code]. The request of a route that takes only a name.
+static func guild_decline(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(149196888, message.encode())
+
+
 ## Calls [code]guild.info[/code].
 static func guild_info(client: MarchlandClient) -> _GroupInfoReply:
 	var message := _Empty.new()
@@ -359,6 +405,35 @@ static func guild_promote(
 	message.name = name
 	message.rank = rank
 	return await client.act(93361582, message.encode())
+
+
+## Calls [code]guild.request[/code]. The request of a route that takes only a name.
+static func guild_request(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(138083847, message.encode())
+
+
+## Calls [code]guild.requests[/code].
+static func guild_requests(client: MarchlandClient) -> _SocialGuildRequestsReply:
+	var message := _Empty.new()
+	var reply := _SocialGuildRequestsReply.new()
+	await client.act(6197404, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]guild.search[/code]. The request of `guild.search`.
+static func guild_search(
+	client: MarchlandClient, text: String, after: String
+) -> _SocialGuildPageReply:
+	var message := _SocialGuildSearch.new()
+	message.text = text
+	message.after = after
+	var reply := _SocialGuildPageReply.new()
+	await client.act(5747938, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
 
 
 ## Calls [code]guild.set_motd[/code]. The request of `guild.set_motd`.
@@ -553,6 +628,27 @@ class _LeaderboardPageReply:
 	var has_ends: bool:
 		get:
 			return message.has_ends
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _SocialGuildPageReply:
+	extends MarchlandReply
+	var message := _SocialGuildPage.new()
+	var guilds: Array[_ByName]:
+		get:
+			return message.guilds
+	var next: String:
+		get:
+			return message.next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _SocialGuildRequestsReply:
+	extends MarchlandReply
+	var message := _SocialGuildRequests.new()
+	var requests: Array[_MarchlandCharacterMessage]:
+		get:
+			return message.requests
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
@@ -1572,6 +1668,44 @@ class _LeaderboardQuery:
 				reader.skip(key, key >> 3 <= 4)
 
 
+## A character, as services know it.
+class _MarchlandCharacterMessage:
+	extends RefCounted
+	## Never changes.
+	var id := 0
+	## As its player first wrote it.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarchlandCharacterMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarchlandCharacterMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			elif key == 18:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
 ## The event that tells the members of a ticket what has become of it.
 class _MatchChanged:
 	extends RefCounted
@@ -1639,6 +1773,277 @@ class _MatchJoin:
 				queue = reader.read_string()
 			else:
 				reader.skip(key, key >> 3 == 1)
+
+
+## The reply of `guild.search`.
+class _SocialGuildPage:
+	extends RefCounted
+	## Ordered by the part that matches.
+	var guilds: Array[_ByName] = []
+	## Empty on the last page.
+	var next := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGuildPage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGuildPage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in guilds:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not next.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _ByName.new()
+				element.merge_from(reader)
+				guilds.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event that tells a guild's members that a game master has renamed it.
+class _SocialGuildRenamed:
+	extends RefCounted
+	## The new name.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGuildRenamed:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGuildRenamed.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not name.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The event that tells a guild's officers of a request to join.
+class _SocialGuildRequest:
+	extends RefCounted
+	## The character that asks.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGuildRequest:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGuildRequest.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not name.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The reply of `guild.requests`.
+class _SocialGuildRequests:
+	extends RefCounted
+	## Oldest first.
+	var requests: Array[_MarchlandCharacterMessage] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGuildRequests:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGuildRequests.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in requests:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _MarchlandCharacterMessage.new()
+				element.merge_from(reader)
+				requests.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `guild.search`.
+class _SocialGuildSearch:
+	extends RefCounted
+	## The start of any word of the name, in any case. An empty text lists all guilds.
+	var text := ""
+	## `next` of the previous page.
+	var after := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGuildSearch:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGuildSearch.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not text.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(text)
+		if not after.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(after)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				text = reader.read_string()
+			elif key == 18:
+				after = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
+class _SocialLineRemoved:
+	extends RefCounted
+	## Where it was said.
+	var channel := FrontierGame.ChatChannel.LOCAL
+	## The name of a named channel.
+	var to := ""
+	## Its number in that channel.
+	var number := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialLineRemoved:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialLineRemoved.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if channel != 0:
+			writer.write_uint64(8)
+			writer.write_int32(channel)
+		if not to.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(to)
+		if number != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(number)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				channel = reader.read_int32() as FrontierGame.ChatChannel
+			elif key == 18:
+				to = reader.read_string()
+			elif key == 24:
+				number = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The request of `chat.report`.
+class _SocialReportRequest:
+	extends RefCounted
+	## The accused character. It is ignored if there is a `line`.
+	var name := ""
+	## One line of plain text.
+	var reason := ""
+	## A line as it was received. Its text and name are ignored.
+	var line: _ChatLine
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialReportRequest:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialReportRequest.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not name.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(name)
+		if not reason.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(reason)
+		if line != null:
+			writer.write_uint64(26)
+			writer.write_bytes(line.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				name = reader.read_string()
+			elif key == 18:
+				reason = reader.read_string()
+			elif key == 26:
+				var outer := reader.enter()
+				if line == null:
+					line = _ChatLine.new()
+				line.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 3)
 
 
 ## The state of one character's key, and the reply of `tally.add`.

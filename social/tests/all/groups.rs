@@ -147,3 +147,22 @@ fn a_refused_first_invitation_leaves_no_party() {
         assert_eq!(play.members(Party, bo), roster(&[("Ada", Leader), ("Bo", Member)]));
     });
 }
+
+#[test]
+fn two_players_who_invite_each_other_end_in_one_party_even_if_both_accept_at_once() {
+    for accepting in [&[0][..], &[1], &[0, 1]] {
+        case(|play| {
+            let both @ [ada, bo] = play.players(["Ada", "Bo"]);
+            let invitations = [play.invite(Party, bo, (ada, "Ada")), play.invite(Party, ada, (bo, "Bo"))];
+            let stale = marchland_social::groups::GroupAccept { key: "party 9 9".into() };
+            assert!(play.act(ada, "party.accept", stale).is_err());
+            let calls = Vec::from_iter(
+                accepting.iter().map(|&at| play.begin(both[at], "party.accept", invitations[at].clone())),
+            );
+            assert_eq!(calls.into_iter().filter_map(|call| play.outcome(call).ok()).count(), 1);
+            both.into_iter().for_each(|who| assert_eq!(play.members(Party, who).len(), 2));
+            play.act(ada, "party.leave", ()).unwrap();
+            assert_eq!(play.members(Party, ada), []);
+        });
+    }
+}

@@ -93,3 +93,25 @@ fn a_bad_query_is_refused() {
     cases.into_iter().for_each(|(query, why)| assert_eq!(play.act(ada, "leaderboard.top", query).unwrap_err(), why));
     assert_eq!(read(&mut play, ada, "leaderboard.top", LeaderboardQuery { skip: u32::MAX, ..query("best") }), [""; 0]);
 }
+
+#[test]
+fn the_best_of_a_season_are_rewarded_once_even_after_a_long_outage() {
+    use marchland_social::leaderboards::{LeaderboardEntry, submit};
+    use marchland_social::{Keep, Leaderboards, Reset};
+    let mut world = TestWorld::new(|app: &mut App| {
+        let boards = Leaderboards::default().board("daily", Keep::Sum, Reset::Daily);
+        app.export::<LeaderboardEntry>().plugin(boards.on_season_end("daily", 52, |cx, entry| cx.emit(entry)));
+    });
+    for score in 0..55 {
+        let who = world.join(&format!("Player {score}"));
+        world.run(who, move |ctx| submit(ctx, who, "daily", score)).unwrap();
+        world.leave(who);
+    }
+    assert!(world.emitted(0).is_empty());
+    for _ in 0..2 {
+        world.restart(3 * crate::DAY);
+        let rewarded =
+            world.emitted(0).into_iter().map(|it| ["rank", "score"].map(|field| it.data[field].as_u64().unwrap()));
+        assert_eq!(Vec::from_iter(rewarded), Vec::from_iter((1..=52).map(|rank| [rank, 55 - rank])));
+    }
+}

@@ -3,6 +3,7 @@
 extern crate marchland_rules as marchland;
 
 mod behaviour_1;
+mod blocks;
 mod changes;
 mod chat;
 mod contacts;
@@ -10,6 +11,8 @@ mod dungeons;
 mod groups;
 mod leaderboards;
 mod matchmaking;
+mod names;
+mod reports;
 
 use std::ops::{Deref, DerefMut};
 

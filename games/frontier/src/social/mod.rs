@@ -6,10 +6,11 @@ mod chatter;
 use marchland::Bytes;
 use marchland::engine::Game;
 use marchland::prelude::*;
-use marchland_social::{Chat, Keep, Leaderboards, Reset, friends, guilds, leaderboards, parties};
+use marchland_social::{Chat, Keep, Leaderboards, Reset, chat, friends, guilds, leaderboards, parties};
 
 pub use self::chatter::{Chatter, Ledger, Verdict};
-use crate::Frontier;
+use crate::messages::Say;
+use crate::{Frontier, action};
 
 /// The leaderboard of the most ore that a character has carried at once this week.
 pub const ORE_BOARD: &str = "ore";
@@ -83,7 +84,7 @@ struct ProfileItem {
 pub fn app(game: Frontier, parameters: impl Into<Bytes>) -> App {
     let mut app = App::new("frontier");
     app.version(game.rules_version()).wrap(game, parameters);
-    app.plugin(friends).plugin(parties).plugin(guilds).plugin(Chat::default());
+    app.plugin(friends).plugin(parties).plugin(guilds).plugin(Chat::default()).filter_speech(action::SAY, screen);
     app.plugin(Leaderboards::default().board(ORE_BOARD, Keep::Best, Reset::Weekly));
     app.every_character::<Prospector>().every(Duration::from_secs(1), weigh).export::<OreChanged>();
     app.character_command("shop.grant", grant).export::<OreGranted>().character_query("profile", profile);
@@ -92,6 +93,12 @@ pub fn app(game: Frontier, parameters: impl Into<Bytes>) -> App {
         (0..keys).try_for_each(|at| cx.submit(count, format!("{} {at}", cx.key()), TallyAdd { number: 1 }))
     });
     app
+}
+
+/// The wrapped game's own way to speak obeys the same mutes and blocks as the chat.
+fn screen(ctx: &mut Ctx<'_>, who: Entity, body: &[u8]) -> Result<Vec<u8>> {
+    let Say { text } = prost::Message::decode(body).map_err(|error| Error::Malformed(error.to_string()))?;
+    Ok(prost::Message::encode_to_vec(&Say { text: chat::screen(ctx, who, &text)? }))
 }
 
 fn count(_: &mut ServiceCtx<'_>, tally: &mut Tally, TallyAdd { number }: TallyAdd) -> Result<Tally> {
