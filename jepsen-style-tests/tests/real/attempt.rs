@@ -33,8 +33,12 @@ pub async fn sign_in(node: &ReadyNode, name: &str, within: Duration) -> Attempt 
 
 /// Returns the code of the reply.
 pub async fn say(client: &mut Client, text: &str, within: Duration) -> anyhow::Result<u32> {
-    let body = Say { text: text.to_owned() }.encode_to_vec();
-    let seq = client.input(What::Action(Action { code: action::SAY, body: body.into() }), 0)?;
+    act(client, action::SAY, Say { text: text.to_owned() }.encode_to_vec(), within).await
+}
+
+/// The same for any action.
+pub async fn act(client: &mut Client, code: u32, body: Vec<u8>, within: Duration) -> anyhow::Result<u32> {
+    let seq = client.input(What::Action(Action { code, body: body.into() }), 0)?;
     client.flush().await?;
     let answered = async {
         loop {

@@ -96,7 +96,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(!rest.contains(ticket), "the ticket is on the command line");
     let (nobody, ticket) = (Patron::at(&cluster, 1)?, serde_json::json!({ "refresh_token": ticket }));
     nobody.by("POST /refresh", ticket.clone()).await?.enter("Ada").await??;
-    nobody.cannot("POST /refresh", ticket, "bad_token").await?;
+    nobody.on_host(2).cannot("POST /refresh", ticket, "bad_token").await?;
     server.abort();
     cluster.stop().await?;
     Ok(Outcome::Shown("an update survived a kill and a tampered file, and the game's ticket worked once".into()))

@@ -38,6 +38,8 @@ mod patron;
 mod placement;
 mod plants;
 mod players;
+mod players_erasure;
+mod players_logins;
 mod power_cut;
 mod refusals;
 mod renewal;
@@ -157,6 +159,7 @@ const TESTS: &[Test] = &[
     alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
+    shared("stored_reports: a stored world keeps its reports and names", |scene| Box::pin(stored::reports(scene))),
     shared("stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
     alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
@@ -204,6 +207,12 @@ const TESTS: &[Test] = &[
     }),
     shared("players: accounts, characters and game masters, up to a restored backup", |scene| {
         Box::pin(players::run(scene))
+    }),
+    shared("players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
+        Box::pin(players_logins::run(scene))
+    }),
+    shared("players_erasure: an erased account leaves no name and no chat in any world's backup", |scene| {
+        Box::pin(players_erasure::run(scene))
     }),
     shared("players_outage: a world plays on while the account store is down", |scene| {
         Box::pin(players::outage(scene))

@@ -1,11 +1,11 @@
 //! A player who uses the accounts API of one edge.
 
 use anyhow::{Context, ensure};
-use marchland_edge::client::{ClientError, ClientOptions, Login, auth_request};
+use marchland_edge::client::{ClientError, Login, auth_request_on};
 use marchland_jepsen::cluster::Cluster;
 use marchland_proto::codes::Code;
-use marchland_proto::net::TokioTransport;
 use serde_json::{Value, json};
+use tokio::net::TcpSocket;
 use tokio::time::timeout;
 
 use crate::attempt::{self, Attempt, Client};
@@ -16,6 +16,8 @@ pub const PASSWORD: &str = "correct hörse";
 #[derive(Clone)]
 pub struct Patron {
     edge: String,
+    /// The last byte of the loopback address from which it calls the API.
+    host: u8,
     /// As a sign-in returned them.
     pub tokens: Value,
 }
@@ -27,7 +29,11 @@ pub fn credentials(username: &str, password: &str) -> Value {
 impl Patron {
     /// One who is not signed in.
     pub fn at(cluster: &Cluster, node: usize) -> anyhow::Result<Self> {
-        Ok(Self { edge: cluster.ready()?.nodes[node - 1].players().to_owned(), tokens: Value::Null })
+        Ok(Self { edge: cluster.ready()?.nodes[node - 1].players().to_owned(), host: 1, tokens: Value::Null })
+    }
+
+    pub fn on_host(&self, host: u8) -> Self {
+        Self { host, ..self.clone() }
     }
 
     pub fn token(&self) -> &str {
@@ -35,8 +41,9 @@ impl Patron {
     }
 
     pub async fn ask(&self, route: &str, body: &Value) -> anyhow::Result<(u16, Value)> {
-        let (options, body) = (ClientOptions::default(), body.to_string());
-        let asked = auth_request((&TokioTransport, &self.edge, &options), route, self.token(), &body);
+        let (socket, body) = (TcpSocket::new_v4()?, body.to_string());
+        socket.bind(([127, 0, 0, self.host], 0).into())?;
+        let asked = auth_request_on(socket.connect(self.edge.parse()?).await?, route, self.token(), &body);
         let (status, text) = timeout(WITHIN, asked).await??;
         Ok((status, serde_json::from_str(&text).with_context(|| format!("{route}: {text}"))?))
     }

@@ -73,6 +73,7 @@ async fn passwords_and_logins(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Res
 
     let refresh = |patron: &Patron| json!({ "refresh_token": patron.tokens["refresh_token"] });
     let next = nobody.by("POST /refresh", refresh(&first)).await?;
+    let next = nobody.by("POST /refresh", refresh(&next)).await?;
     nobody.cannot("POST /refresh", refresh(&first), "bad_token").await?;
     nobody.cannot("POST /refresh", refresh(&next), "bad_token").await?;
     next.is_kept_out("Ada", Code::BadToken).await?;
@@ -90,7 +91,7 @@ async fn passwords_and_logins(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Res
     let code = &desk.admin("player reset-code --user zoë").await?["code"];
     let reset = json!({ "username": "zoë", "code": code, "new_password": PASSWORD });
     nobody.does("POST /reset", reset.clone()).await?;
-    nobody.cannot("POST /reset", reset, "wrong_password").await?;
+    nobody.cannot("POST /reset?request=another", reset, "wrong_password").await?;
     laptop.cannot("GET /account", NO, "bad_token").await?;
     sign_in(PASSWORD).await
 }
@@ -122,26 +123,32 @@ async fn guessing(cluster: &Cluster) -> anyhow::Result<()> {
 
 async fn races(cluster: &Cluster) -> anyhow::Result<()> {
     let racers = [Patron::at(cluster, 1)?, Patron::at(cluster, 2)?, Patron::at(cluster, 3)?];
-    let race = async |racers: &[Patron], route, body: Value| {
-        let statuses = join_all(racers.iter().map(|racer| racer.ask(route, &body))).await.into_iter().flatten();
+    let race = async |racers: &[Patron], route, bodies: [Value; 3]| {
+        let statuses = join_all(racers.iter().zip(&bodies).map(|(racer, body)| racer.ask(route, body)))
+            .await
+            .into_iter()
+            .flatten();
         let mut statuses: Vec<_> = statuses.map(|(status, _)| status).collect();
         statuses.sort_unstable();
         ensure!(statuses == [200, 409, 409], "{route}: {statuses:?}");
         Ok(())
     };
-    race(&racers, "POST /sign-up", credentials("racer", PASSWORD)).await?;
+    race(&racers, "POST /sign-up", ["racer", "Racer", "RACER"].map(|name| credentials(name, PASSWORD))).await?;
     // Development tokens are those of another issuer.
     let mut others = Vec::new();
     for (node, mut racer) in cluster.ready()?.nodes.iter().zip(racers) {
         racer.tokens = json!({ "token": fetch_token(&node.http, &format!("racer{}", node.id)).await? });
         others.push(racer);
     }
-    race(&others, "POST /characters", json!({ "name": "Winner" })).await
+    race(&others, "POST /characters", ["Winner"; 3].map(|name| json!({ "name": name }))).await?;
+    race(&others, "POST /characters", ["Bill", "BiII", "Bi11"].map(|name| json!({ "name": name }))).await
 }
 
 async fn characters(desk: &Desk<'_>, ada: &Patron, nobody: &Patron) -> anyhow::Result<()> {
     ada.cannot("POST /characters", json!({ "name": "Ada", "options": { "look": 99 } }), "refused").await?;
-    ada.does("POST /characters", json!({ "name": "Ada", "options": { "look": 5 } })).await?;
+    ada.does("POST /characters", json!({ "name": "Ada", "options": { "look": 5.0 } })).await?;
+    ada.cannot("POST /characters", json!({ "name": "GM: hello" }), "bad_name").await?;
+    ada.is_kept_out("GM: hello", Code::BadName).await?;
     let path = format!("/characters/{}", ada.does("POST /characters", json!({ "name": "Борис" })).await?["id"]);
     ada.cannot(&format!("PATCH {path}"), json!({ "name": "ADA" }), "name_taken").await?;
     ada.does(&format!("PATCH {path}"), json!({ "name": "Bo" })).await?;
@@ -189,6 +196,11 @@ async fn game_masters(desk: &Desk<'_>, cluster: &Cluster, ada: &Patron) -> anyho
             async || Ok(desk.admin("player show Ada").await?["characters"][0]["position"][0] == f64::from(x));
         cluster.until("the character is moved", has_moved).await?;
     }
+    let listed = async |which: &str| {
+        let page = desk.admin(&format!("player list {which}")).await?;
+        anyhow::Ok(Vec::from_iter(page["players"].as_array().context("no list")?.iter().map(|it| it["name"].clone())))
+    };
+    ensure!(listed("online").await?.contains(&json!("Ada")), "Ada is not listed as online");
     desk.run(&format!("{master} player kick Ada --reason afk")).await?;
     is_thrown_out(&mut client, Code::Kicked, "afk").await?;
 
@@ -203,6 +215,7 @@ async fn game_masters(desk: &Desk<'_>, cluster: &Cluster, ada: &Patron) -> anyho
     ensure!(ada.connect(&Login::Resume(client.resume_key())).await?.is_err(), "a banned player has resumed");
     ada.is_kept_out("Bo", Code::Banned).await?;
     ensure!(ada.cannot("POST /characters", json!({ "name": "Cy" }), "banned").await?.contains("gold"), "no reason");
+    ensure!(listed("banned").await? == ["Ada", "Bo"] && listed("muted").await?.is_empty(), "the lists are wrong");
     desk.run(&format!("{master} player unban Bo")).await?;
     let audit = desk.run("admin --ready-file READY operation list").await?;
     ensure!(

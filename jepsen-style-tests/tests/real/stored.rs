@@ -71,6 +71,7 @@ pub async fn accounts(scene: &Scene) -> anyhow::Result<Outcome> {
         let list = zoe.get("/characters").await?;
         ensure!(list["characters"][0]["summary"]["look"] == 5 && list["mute"]["reason"] == "spam", "{list}");
         zoe.enter("Ida").await??;
+        zoe.cannot("POST /characters", json!({ "name": "B0" }), "name_taken").await?;
         let guest = nobody.by("POST /guest", json!({ "device": "the secret of a device" })).await?;
         guest.is_kept_out("Bo", Code::Banned).await?;
         nobody.cannot("POST /sign-in", credentials("leaver", PASSWORD), "wrong_password").await?;
@@ -130,6 +131,27 @@ pub async fn restored(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(list["characters"][0]["id"] == 6_293_725_714_002_u64, "{list}");
     cluster.stop().await?;
     Ok(Outcome::Shown("a placed realm, and ids from before and after a restore".into()))
+}
+
+pub async fn reports(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    REPORTS.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    desk.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
+    cluster.start().await?;
+    REPORTS.is_in(scene, &cluster).await?;
+    let reports = desk.admin("service call report.list --on all").await?;
+    ensure!(reports["result"]["reports"][0]["reason"] == "insults", "{reports}");
+    let nobody = Patron::at(&cluster, 1)?;
+    let ada = nobody.by("POST /sign-in", credentials("ada@example.org", "a long password")).await?;
+    let parts = ada.get("/account/export").await?["characters"][0]["services"].to_string();
+    ensure!(["good morning", "Miners", "Player77"].iter().all(|part| parts.contains(part)), "{parts}");
+    ada.cannot("POST /characters", json!({ "name": "P1ayer77" }), "name_taken").await?;
+    let troll = nobody.by("POST /sign-in", credentials("troll", "a long password")).await?;
+    troll.is_kept_out("RudeName", Code::NoCharacter).await?;
+    troll.cannot("POST /characters", json!({ "name": "RudeName" }), "bad_name").await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a report, chat, a block, a guild and a forced rename".into()))
 }
 
 /// The stored world's own token key is gone, so the players get their tokens from a site.
@@ -359,6 +381,17 @@ pub const KEPT: Stored = Stored {
     characters: 2,
     items: 0,
     operations: 0,
+};
+
+/// The demo at behaviour 3, with version 9 of operations.
+const REPORTS: Stored = Stored {
+    file: "cluster-reports.tar.zst",
+    cluster: "dev-a45b89dd",
+    nodes: 1,
+    regions: 1,
+    characters: 2,
+    items: 0,
+    operations: 2,
 };
 
 impl Stored {
