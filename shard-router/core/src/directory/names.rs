@@ -5,6 +5,7 @@
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{CharacterName, DirectoryAccount, DirectoryCharacter, FormerName};
 use marchland_types::names::skeletons;
+use marchland_types::planted;
 
 use crate::group::{Abort, refuse};
 use crate::keys::Key;
@@ -33,7 +34,7 @@ pub(super) fn keys(skeletons: &[u64]) -> impl Iterator<Item = Key> {
 /// `own` are the skeletons that the character has already. It may share them with a name from before this rule.
 pub(super) fn check_distinct(txn: &Txn<'_>, name: &CharacterName, own: &[u64]) -> Result<(), Abort> {
     for skeleton in name.skeletons.iter().filter(|skeleton| !own.contains(skeleton)) {
-        if txn.get(&Key::Skeleton(*skeleton))?.is_some() {
+        if txn.get(&Key::Skeleton(*skeleton))?.is_some() && !planted!("name-given-twice") {
             return refuse(Code::NameTaken, format!("the name {:?} looks like one that is taken", name.name));
         }
     }
