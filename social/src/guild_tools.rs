@@ -130,7 +130,9 @@ fn by_name(guild: &str, errand: Errand) -> Result<Forward<()>> {
 }
 
 fn show(cx: &mut ServiceCtx<'_>, _: &mut Names, ByName { name }: ByName) -> Result<Forward<GroupInfo>> {
-    Ok(forward(rosters::info, names::resolve(cx, &name)?, ()))
+    // A character's seat has only the key, which a rename does not change.
+    let key = name.strip_prefix("key:").map_or_else(|| names::resolve(cx, &name), |key| Ok(format!("guild {key}")))?;
+    Ok(forward(rosters::info, key, ()))
 }
 
 fn look_up(cx: &mut ServiceCtx<'_>, list: &mut Names, Lookup { guild, errand }: Lookup) -> Result<Forward<()>> {

@@ -325,6 +325,7 @@ const steps = {
     await confirm('Rename', 'a rude name');
     await shows('.card', /^Diggers.*onerror/);
     await inspect('guild');
+    for (const name of [NAME, 'Diggers']) await page.getByRole('link', { name }).click();
     await press('Disband Diggers');
     await confirm('Disband', 'gold sellers');
     await shows('main', 'No guilds found');
