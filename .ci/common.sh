@@ -26,6 +26,11 @@ need_browser() {
   fi
 }
 
+# Lets a CPU-bound step use only the CPU time that the cluster tests of its stage leave over.
+yield_cpu() {
+  chrt --idle --pid 0 "$BASHPID"
+}
+
 # with_cluster BINARY PORT BOTS COMMAND...: runs COMMAND against a new cluster, which must then verify and stop cleanly.
 with_cluster() {
   local binary=$1 port=$2 bots=$3 folder up code=0
@@ -60,7 +65,7 @@ play_in_browser() {
 
 browser_tests() {
   local name
-  for name in social instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
+  for name in accounts social instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
 }
 
 # test_deployments BINARY [PYTEST-ARGUMENT...]

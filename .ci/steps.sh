@@ -41,24 +41,34 @@ once() {
   touch "$logs/$1.done"
 }
 
-# run_stage NAME...: runs the steps at the same time. Their output is not interleaved.
-run_stage() {
+# run_lane NAME,NAME...: runs the steps one after the other.
+run_lane() {
   local name
+  trap 'jobs -p | xargs -r kill; exit 1' TERM
+  for name in ${1//,/ }; do
+    run_step "$name" > >(tee "$logs/$name") 2>&1 &
+    wait $!
+  done
+}
+
+# run_stage LANE...: runs the lanes at the same time. Their output is not interleaved.
+run_stage() {
+  local lane
   # A node's fsync can take half a second while the kernel writes back a compiler's output.
   sync
-  for name in "${@:2}" "$1"; do
-    : >"$logs/$name"
-    run_step "$name" >"$logs/$name" 2>&1 &
+  for lane in "${@:2}" "$1"; do
+    : >"$logs/$lane.lane"
+    run_lane "$lane" >>"$logs/$lane.lane" 2>&1 &
   done
-  tail --pid=$! --sleep-interval=0.2 --lines=+1 --follow "$logs/$1" &
+  tail --pid=$! --sleep-interval=0.2 --lines=+1 --follow "$logs/$1.lane" &
   wait
-  for name in "${@:2}"; do cat "$logs/$name"; done
+  for lane in "${@:2}"; do cat "$logs/$lane.lane"; done
 }
 
 # main ARGUMENT...: runs the named steps, or all of STAGES. A failed step does not stop the others.
 main() {
   local names stage name
-  read -ra names <<<"${STAGES[*]}"
+  read -ra names <<<"${STAGES[*]//,/ }"
   if [ "$*" = --list ]; then printf '%s\n' "${names[@]}"; return; fi
   for name; do
     if ! printf '%s\n' "${names[@]}" | grep -qxF -- "$name"; then
