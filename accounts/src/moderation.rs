@@ -151,6 +151,11 @@ impl Api {
                 let name = self.checked_name(&to, &subject.named()?.name, subject.named()?.options.clone()).await?;
                 change(subject.named()?.character, What::Rename(name)).await?
             }
+            // An outage of the account store must not prevent this action.
+            Action::Undelete { .. } if matches!(self.user_named(&subject.account).await, Ok(Some(it)) if it.erase_at_ms().is_some()) =>
+            {
+                return Err(ProblemCode::Refused.because("the account is deleted: its player must undelete that first"));
+            }
             Action::Undelete { .. } => change(subject.named()?.character, What::Undelete(true)).await?,
             Action::Slots { to, .. } if to as usize > CHARACTERS_PER_ACCOUNT_MAX => {
                 return Err(ProblemCode::Malformed

@@ -41,7 +41,7 @@ pub(crate) fn register(app: &mut App) {
     app.serve(store).serve(mute).serve(catch_up).serve(reindex).rows::<List>().rows::<Mute>().on_character_event(hear);
 }
 
-fn siblings(cx: &ServiceCtx<'_>) -> Result<Vec<CharacterId>> {
+pub(crate) fn siblings(cx: &ServiceCtx<'_>) -> Result<Vec<CharacterId>> {
     Ok(cx.standing(cx.key_character()?)?.map(|me| me.siblings).unwrap_or_default())
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn update(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts) -> Result
     let owner = cx.key_character()?;
     let Some(me) = cx.standing(owner)?.filter(|_| cx.behaviour() >= 3) else { return Ok(()) };
     let mut accounts = cx.row::<List>(owner)?.map(|list| list.accounts).unwrap_or_default();
-    accounts.retain(|id, _| contacts.relation(*id) == Relation::Blocked);
+    accounts.extract_if(.., |id, _| contacts.relation(*id) != Relation::Blocked).for_each(|(id, _)| cx.untrack(id));
     for id in contacts.blocked() {
         if !accounts.contains_key(&id) {
             cx.track(id)?;
@@ -87,7 +87,9 @@ fn store(cx: &mut ServiceCtx<'_>, _: &mut Contacts, list: List) -> Result {
     if list.accounts.is_empty() {
         cx.remove_row::<List>(list.owner)?;
     } else {
-        cx.track(list.owner)?;
+        if list.owner != me {
+            cx.track(list.owner)?;
+        }
         cx.put_row(list.owner, &list)?;
     }
     let after = muted(cx)?;

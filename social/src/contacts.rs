@@ -180,6 +180,12 @@ fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish 
     let me = cx.key_character()?;
     (other.id != me).or_refuse("that is your own name")?;
     let (id, was) = (other.id, contacts.relation(other.id));
+    // The character that set the block may be deleted.
+    if wish == Wish::Unblock && cx.caller().is_ok() && cx.behaviour() >= 3 {
+        for sibling in blocks::siblings(cx)? {
+            cx.send(To::key(relate, sibling), Relate { name: name.clone(), wish }.or_drop())?;
+        }
+    }
     match (wish, was) {
         (Wish::Add, Relation::Blocked) => return refuse("you have blocked this character"),
         (Wish::Add, Relation::Outgoing) => return Ok(forward(asked, id, Asked { to: id })),

@@ -3,6 +3,7 @@
 use marchland::Staff;
 use marchland::prelude::*;
 
+use crate::contacts::Contacts;
 use crate::groups::{GroupInfo, GroupKind, GroupRank, Memberships};
 use crate::names::{self, Claim, GUILDS, GuildSearch, Names, key_of_name};
 use crate::rosters::{self, Roster};
@@ -91,7 +92,13 @@ pub(crate) fn register(app: &mut App) {
 
 fn extension(app: &mut App) {
     let own = |ctx: &Ctx<'_>, who| Memberships::need(ctx, who, GroupKind::Guild).map(|seat| seat.key);
-    app.plugin(names::register).serve(show).serve(look_up).serve(run).serve(requests).rows::<Applicants>();
+    app.plugin(names::register)
+        .serve(show)
+        .serve(look_up)
+        .serve(run)
+        .serve(requests)
+        .serve(describe)
+        .rows::<Applicants>();
     app.event::<GuildRequest>().event::<GuildRenamed>();
     app.route("guild.search", |_, _, search| Ok(forward(names::search, GUILDS, search)));
     app.route("guild.request", move |ctx, who, ByName { name }| {
@@ -180,12 +187,18 @@ fn check_officer(cx: &ServiceCtx<'_>, roster: &Roster) -> Result {
     officers(roster).contains(&cx.caller()?.id).or_refuse("your rank does not allow this")
 }
 
-fn requests(cx: &mut ServiceCtx<'_>, roster: &mut Roster, _: Applicants) -> Result<GuildRequests> {
+fn requests(cx: &mut ServiceCtx<'_>, roster: &mut Roster, _: Applicants) -> Result<Forward<GuildRequests>> {
     check_officer(cx, roster)?;
-    let live =
-        |id| Ok(cx.standing(id)?.filter(|it| !it.is_deleted).and_then(|it| Some(Character { id, name: it.name? })));
+    Ok(forward(describe, cx.caller()?.id, cx.row::<Applicants>(())?.unwrap_or_default()))
+}
+
+fn describe(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Applicants { ids }: Applicants) -> Result<GuildRequests> {
+    let live = |id| {
+        let (found, is_hidden) = (cx.standing(id)?, contacts.hides(cx, id)?);
+        Ok(found.filter(|it| !it.is_deleted && !is_hidden).and_then(|it| Some(Character { id, name: it.name? })))
+    };
     // All reads come before the first error, so that one more run is enough.
-    let found: Vec<Result<_>> = cx.row::<Applicants>(())?.unwrap_or_default().ids.into_iter().map(live).collect();
+    let found: Vec<Result<_>> = ids.into_iter().map(live).collect();
     Ok(GuildRequests { requests: found.into_iter().filter_map(Result::transpose).collect::<Result<_>>()? })
 }
 

@@ -55,8 +55,14 @@ fn check_text(text: &str, max_bytes: usize) -> Result {
     (!text.contains(breaks_line)).or_refuse("the text must not contain control characters")
 }
 
+/// It also takes `id:7`, which still finds a character that has changed its name.
 fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
-    cx.find(name.trim())?.or_refuse("there is no character with this name")
+    let id = name.strip_prefix("id:").and_then(|id| id.parse().ok()).filter(|_| cx.behaviour() >= 3);
+    let found = match (cx.find(name.trim())?, id) {
+        (None, Some(id)) => cx.character(CharacterId(id))?,
+        (found, _) => found,
+    };
+    found.or_refuse("there is no character with this name")
 }
 
 /// Like [`find`], for a character that is to receive something.

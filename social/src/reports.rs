@@ -170,12 +170,13 @@ impl Draft {
         let last_words = lines.iter().filter(|line| line.from == accused.id).map(|line| line.time).max();
         let focus = self.wanted.as_ref().map(|line| line.time).or(last_words).unwrap_or(*time);
         lines.sort_by_key(|line| line.time.unix_ms().abs_diff(focus.unix_ms()));
-        // A busy channel must crowd out neither the accused's own words nor a private conversation.
-        let mut own = 0;
+        // A busy channel must crowd out neither the accused's words in any channel nor a private conversation.
+        let mut counts = BTreeMap::new();
         lines.sort_by_cached_key(|line| {
-            own += usize::from(line.from == accused.id);
+            let own = counts.entry(line.channel as u8).or_insert(0);
+            *own += usize::from(line.from == accused.id);
             let is_here = self.wanted.as_ref().map_or(line.number == 0, |wanted| wanted.channel == line.channel);
-            (!self.is_wanted(line), !(line.from == accused.id && own <= ITEMS_MAX / 3), !is_here)
+            (!self.is_wanted(line), !(line.from == accused.id && *own <= ITEMS_MAX / 4), !is_here)
         });
         lines.truncate(ITEMS_MAX);
         lines.sort_by_key(|line| (line.time, line.number));
@@ -269,9 +270,17 @@ fn hear(cx: &mut ServiceCtx<'_>, queue: &mut Queue, event: CharacterEvent) -> Re
     let ids = linked(cx, event.id.0)?;
     for &id in &ids {
         let mut report = need::<Report>(cx, id)?;
-        if [report.summary.reporter.id, report.summary.accused.id].contains(&event.id) {
+        if report.summary.accused.id == event.id {
             close(cx, queue, Close { id: Some(id) })?;
             continue;
+        }
+        if report.summary.reporter.id == event.id {
+            (report.summary.reporter.name, report.summary.reason) = (format!("#{}", event.id), String::new());
+            report
+                .lines
+                .iter_mut()
+                .filter(|line| line.channel == ChatChannel::Whisper)
+                .for_each(|line| line.to.clear());
         }
         for line in report.lines.iter_mut().filter(|line| line.from == event.id) {
             (line.name, line.text) = (format!("#{}", event.id), String::new());

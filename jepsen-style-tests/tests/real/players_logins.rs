@@ -53,6 +53,7 @@ async fn repetitions(desk: &Desk<'_>, nobody: &Patron, name: &str, query: &str) 
     thrice(&ada, &format!("DELETE {path}"), NO).await?;
     thrice(&ada, &format!("POST {path}/undelete"), NO).await?;
     thrice(&ada, "POST /account/delete", json!({ "password": PASSWORD })).await?;
+    desk.refuses(&format!("player undelete --id {}", path.trim_start_matches("/characters/")), "is deleted").await?;
     thrice(&ada, "POST /account/undelete", NO).await?;
     let device = json!({ "device": format!("the secret device of {name}") });
     if !query.is_empty() {

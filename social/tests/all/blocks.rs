@@ -29,7 +29,7 @@ fn a_block_holds_between_all_characters_of_both_accounts_and_reveals_none() {
             let recall = ChatRecall { channel: World, to: String::new(), before: 0 };
             assert_eq!(play.call::<ChatHistory>(who, "chat.history", recall).unwrap().lines, []);
         }
-        play.act(ada, "friends.unblock", named("Pest")).unwrap();
+        play.act(older, "friends.unblock", named("id:3")).unwrap();
         play.say(second, World, "", "sorry").unwrap();
         [ada, older, newer].into_iter().for_each(|who| assert_eq!(play.heard(who), ["Second: sorry"]));
         for (who, name) in [(older, None), (newer, Some("Ida"))] {

@@ -95,6 +95,7 @@ fn an_export_has_every_trace_and_an_erasure_leaves_none() {
     play.wait();
     assert!(!play.services_contain("Jane") && !play.services_contain("Elm"));
     assert_eq!(play.service_command("instance.list", "", json!({})).unwrap()["instances"], json!([]));
+    assert_eq!(play.service_command("report.list", "all", json!({})).unwrap()["open"], 2, "those against Foe");
     assert_eq!(play.website_command("greet", "Jane", json!({}), "order"), Ok(Some(json!(null))), "it stays done");
     let (away, pal) = (play.join("Away"), play.join("Pal"));
     play.say(pal, Whisper, "Away", "hello").unwrap();

@@ -132,11 +132,11 @@ fn a_flood_is_cut_off_even_across_a_new_sign_in() {
 fn a_mute_outlasts_a_new_sign_in_and_then_ends() {
     case(|play| {
         let [ada] = play.players(["Ada"]);
+        play.act(ada, "guild.create", named("Miners")).unwrap();
         play.character_command("chat.mute", "Ada", json!({ "minutes": 10 })).unwrap();
         play.leave(ada);
         let ada = play.join("Ada");
         assert_eq!(play.say(ada, World, "", "hi").unwrap_err(), "you are muted for 10 more minutes");
-        play.act(ada, "guild.create", named("Miners")).unwrap();
         assert!(play.act(ada, "guild.set_motd", GuildMotd { text: "hi".into() }).is_err());
         play.restart(Duration::from_mins(10));
         let ada = play.join("Ada");

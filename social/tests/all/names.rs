@@ -78,6 +78,10 @@ fn a_player_finds_a_guild_and_asks_to_join_and_a_game_master_renames_and_disband
             assert_eq!(Vec::from_iter(requests.iter().map(|it| &it.name)), waiting);
             play.act(ada, "guild.decline", named("Cy")).unwrap();
         }
+        play.act(ada, "friends.block", named("Cy")).unwrap();
+        play.act(cy, "guild.request", named("miners")).unwrap();
+        assert_eq!(play.call::<GuildRequests>(ada, "guild.requests", ()).unwrap().requests, []);
+        play.act(ada, "friends.unblock", named("Cy")).unwrap();
         play.say(bo, ChatChannel::Guild, "", "hello").unwrap();
         assert_eq!(play.service_command("guild.show", "Miners", json!({})).unwrap()["name"], "Miners");
         play.service_command("guild.disband", "Miners", json!({})).unwrap();

@@ -46,13 +46,16 @@ fn the_longest_lines_fit_and_a_flood_does_not_hide_the_reported_one() {
     let play = &mut Play::new(false);
     let name = "A".repeat(32);
     let [ada, pest] = play.players([&name, &"P".repeat(32)]);
+    play.say(pest, World, "", "rude").unwrap();
+    play.heard(ada);
     for _ in 0..25 {
         play.say(pest, Whisper, &name, &"x".repeat(LINE_MAX_BYTES)).unwrap();
         play.wait();
     }
     let first = play.events::<ChatLine>(ada).into_iter().next();
     let lines = evidence(play, ada, "", first);
-    assert_eq!((lines.len(), &lines[0][..2]), (18, "!x"));
+    assert_eq!((lines.len(), &lines[1][..2]), (18, "!x"));
+    assert_eq!(evidence(play, ada, "id:2", None)[0], "rude");
 }
 
 #[test]
