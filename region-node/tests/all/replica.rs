@@ -240,6 +240,22 @@ async fn a_rule_that_does_not_return_is_given_up_and_others_on_its_worker_go_on(
 }
 
 #[tokio::test]
+async fn a_replica_that_is_elected_while_a_rule_hangs_owns_the_region_after_the_skip() {
+    let (executor, let_go) = (ThreadExecutor::start(1).unwrap(), Arc::new(AtomicBool::new(false)));
+    let (stuck, mut log) = (replica(1, &executor, &let_go, BUDGET), Log::new());
+    let before = log.last();
+    log.order(WAIT);
+    stuck.restored().await.unwrap();
+    let elected = async { stuck.role(Role::Leader(Term(1))) };
+    tokio::join!(biased; stuck.apply(log.entries(1, log.last())), elected).0.unwrap_err();
+    stuck.restored().await.unwrap();
+    stuck.apply(log.entries(1, before)).await.unwrap();
+    stuck.skip(stuck.group_id(), log.entry(log.last())).await.unwrap();
+    let_go.store(true, Ordering::Relaxed);
+    assert!(stuck.facts().owner);
+}
+
+#[tokio::test]
 async fn a_build_with_other_rules_says_so_and_touches_nothing() {
     let executor = ThreadExecutor::start(1).unwrap();
     let disk = SimDisk::new(1);
