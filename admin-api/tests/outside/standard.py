@@ -18,6 +18,8 @@ with grpc.secure_channel(ready["nodes"][0]["grpc"], grpc.ssl_channel_credentials
     assert health.Check(HealthCheckRequest(), timeout=10).status == HealthCheckResponse.SERVING
     watched = health.Watch(HealthCheckRequest(service="none"), timeout=10)
     assert next(watched).status == HealthCheckResponse.SERVICE_UNKNOWN
+    # At exit, its destructor can wait for ever for a lock that a stopped thread of gRPC holds.
+    del watched
 
     reflection = ProtoReflectionDescriptorDatabase(channel)
     [admin] = [name for name in reflection.get_services() if name.endswith(".Admin")]
