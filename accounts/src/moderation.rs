@@ -12,13 +12,16 @@ use marchland_region_core::{Dossier, Item};
 use marchland_router_core::slots_of;
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
 use serde_json::{Value, json};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::characters::{Character, SanctionView};
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
 use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, Which, hex};
 
 type Answer<T> = Result<T, Problem>;
+
+/// A character that has just left is in no group until its vault has taken it, which can need an election.
+const EXPORT_WAITS: Duration = Duration::from_secs(5);
 
 /// A list that has this many players, or has been searched for this long, continues on another page.
 const LIST_UNTIL: (usize, Duration) = (100, Duration::from_secs(2));
@@ -286,7 +289,12 @@ impl Api {
         let (now_ms, named) = (self.backend.now_ms(), subject.named.as_ref().filter(|_| !is_export));
         let read = async |character: &DirectoryCharacter| {
             let is_wanted = named.is_none_or(|named| named.character == character.character);
-            let dossier = if is_wanted { self.backend.dossier(character).await } else { None };
+            let until = Instant::now() + EXPORT_WAITS;
+            let mut dossier = if is_wanted { self.backend.dossier(character).await } else { None };
+            while is_export && dossier.is_none() && character.located_index != 0 && Instant::now() < until {
+                sleep(EXPORT_WAITS / 50).await;
+                dossier = self.backend.dossier(character).await;
+            }
             let is_missing = is_wanted && dossier.is_none() && character.located_index != 0;
             (
                 describe(character, dossier.as_ref()),
