@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crossbeam_channel::{Receiver, Select, Sender, TrySendError, bounded};
+use crossbeam_channel::{Receiver, Sender, TryRecvError, TrySendError, bounded};
+use marchland_storage::doorbell::Doorbell;
 use marchland_types::{GroupId, GroupKind};
 
 /// Something to run on a worker.
@@ -68,7 +69,7 @@ pub struct ThreadExecutor {
     workers: Arc<[Worker]>,
     /// Runs the handlers of all service groups, so that a slow one delays no tick.
     services: Arc<Worker>,
-    background: Sender<Job>,
+    background: Arc<Worker>,
     /// Threads that were replaced, by the group that kept them busy; the last one of each.
     busy: Arc<Mutex<BTreeMap<GroupId, i32>>>,
 }
@@ -85,12 +86,21 @@ struct Turn {
     thread: Mutex<u64>,
     /// The system's id of that thread.
     id: AtomicI32,
+    bell: Arc<Doorbell>,
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        // The thread must find its queue closed when it wakes.
+        self.jobs = bounded(0).0;
+        self.turn.bell.ring();
+    }
 }
 
 impl Worker {
     fn start(name: String) -> std::io::Result<Self> {
         let (jobs, waiting) = bounded(JOBS_MAX);
-        let turn = Arc::new(Turn { thread: Mutex::new(0), id: AtomicI32::new(0) });
+        let turn = Arc::new(Turn { thread: Mutex::new(0), id: AtomicI32::new(0), bell: Arc::default() });
         let worker = Self { name, jobs, waiting, turn };
         worker.spawn(0)?;
         Ok(worker)
@@ -141,9 +151,14 @@ impl ThreadExecutor {
         Ok(Self {
             workers: (0..workers.max(1)).map(|i| Worker::start(format!("region-{i}"))).collect::<Result<_, _>>()?,
             services: Arc::new(Worker::start("services".to_owned())?),
-            background: Worker::start("checkpoint".to_owned())?.jobs,
+            background: Arc::new(Worker::start("checkpoint".to_owned())?),
             busy: Arc::default(),
         })
+    }
+
+    /// Those of the regions' workers.
+    pub fn doorbells(&self) -> impl Iterator<Item = Arc<Doorbell>> {
+        self.workers.iter().map(|worker| worker.turn.bell.clone())
     }
 
     fn worker(&self, group: GroupId) -> &Worker {
@@ -155,19 +170,22 @@ impl ThreadExecutor {
 }
 
 fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
-    // `recv` would spin and yield before it sleeps, but the next job is a commit or a tick away.
-    let mut next = Select::new();
-    next.recv(jobs);
+    // SAFETY: plain system call without arguments.
+    let id = unsafe { libc::gettid() };
     loop {
         let job = {
             let thread = turn.thread.lock().unwrap_or_else(PoisonError::into_inner);
             if *thread != number {
                 return;
             }
-            // SAFETY: plain system call without arguments.
-            turn.id.store(unsafe { libc::gettid() }, Ordering::Relaxed);
-            let Ok(job) = next.select().recv(jobs) else { return };
-            job
+            turn.id.store(id, Ordering::Relaxed);
+            loop {
+                match jobs.try_recv() {
+                    Ok(job) => break job,
+                    Err(TryRecvError::Empty) => turn.bell.wait(None),
+                    Err(TryRecvError::Disconnected) => return,
+                }
+            }
         };
         // A job that panics must not take the worker's other regions with it. The job's own answer channel is dropped, which
         // its region sees as a fault and stops, alone.
@@ -179,7 +197,7 @@ fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
 
 impl Executor for ThreadExecutor {
     fn submit(&self, group: GroupId, job: Job) -> Result<(), ExecutorError> {
-        send(&self.worker(group).jobs, job)
+        send(self.worker(group), job)
     }
 
     fn submit_background(&self, _group: GroupId, job: Job) -> Result<(), ExecutorError> {
@@ -199,8 +217,8 @@ impl Executor for ThreadExecutor {
     }
 }
 
-fn send(worker: &Sender<Job>, job: Job) -> Result<(), ExecutorError> {
-    worker.try_send(job).map_err(|e| match e {
+fn send(worker: &Worker, job: Job) -> Result<(), ExecutorError> {
+    worker.jobs.try_send(job).map(|()| worker.turn.bell.ring_soon()).map_err(|e| match e {
         TrySendError::Full(_) => ExecutorError::Full,
         TrySendError::Disconnected(_) => ExecutorError::Gone,
     })

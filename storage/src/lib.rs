@@ -4,6 +4,7 @@ pub mod bench;
 pub mod checkpoint;
 pub mod conformance;
 pub mod disk;
+pub mod doorbell;
 pub mod folder;
 pub mod keyed;
 pub mod log;

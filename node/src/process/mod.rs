@@ -185,11 +185,14 @@ pub fn keep_files_private() {
 
 /// Tells the allocator to keep less for later. Buffers of a tick are made on one thread and dropped on another, which
 /// by default leaves every thread with a heap of its own that only grows: measured, a third of a crowd's memory.
+/// With fewer heaps than cores, threads would wait for each other's locks.
 fn give_memory_back() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    for (option, value) in
-        [(libc::M_ARENA_MAX, 2), (libc::M_TRIM_THRESHOLD, 256 * 1024), (libc::M_MMAP_THRESHOLD, 128 * 1024)]
-    {
+    for (option, value) in [
+        (libc::M_ARENA_MAX, cores().max(2) as i32),
+        (libc::M_TRIM_THRESHOLD, 256 * 1024),
+        (libc::M_MMAP_THRESHOLD, 128 * 1024),
+    ] {
         // SAFETY: plain call; called before any other thread is started.
         if unsafe { libc::mallopt(option, value) } == 0 {
             tracing::warn!(option, value, "cannot set an allocator option");
@@ -200,15 +203,17 @@ fn give_memory_back() {
 /// Raft, gRPC and HTTP; regions and players' sockets have threads of their own. On a small machine one thread does it
 /// all: a commit passes through a dozen tasks, and waking them on another processor would cost more than their work.
 fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    match cores / 4 {
-        0 | 1 => tokio::runtime::Builder::new_current_thread().enable_all().build(),
-        workers => tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(workers)
-            .thread_name("cluster")
-            .enable_all()
-            .build(),
-    }
+    use tokio::runtime::Builder;
+    let workers = cores() / 2;
+    let mut builder = if workers < 3 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    // All tasks that a worker's batch has woken must run before the tasks that they wake in turn, and before a doorbell
+    // rings. Otherwise each region sends a message of its own.
+    builder.global_queue_interval(1).event_interval(512);
+    builder.worker_threads(workers.max(1)).thread_name("cluster").enable_all().build()
+}
+
+fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures: Failures) -> anyhow::Result<ExitCode> {

@@ -182,10 +182,15 @@ impl Seams for Production {
     }
 
     fn run_log_writer(&self, writer: LogWriter<RealDisk>) -> std::io::Result<WriterEnd> {
+        let mut batching = tokio::task::JoinSet::new();
+        for bell in self.executor.doorbells().chain([writer.doorbell()]) {
+            batching.spawn(bell.batch());
+        }
         let thread = writer.run_thread()?;
         let (ended, end) = tokio::sync::oneshot::channel();
         std::thread::Builder::new().name("raft-log-end".into()).spawn(move || {
             thread.join();
+            drop(batching);
             let _ = ended.send(());
         })?;
         Ok(Box::pin(async move {

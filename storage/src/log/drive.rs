@@ -1,12 +1,14 @@
 //! Running the [`LogWriter`]: on a thread of its own in production, as a task in the simulator.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::writer::{LogWriter, Turn};
 use crate::disk::Disk;
+use crate::doorbell::Doorbell;
 
 /// How often a full disk is looked at again.
 const RETRY: Duration = Duration::from_millis(200);
@@ -39,6 +41,11 @@ impl LogThread {
 }
 
 impl<D: Disk> LogWriter<D> {
+    /// Wakes the writer's thread.
+    pub fn doorbell(&self) -> Arc<Doorbell> {
+        self.shared.bell.clone()
+    }
+
     /// Runs the writer on a thread of its own, until every [`SharedLog`](super::SharedLog) is dropped.
     pub fn run_thread(mut self) -> io::Result<LogThread> {
         let run = move || {
@@ -48,9 +55,8 @@ impl<D: Disk> LogWriter<D> {
                     Turn::Wrote { .. } => {}
                     Turn::Stalled => std::thread::sleep(RETRY),
                     Turn::Closed => break,
-                    Turn::Idle | Turn::Poisoned if self.is_short_of_room() => {
-                        let _ = self.shared.bell_heard.recv_timeout(RETRY);
-                    }
+                    Turn::Idle | Turn::Poisoned if self.is_short_of_room() => self.shared.bell.wait(Some(RETRY)),
+                    Turn::Idle | Turn::Poisoned if self.shared.bell.is_batched() => self.shared.bell.wait(None),
                     Turn::Idle | Turn::Poisoned => last_wait = self.wait(last_wait),
                 }
             }
@@ -68,14 +74,11 @@ impl<D: Disk> LogWriter<D> {
     fn wait(&self, last_wait: Duration) -> Duration {
         let began = Instant::now();
         if last_wait < SHORT_WAIT {
-            while self.shared.bell_heard.is_empty() && began.elapsed() < SHORT_WAIT {
+            while !self.has_work() && began.elapsed() < SHORT_WAIT {
                 spin();
             }
         }
-        // `recv` would yield several times before it sleeps, and each yield can be a context switch.
-        let mut bell = crossbeam_channel::Select::new();
-        bell.recv(&self.shared.bell_heard);
-        let _ = bell.select().recv(&self.shared.bell_heard);
+        self.shared.bell.wait(None);
         let waited = began.elapsed();
         self.gather();
         waited

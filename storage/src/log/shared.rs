@@ -9,7 +9,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crossbeam_channel::{Receiver, Sender};
 use marchland_types::{GroupId, LogIndex, level};
 use tokio::sync::Notify;
 
@@ -20,6 +19,7 @@ use super::options::LogOptions;
 use super::record::{Record, entry_bytes};
 use super::writer::LogWriter;
 use crate::disk::Disk;
+use crate::doorbell::Doorbell;
 use crate::raft_log::{Done, GroupLogState, LogEntry, LogError, LogOp, RaftLog};
 use crate::shortage::Shortage;
 
@@ -94,11 +94,10 @@ pub(super) struct Inner {
     reserve_bytes: u64,
     queue_bytes_max: u64,
     queue_ops_max: usize,
-    /// Wakes the writer's thread. Holds one ring: more say nothing more.
-    bell: Sender<()>,
+    /// Wakes the writer's thread.
+    pub bell: Arc<Doorbell>,
     /// Operations queued so far: changes with the queue, and is read without the lock.
     pub submitted: AtomicU64,
-    pub bell_heard: Receiver<()>,
     /// Wakes the writer's task.
     pub notify: Notify,
 }
@@ -114,7 +113,7 @@ impl Inner {
     }
 
     fn ring(&self) {
-        let _ = self.bell.try_send(());
+        self.bell.ring();
         self.notify.notify_one();
     }
 }
@@ -139,16 +138,14 @@ impl SharedLog {
     /// is on disk. The [`LogWriter`] must be run, by a thread or a task, for anything to complete.
     pub fn open<D: Disk>(disk: D, dir: &Path, options: LogOptions) -> Result<(Self, LogWriter<D>), OpenError> {
         options.validate()?;
-        let (bell, bell_heard) = crossbeam_channel::bounded(1);
         let inner = Arc::new(Inner {
             state: Mutex::default(),
             counters: Counters::default(),
             reserve_bytes: options.reserve_bytes,
             queue_bytes_max: options.queue_bytes_max,
             queue_ops_max: options.queue_ops_max,
-            bell,
+            bell: Arc::default(),
             submitted: AtomicU64::new(0),
-            bell_heard,
             notify: Notify::new(),
         });
         let writer = LogWriter::open(disk, dir, options, inner.clone())?;
@@ -281,8 +278,9 @@ impl SharedLog {
         level!("log.queue_ops", state.queue.len(), inner.queue_ops_max * 4 + last + 1);
         inner.submitted.fetch_add(last as u64 + 1, Ordering::Release);
         drop(guard);
+        inner.bell.ring_soon();
         if was_empty {
-            inner.ring();
+            inner.notify.notify_one();
         }
         Ok(false)
     }
