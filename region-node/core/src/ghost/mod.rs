@@ -8,14 +8,15 @@
 //! [`DETAILED`], and each ghost is followed by its [`Details`].
 
 mod details;
+mod shown;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use bytes::Bytes;
-use marchland_types::{CharacterId, EntityId, GroupId, MoveNumber};
+use marchland_types::{CharacterId, EntityId, GroupId};
 
 use self::details::Details;
+use self::shown::Shown;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::Registry;
 use crate::entity::{Body, Identity};
@@ -40,6 +41,7 @@ const VALUES_MAX_BYTES: usize = 512 * 1024;
 /// Encodes a batch. `entities` must be in the order of their ids.
 pub(crate) fn pack(entities: &[EntityView<'_>], components: &Registry) -> Bytes {
     let mut out = Writer::new();
+    out.as_mut_vec().reserve(entities.len() * GHOST_BYTES);
     let detailed = !components.on_ghosts.is_empty() && !entities.is_empty();
     if detailed {
         out.as_mut_vec().extend_from_slice(&DETAILED);
@@ -56,8 +58,8 @@ pub(crate) fn pack(entities: &[EntityView<'_>], components: &Registry) -> Bytes 
 }
 
 /// Whether an entity near a border is a reason for the region beyond it to be awake: things that only stand there are none.
-pub(crate) fn is_lively(identity: &Identity, body: &Body) -> bool {
-    identity.character.is_some() || body.velocity != [0.0; 3]
+pub(crate) fn is_lively(character: Option<CharacterId>, body: &Body) -> bool {
+    character.is_some() || body.velocity != [0.0; 3]
 }
 
 /// An entity of a neighbour.
@@ -76,88 +78,6 @@ impl Ghost {
         out.u64(identity.character.map_or(0, |character| character.0));
         out.u64(identity.move_number.0);
         body.put(out);
-    }
-
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let identity = Identity {
-            entity: EntityId(input.u64()?),
-            kind: input.u32()?,
-            character: Some(CharacterId(input.u64()?)).filter(|character| character.0 != 0),
-            name: "".into(),
-            look: Bytes::new(),
-            priority: 0,
-            audience: crate::entity::Audience::Public,
-            move_number: MoveNumber(input.u64()?),
-        };
-        Ok(Self { identity, body: Body::take(input)? })
-    }
-}
-
-/// What one neighbour showed last.
-#[derive(Clone, Debug)]
-pub(crate) struct Shown {
-    /// Its tick.
-    pub(crate) tick: u64,
-    /// Region time here when it came.
-    pub(crate) heard_ms: u64,
-    /// By entity.
-    pub(crate) ghosts: Arc<[Ghost]>,
-    /// One for each ghost, or none at all.
-    details: Arc<[Details]>,
-    /// The batch as it came.
-    bytes: Bytes,
-    /// The rectangle that holds them: least and greatest (east, south). Not state, but made from it.
-    low: [f32; 2],
-    high: [f32; 2],
-    sum: u64,
-}
-
-impl Shown {
-    fn new(tick: u64, heard_ms: u64, ghosts: Vec<Ghost>, details: Vec<Details>, bytes: Bytes) -> Self {
-        let (mut low, mut high) = ([f32::MAX; 2], [f32::MIN; 2]);
-        for ghost in &ghosts {
-            for (axis, at) in [ghost.body.position[0], ghost.body.position[2]].into_iter().enumerate() {
-                low[axis] = low[axis].min(at);
-                high[axis] = high[axis].max(at);
-            }
-        }
-        Self { tick, heard_ms, ghosts: ghosts.into(), details: details.into(), low, high, sum: hash(20, &bytes), bytes }
-    }
-
-    fn read(tick: u64, heard_ms: u64, bytes: &[u8]) -> Result<Self, CodecError> {
-        let bytes = Bytes::copy_from_slice(bytes);
-        let detailed = bytes.strip_prefix(&DETAILED);
-        let mut input = Reader::new(detailed.unwrap_or(&bytes));
-        let (mut ghosts, mut details) = (Vec::with_capacity(GHOSTS_MAX.min(bytes.len() / GHOST_BYTES)), Vec::new());
-        while input.left() > 0 {
-            if ghosts.len() == GHOSTS_MAX {
-                return Err(CodecError::Invalid("too many ghosts"));
-            }
-            let mut ghost = Ghost::take(&mut input)?;
-            if detailed.is_some() {
-                ghost.identity.name = input.text()?.into();
-                details.push(Details::new(bytes.slice_ref(input.bytes()?)));
-            }
-            ghosts.push(ghost);
-        }
-        if ghosts.windows(2).any(|pair| pair[0].identity.entity >= pair[1].identity.entity) {
-            return Err(CodecError::Invalid("ghosts that are out of order"));
-        }
-        Ok(Self::new(tick, heard_ms, ghosts, details, bytes))
-    }
-
-    /// Whether any of them may stand within `radius_m` of a place.
-    pub(crate) fn may_reach(&self, center: [f32; 3], radius_m: f32) -> bool {
-        let near = |axis: usize, at: f32| self.low[axis] - radius_m <= at && at <= self.high[axis] + radius_m;
-        !self.ghosts.is_empty() && near(0, center[0]) && near(1, center[2])
-    }
-
-    fn index_of(&self, entity: EntityId) -> Option<usize> {
-        self.ghosts.binary_search_by_key(&entity, |ghost| ghost.identity.entity).ok()
-    }
-
-    fn find(&self, entity: EntityId) -> Option<&Ghost> {
-        self.ghosts.get(self.index_of(entity)?)
     }
 }
 
@@ -182,8 +102,8 @@ impl Ghosts {
     /// Whoever was silent for too long shows nothing.
     pub(crate) fn expire(&mut self, now_ms: u64) {
         for shown in self.0.values_mut() {
-            if !shown.ghosts.is_empty() && is_silent(shown, now_ms) {
-                *shown = Shown::new(shown.tick, shown.heard_ms, Vec::new(), Vec::new(), Bytes::new());
+            if shown.count > 0 && is_silent(shown, now_ms) {
+                *shown = Shown::new(shown.tick, shown.heard_ms, Bytes::new());
             }
         }
     }
@@ -202,12 +122,12 @@ impl Ghosts {
 
     /// Whether any neighbour shows somebody, or something that moves.
     pub(crate) fn are_lively(&self) -> bool {
-        self.0.values().any(|shown| shown.ghosts.iter().any(|ghost| is_lively(&ghost.identity, &ghost.body)))
+        self.0.values().any(|shown| shown.is_lively)
     }
 
     /// Whether a neighbour shows anything.
     pub(crate) fn shows(&self, from: GroupId) -> bool {
-        self.0.get(&from).is_some_and(|shown| !shown.ghosts.is_empty())
+        self.0.get(&from).is_some_and(|shown| shown.count > 0)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (GroupId, &Shown)> {
@@ -226,14 +146,13 @@ impl Ghosts {
 
     /// The components on the newest copy of an entity.
     pub(crate) fn details(&self, entity: EntityId) -> Option<&Details> {
-        let shown = self.0.get(&self.find(entity)?.0)?;
-        shown.details.get(shown.index_of(entity)?)
+        self.0.get(&self.find(entity)?.0)?.details(entity)
     }
 
     /// 0 while nobody ever showed anything.
     pub(crate) fn sum(&self, state: u64) -> u64 {
         self.0.iter().fold(state, |state, (from, shown)| {
-            mix(mix(mix(state, from.0), mix(shown.tick, shown.heard_ms)), mix(shown.ghosts.len() as u64, shown.sum))
+            mix(mix(mix(state, from.0), mix(shown.tick, shown.heard_ms)), mix(shown.count as u64, shown.sum))
         })
     }
 
@@ -273,6 +192,8 @@ fn is_silent(shown: &Shown, now_ms: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use marchland_types::MoveNumber;
+
     use super::*;
 
     fn packed(entities: &[(u64, f32, u64)]) -> Vec<u8> {
@@ -314,9 +235,9 @@ mod tests {
         ghosts.show(GroupId(7), 1, 0, &packed(&[(1, 2.0, 1), (2, 3.0, 1)])).unwrap();
         assert!(ghosts.shows(GroupId(7)) && !ghosts.are_lively());
         let stands = Body::default();
-        let stone = ghosts.find(EntityId(1)).unwrap().1.identity.clone();
-        assert!(!is_lively(&stone, &stands) && is_lively(&stone, &Body { velocity: [0.0, 0.0, 0.1], ..stands }));
-        assert!(is_lively(&Identity { character: Some(CharacterId(4)), ..stone }, &stands));
+        let stone = ghosts.find(EntityId(1)).unwrap().1.identity.character;
+        assert!(!is_lively(stone, &stands) && is_lively(stone, &Body { velocity: [0.0, 0.0, 0.1], ..stands }));
+        assert!(is_lively(Some(CharacterId(4)), &stands));
     }
 
     #[test]

@@ -189,7 +189,7 @@ impl<G: Game> Region<G> {
         }
         found.sort_unstable_by_key(|view| view.identity.entity);
         let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
-        let lively = found.iter().any(|view| is_lively(view.identity, view.body) || comes(view));
+        let lively = found.iter().any(|view| is_lively(view.identity.character, view.body) || comes(view));
         let ghosts = ghost::pack(&found[..found.len().min(GHOSTS_MAX)], &self.world.state.components);
         Some(GhostBatch { from_group: self.world.group().0, tick: self.tick().0, ghosts, lively })
     }

@@ -45,7 +45,7 @@ impl World {
             if !shown.may_reach(center, radius_m) {
                 continue;
             }
-            for ghost in shown.ghosts.iter() {
+            for ghost in shown.ghosts() {
                 let (dx, dz) = (ghost.body.position[0] - center[0], ghost.body.position[2] - center[2]);
                 let (entity, distance_sq) = (ghost.identity.entity, dx * dx + dz * dz);
                 // What has come here since, or is another neighbour's by now, is no ghost of this one.

@@ -1,0 +1,128 @@
+//! One neighbour's newest batch of ghosts.
+//!
+//! It is validated on arrival, but decoded only when a rule looks at it. Most batches are replaced before that.
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use marchland_types::{CharacterId, EntityId, MoveNumber};
+
+use super::details::Details;
+use super::{DETAILED, GHOSTS_MAX, Ghost};
+use crate::codec::{CodecError, Reader, Row as _};
+use crate::entity::{Audience, Body, Identity};
+use crate::hash::hash;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Shown {
+    /// The neighbour's tick.
+    pub(super) tick: u64,
+    /// This region's time when the batch arrived.
+    pub(super) heard_ms: u64,
+    /// The fields below are derived from this one.
+    pub(super) bytes: Bytes,
+    pub(super) sum: u64,
+    pub(super) count: usize,
+    pub(super) is_lively: bool,
+    /// The corners of the bounding rectangle, as (east, south).
+    low: [f32; 2],
+    high: [f32; 2],
+    /// In the order of their ids. Either all ghosts have details, or none has.
+    decoded: OnceLock<Arc<(Vec<Ghost>, Vec<Details>)>>,
+}
+
+/// A ghost that borrows from its batch.
+struct Packed<'a> {
+    entity: EntityId,
+    kind: u32,
+    character: Option<CharacterId>,
+    move_number: MoveNumber,
+    body: Body,
+    /// The name and the components.
+    details: Option<(&'a str, &'a [u8])>,
+}
+
+fn unpack(bytes: &[u8]) -> impl Iterator<Item = Result<Packed<'_>, CodecError>> {
+    let detailed = bytes.strip_prefix(&DETAILED);
+    let mut input = Reader::new(detailed.unwrap_or(bytes));
+    std::iter::from_fn(move || {
+        (input.left() > 0).then(|| {
+            Ok(Packed {
+                entity: EntityId(input.u64()?),
+                kind: input.u32()?,
+                character: Some(CharacterId(input.u64()?)).filter(|character| character.0 != 0),
+                move_number: MoveNumber(input.u64()?),
+                body: Body::take(&mut input)?,
+                details: if detailed.is_some() { Some((input.text()?, input.bytes()?)) } else { None },
+            })
+        })
+    })
+}
+
+impl Shown {
+    /// With no ghost counted yet.
+    pub(super) fn new(tick: u64, heard_ms: u64, bytes: Bytes) -> Self {
+        let (sum, low, high) = (hash(20, &bytes), [f32::MAX; 2], [f32::MIN; 2]);
+        Self { tick, heard_ms, bytes, sum, count: 0, is_lively: false, low, high, decoded: OnceLock::new() }
+    }
+
+    pub(super) fn read(tick: u64, heard_ms: u64, bytes: &[u8]) -> Result<Self, CodecError> {
+        let (mut shown, mut previous) = (Self::new(tick, heard_ms, Bytes::copy_from_slice(bytes)), None);
+        for ghost in unpack(bytes) {
+            let Packed { entity, character, body, .. } = ghost?;
+            if shown.count == GHOSTS_MAX {
+                return Err(CodecError::Invalid("too many ghosts"));
+            }
+            if previous.replace(entity) >= Some(entity) {
+                return Err(CodecError::Invalid("ghosts that are out of order"));
+            }
+            shown.count += 1;
+            shown.is_lively |= super::is_lively(character, &body);
+            for (axis, at) in [body.position[0], body.position[2]].into_iter().enumerate() {
+                shown.low[axis] = shown.low[axis].min(at);
+                shown.high[axis] = shown.high[axis].max(at);
+            }
+        }
+        Ok(shown)
+    }
+
+    fn decoded(&self) -> &(Vec<Ghost>, Vec<Details>) {
+        self.decoded.get_or_init(|| {
+            let (mut ghosts, mut all_details, no_name) = (Vec::with_capacity(self.count), Vec::new(), Arc::from(""));
+            for packed in unpack(&self.bytes).map_while(Result::ok) {
+                let Packed { entity, kind, character, move_number, body, details } = packed;
+                let name = match details {
+                    Some((name, _)) if !name.is_empty() => name.into(),
+                    _ => Arc::clone(&no_name),
+                };
+                let (look, audience) = (Bytes::new(), Audience::Public);
+                let identity = Identity { entity, kind, character, name, look, priority: 0, audience, move_number };
+                ghosts.push(Ghost { identity, body });
+                all_details.extend(details.map(|(_, components)| Details::new(self.bytes.slice_ref(components))));
+            }
+            Arc::new((ghosts, all_details))
+        })
+    }
+
+    pub(crate) fn ghosts(&self) -> &[Ghost] {
+        &self.decoded().0
+    }
+
+    /// Whether any ghost may be within `radius_m` of a place.
+    pub(crate) fn may_reach(&self, center: [f32; 3], radius_m: f32) -> bool {
+        let near = |axis: usize, at: f32| self.low[axis] - radius_m <= at && at <= self.high[axis] + radius_m;
+        self.count > 0 && near(0, center[0]) && near(1, center[2])
+    }
+
+    fn index_of(&self, entity: EntityId) -> Option<usize> {
+        self.ghosts().binary_search_by_key(&entity, |ghost| ghost.identity.entity).ok()
+    }
+
+    pub(super) fn find(&self, entity: EntityId) -> Option<&Ghost> {
+        self.ghosts().get(self.index_of(entity)?)
+    }
+
+    pub(super) fn details(&self, entity: EntityId) -> Option<&Details> {
+        self.decoded().1.get(self.index_of(entity)?)
+    }
+}
