@@ -40,6 +40,8 @@ pub(crate) struct Counters {
     messages: AtomicU64,
     accepted: AtomicU64,
     refused: AtomicU64,
+    /// Kept, because looking them up costs as much as writing a frame.
+    flush_metrics: std::sync::OnceLock<([metrics::Counter; 3], [metrics::Histogram; 2])>,
 }
 
 /// What flushing one tick to all clients came to.
@@ -81,12 +83,20 @@ impl Counters {
         self.frames.fetch_add(flushed.frames, Relaxed);
         self.frame_bytes.fetch_add(flushed.bytes, Relaxed);
         self.frames_skipped.fetch_add(flushed.skipped, Relaxed);
-        metrics::counter!("marchland_edge_frames_total").increment(flushed.frames);
-        metrics::counter!("marchland_edge_frame_bytes_total").increment(flushed.bytes);
-        metrics::counter!("marchland_edge_frames_skipped_total").increment(flushed.skipped);
-        metrics::histogram!("marchland_edge_tick_to_flush_seconds").record(tick_to_flush.as_secs_f64());
-        // Its old name.
-        metrics::histogram!("marchland_edge_tick_to_flush_ms").record(tick_to_flush.as_secs_f64() * 1e3);
+        let ([frames, bytes, skipped], [seconds, ms]) = self.flush_metrics.get_or_init(|| {
+            let counters = [
+                metrics::counter!("marchland_edge_frames_total"),
+                metrics::counter!("marchland_edge_frame_bytes_total"),
+                metrics::counter!("marchland_edge_frames_skipped_total"),
+            ];
+            let old_name = metrics::histogram!("marchland_edge_tick_to_flush_ms");
+            (counters, [metrics::histogram!("marchland_edge_tick_to_flush_seconds"), old_name])
+        });
+        frames.increment(flushed.frames);
+        bytes.increment(flushed.bytes);
+        skipped.increment(flushed.skipped);
+        seconds.record(tick_to_flush.as_secs_f64());
+        ms.record(tick_to_flush.as_secs_f64() * 1e3);
     }
 
     pub(crate) fn stale(&self) {

@@ -113,10 +113,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let settings = (&self.shared.options.interest, &*self.session.borrow());
             let flushed = flush(state, group, &self.map.borrow(), settings, &mut pending);
             self.shared.counters.flushed(flushed, self.clock.monotonic().saturating_sub(arrived));
-            // Viewers may have begun to see other regions, and want or let go of their cells.
+            // Viewers may have begun to see other regions. The sweep subscribes to the cells of those.
             self.add_seen(state);
-            if state.regions.values().any(|region| state.views[region.view].has_changes()) {
-                self.uplink_soon.notify_one();
+            if let Some(region) = state.regions.get_mut(&group) {
+                self.plan_subscriptions(region, &state.views[region.view], arrived);
             }
         }
         for (conn, effects) in pending {

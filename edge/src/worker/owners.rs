@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use marchland_edge_core::RegionView;
 use marchland_proto::cluster::{EdgeToNode, EdgeToRegion, RegionBatch};
 use marchland_proto::net::Transport;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId, ReplicaId, point};
 use tokio::sync::mpsc;
 
-use super::{State, Worker};
+use super::{Region, State, Worker};
 use crate::beat::GATHER;
 use crate::reach::Look;
 use crate::routes::Asked;
@@ -38,6 +39,14 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
+    /// Changed subscriptions travel with the inputs, because the owner reads them only at its next tick.
+    pub(crate) fn plan_subscriptions(&self, region: &mut Region<T::Stream>, view: &RegionView, now: Duration) {
+        if region.leave_by.is_none() && region.subscribed && view.has_changes() {
+            region.leave_by = Some(region.beat.leave_by(now));
+            self.inputs_soon.notify_one();
+        }
+    }
+
     pub(super) fn look_after_routes(self: &Rc<Self>) {
         let now = self.clock.monotonic();
         let (mut asked, mut silent, mut idle) = (Vec::new(), Vec::new(), Vec::new());
@@ -49,6 +58,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let State { regions, views, .. } = &mut *self.state.borrow_mut();
             for (&group, region) in regions {
                 let view = &views[region.view];
+                self.plan_subscriptions(region, view, now);
                 // Nobody here wants it: it may sleep, and its owner change, without our asking.
                 if !region.is_played() && !view.is_followed() {
                     region.idle_since.get_or_insert(now);
@@ -216,9 +226,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 match region.route.target().filter(|_| region.subscribed) {
                     // A little early counts: timers have whole milliseconds.
                     Some(node) => {
-                        let is_due = region.leave_by.is_some_and(|at| at <= now + TIMER)
-                            || region.uplink.is_urgent()
-                            || views[region.view].has_changes();
+                        let is_due = region.leave_by.is_some_and(|at| at <= now + TIMER) || region.uplink.is_urgent();
                         *by_node.entry(node).or_default() |= is_due;
                     }
                     // Its sessions give them again to the next owner.
