@@ -230,7 +230,8 @@ async fn serve(
         }
     };
     let serve = Server::builder()
-        .http2_keepalive_interval(Some(KEEP_ALIVE))
+        // Clients probe too, and fail over by themselves. This only frees the streams of dead ones.
+        .http2_keepalive_interval(Some(KEEP_ALIVE * 3))
         .http2_keepalive_timeout(Some(KEEP_ALIVE * 2))
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)
