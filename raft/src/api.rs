@@ -177,6 +177,11 @@ pub trait Machine: Send + Sync + 'static {
         true
     }
 
+    /// Whether entries apply so quickly that followers may apply a few at once. A new leader has to apply those first.
+    fn is_cheap(&self) -> bool {
+        false
+    }
+
     /// Whether a command may lead to a state for which machines wait. Asked of every command: must be cheap.
     fn calls(&self, _command: &[u8]) -> bool {
         false

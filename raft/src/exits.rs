@@ -111,6 +111,7 @@ impl NodeInner {
         // A transfer from the leader to itself only drops the lease, and only if the vote is still the same.
         let transfer = TransferLeaderRequest::new(vote, vote.leader_id.voted_for, None);
         let _ = group.raft().handle_transfer_leader(transfer).await?;
+        group.mute(false);
         // In the same order as after a timeout, so that the votes are not split.
         let step = Duration::from_millis(self.timings().election_step_ms) / 2;
         sleep(step / 2 + step * self.rank(group.id()) as u32).await;

@@ -1,7 +1,7 @@
 //! The handle of one group on this node.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ use openraft::{Instant as _, RaftMetrics, ReadPolicy, ServerState};
 use tokio::sync::{Semaphore, watch};
 
 use crate::api::{BoxFuture, Committed, Fit, GroupStatus, ProposeError, Role, Snapshot};
+use crate::commits::COMMIT_EVERY;
 use crate::lag::Lag;
 use crate::log_store::LogStore;
 use crate::machine::MachineState;
@@ -49,6 +50,9 @@ pub(crate) struct GroupInner {
     standby: Arc<Standby>,
     pub(crate) probe: Arc<Probe>,
     pub(crate) rest: Mutex<Rest>,
+    /// See [`crate::timers`].
+    pub(crate) is_muted: AtomicBool,
+    pub(crate) lease_queue: tokio::sync::Mutex<()>,
     pub(crate) sign: Sign,
     commit_us: AtomicU32,
     pub(crate) unanswered: Unanswered,
@@ -82,6 +86,8 @@ impl GroupInner {
             standby,
             probe,
             rest: Mutex::default(),
+            is_muted: AtomicBool::new(false),
+            lease_queue: tokio::sync::Mutex::default(),
             sign: Sign::default(),
             commit_us: AtomicU32::new(0),
             unanswered: Unanswered::new(Duration::from_millis(timings.append_ms)),
@@ -127,6 +133,10 @@ impl GroupInner {
         let short_of_room =
             self.is_short_of_room() || self.node.upgrade().is_some_and(|node| node.links().descriptors.are_short());
         Word { applied, short_of_room, fit: self.state.machine().fit() }
+    }
+
+    fn unannounced(&self) -> u64 {
+        if self.standby.is_cheap.load(Ordering::Relaxed) { COMMIT_EVERY - 1 } else { 0 }
     }
 
     fn is_short_of_room(&self) -> bool {
@@ -248,6 +258,7 @@ impl GroupInner {
         if *told != Some(role) {
             *told = Some(role);
             tracing::info!(group = %self.id(), ?role, "role");
+            self.mute(false);
             if let Role::Leader(_) = role {
                 self.ticks_again();
                 metrics::counter!("marchland_leaderships_total", "group" => self.id().to_string()).increment(1);
@@ -404,6 +415,8 @@ impl Group {
             }
             inner.check_lag(self.lag()).map_err(|reason| self.refused(reason))?;
             inner.wake_and_be_heard().await;
+            inner.await_lease().await;
+            inner.standby.is_cheap.store(inner.state.machine().is_cheap(), Ordering::Relaxed);
             let held = inner.store.memory_bytes();
             if held + command.len() as u64 > inner.limits.log_memory_bytes {
                 return Err(self.refused(format!("{held} bytes of log are waiting for a checkpoint")));
@@ -497,13 +510,13 @@ impl Group {
         self.0.state.behind().now()
     }
 
-    /// By how many entries the state of the majority is behind the state here, as far as they told this leader: they do with every append
-    /// that they answer, heartbeats included.
+    /// By how many entries the majority's state is behind this leader's, according to their latest responses. Commits
+    /// that the leader may not have announced yet do not count.
     #[must_use]
     pub fn standby_lag(&self) -> u64 {
         let voters = types::voters(&self.0.raft.metrics().borrow_watched().membership_config);
         let me = self.0.node.upgrade().map_or(ReplicaId(0), |node| node.me());
-        self.0.standby.lag(me, self.applied().unwrap_or_default().index, &voters)
+        self.0.standby.lag(me, self.applied().unwrap_or_default().index, &voters).saturating_sub(self.0.unannounced())
     }
 
     /// Whether everything in the log is applied: here, and as far as this leader was told by all other voters as well.

@@ -1,6 +1,8 @@
 #![doc = include_str!("../README.md")]
 
 mod api;
+mod beat;
+mod commits;
 mod descriptors;
 mod exits;
 mod folders;
@@ -16,6 +18,7 @@ mod network;
 mod node;
 mod options;
 mod probe;
+mod pulses;
 mod quorum;
 mod record;
 mod replacement;
@@ -30,6 +33,7 @@ mod snapshots;
 mod spool;
 mod standby;
 pub mod testkit;
+mod timers;
 mod turns;
 mod types;
 mod unanswered;

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,14 +27,15 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::api::{Fit, Snapshot};
+use crate::commits;
 use crate::descriptors::Descriptors;
 use crate::folders::{FolderTag, Folders};
-use crate::link::{ChannelCell, Connector, Endpoint, Haste, Lane, Link, LinkError};
+use crate::link::{ChannelCell, Connector, Endpoint, Lane, Link, LinkError};
 use crate::options::{AddressBook, Limits, Timings};
 use crate::probe::Probe;
 use crate::snapshots::{self, Outgoing};
 use crate::standby::{Standby, Word};
-use crate::types::{LogId, RaftSnapshot, TypeConfig, Vote};
+use crate::types::{RaftSnapshot, TypeConfig, Vote};
 use crate::wire::{self, Malformed};
 
 /// Appends of one group to one follower that are under way at once.
@@ -133,7 +135,7 @@ impl Links {
         body: Body,
         deadline: Duration,
     ) -> Result<Body, LinkError> {
-        self.link(to, Lane::Control)?.call(group, body, Haste::Now, deadline).await
+        self.link(to, Lane::Control)?.call(group, body, deadline).await
     }
 
     /// The channel for snapshots to or from a replica's node.
@@ -228,7 +230,7 @@ impl Network {
 
     async fn call(&self, lane: Lane, body: Body, deadline: Duration, action: RPCTypes) -> Result<Body, Failure> {
         let link = self.links.link(self.to, lane).map_err(|e| self.failure(e, action))?;
-        link.call(self.group, body, Haste::Now, deadline).await.map_err(|e| self.failure(e, action))
+        link.call(self.group, body, deadline).await.map_err(|e| self.failure(e, action))
     }
 }
 
@@ -236,40 +238,18 @@ fn unexpected(body: &Body) -> Malformed {
     Malformed(format!("unexpected response type, about {} bytes", wire::size_of(body)))
 }
 
-/// What a stream of appends knows of its follower.
-#[derive(Default)]
-struct Course {
-    /// Last entry of the last append.
-    sent: Option<LogId>,
-    /// The follower took an append of this stream.
-    agreed: bool,
-}
-
-impl Course {
-    /// Whether an append may wait, and notes that it is sent.
-    fn haste(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Haste {
-        let last = wire::last_of(request);
-        let says_nothing_new = self.agreed && request.entries.is_empty() && last.is_some() && last == self.sent;
-        self.sent = last;
-        if says_nothing_new { Haste::MayWait } else { Haste::Now }
-    }
-}
-
 async fn append(
     link: Link,
     group: GroupId,
     request: AppendEntriesRequest<TypeConfig>,
-    course: Arc<Mutex<Course>>,
     deadline: Duration,
     heard: impl FnOnce(Word),
 ) -> Result<StreamAppendResult<TypeConfig>, LinkError> {
-    let course = || course.lock().unwrap_or_else(PoisonError::into_inner);
-    let haste = course().haste(&request);
     let (prev, last) = (request.prev_log_id, wire::last_of(&request));
     let body = Body::Append(wire::append_out(&request));
     drop(request);
     let refused = |m: Malformed| LinkError::Refused(m.into());
-    let answer = match link.call(group, body, haste, deadline).await? {
+    let answer = match link.call(group, body, deadline).await? {
         Body::AppendAnswer(answer) => {
             let (applied, short_of_room) = (LogIndex(answer.applied), answer.short_of_room);
             heard(Word { applied, short_of_room, fit: Fit::from_u32(answer.fit) });
@@ -280,7 +260,6 @@ async fn append(
     if answer.is_conflict() && prev.is_none() {
         return Err(refused(Malformed("conflict before the first entry".into())));
     }
-    course().agreed |= answer.is_success();
     Ok(answer.into_stream_result(prev, last))
 }
 
@@ -297,7 +276,7 @@ impl NetStreamAppend<TypeConfig> for Network {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let deadline = match self.appends {
-            Lane::Control => option.soft_ttl(),
+            Lane::Control => option.hard_ttl(),
             Lane::Append => Duration::from_millis(self.links.timings.append_ms),
         };
         let (group, to, standby, probe) = (self.group, self.to, self.standby.clone(), self.probe.clone());
@@ -306,8 +285,7 @@ impl NetStreamAppend<TypeConfig> for Network {
         let this: &'s Self = self;
         Box::pin(async move {
             let link = link?;
-            let course = Arc::new(Mutex::new(Course::default()));
-            let answers = input
+            let answers = commits::thin(input, || this.standby.is_cheap.load(Ordering::Relaxed))
                 .map(move |request| {
                     let (standby, probe, sent) = (standby.clone(), probe.clone(), Instant::now());
                     let keeps_still = beats && !probe.may_send(sent);
@@ -315,7 +293,7 @@ impl NetStreamAppend<TypeConfig> for Network {
                         probe.answered(to, sent);
                         standby.heard(to, word);
                     };
-                    let sending = append(link.clone(), group, request, course.clone(), deadline, heard);
+                    let sending = append(link.clone(), group, request, deadline, heard);
                     async move { if keeps_still { Err(LinkError::Unreachable(STILL.into())) } else { sending.await } }
                 })
                 .buffered(PIPELINE)

@@ -15,6 +15,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::api::{BoxFuture, Machine, MachineFault, Snapshot};
+use crate::beat::Beat;
 use crate::folders::Folders;
 use crate::group::{Group, GroupInner};
 use crate::link::{LinkError, connector};
@@ -22,12 +23,14 @@ use crate::log_store::{AnyLog, FatalCell, LogStore, reconcile};
 use crate::machine::{MachineAdapter, MachineState};
 use crate::network::{Factory, Links};
 use crate::options::{BadOptions, Limits, NodeOptions, Standing, Timings};
+use crate::pulses::Pulses;
 use crate::record;
-use crate::rest::{self, Pulses};
+use crate::rest;
 use crate::scheduler;
 use crate::service::RaftService;
 use crate::snapshots::{self, Wanted};
 use crate::standby::Standby;
+use crate::timers::Awake;
 use crate::turns::Turns;
 use crate::types::Raft;
 use crate::wire::refusal;
@@ -85,7 +88,9 @@ pub(crate) struct NodeInner {
     closing: watch::Sender<bool>,
     received: Arc<Semaphore>,
     fetched: Arc<Semaphore>,
-    pulses: Arc<Pulses>,
+    pulses: Pulses,
+    pub(crate) beat: Beat,
+    pub(crate) awake: Awake,
     /// Until when other groups that were opened have their turn to elect.
     turns_until: Mutex<Option<Instant>>,
     pub(crate) turns: Mutex<Turns>,
@@ -290,7 +295,7 @@ impl NodeInner {
 
 /// The raft of one node.
 #[derive(Clone)]
-pub struct RaftNode(Arc<NodeInner>);
+pub struct RaftNode(pub(crate) Arc<NodeInner>);
 
 impl RaftNode {
     /// Starts without any group open. Must be called within a tokio runtime.
@@ -306,7 +311,7 @@ impl RaftNode {
         let (timings, limits) = (options.timings.clone(), options.limits.clone());
         let links = Links::new((me, options.folder), timings, limits, options.addresses.clone(), connector);
         let at_once = options.limits.snapshots_at_once;
-        let pulses = Arc::new(Pulses::new(Duration::from_millis(options.timings.heartbeat_ms)));
+        let heartbeat = Duration::from_millis(options.timings.heartbeat_ms);
         let inner = Arc::new(NodeInner {
             options,
             log: Arc::new(log),
@@ -316,20 +321,22 @@ impl RaftNode {
             closing: watch::Sender::new(false),
             received: Arc::new(Semaphore::new(at_once)),
             fetched: Arc::new(Semaphore::new(at_once)),
-            pulses: pulses.clone(),
+            pulses: Pulses::new(heartbeat),
+            beat: Beat::new(heartbeat),
+            awake: Awake::default(),
             turns_until: Mutex::default(),
             turns: Mutex::default(),
             tasks: Mutex::default(),
             strangers: Mutex::default(),
             suspects: Mutex::default(),
         });
-        Ok(Self::run(inner, pulses))
+        Ok(Self::run(inner))
     }
 
     /// Generic in nothing, so that what it spawns is compiled in this crate.
-    fn run(inner: Arc<NodeInner>, pulses: Arc<Pulses>) -> Self {
+    fn run(inner: Arc<NodeInner>) -> Self {
         let persists = tokio::spawn(scheduler::run(Arc::downgrade(&inner))).abort_handle();
-        let rests = tokio::spawn(rest::run(Arc::downgrade(&inner), pulses)).abort_handle();
+        let rests = tokio::spawn(rest::run(Arc::downgrade(&inner))).abort_handle();
         *inner.tasks.lock().unwrap_or_else(PoisonError::into_inner) = vec![persists, rests];
         Self(inner)
     }

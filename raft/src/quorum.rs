@@ -80,12 +80,14 @@ impl GroupInner {
         (heard.vote > self.raft().metrics().borrow_watched().vote).then_some(heard.said)
     }
 
-    fn majority_ago(&self) -> Option<Duration> {
+    pub(crate) fn majority_ago(&self) -> Option<Duration> {
+        // Read first: other callers lock it before the metrics.
+        let rest = self.rest();
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
         let leads = metrics.state == ServerState::Leader;
         let is_alone = leads && types::voters(&metrics.membership_config).len() == 1;
-        if is_alone || matches!(self.rest(), Rest::Idle(_)) {
+        if is_alone || matches!(rest, Rest::Idle(_)) {
             return Some(Duration::ZERO);
         }
         let answered = metrics.last_quorum_acked.as_ref().filter(|_| leads).map(|at| at.into_inner().elapsed());

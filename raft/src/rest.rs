@@ -8,21 +8,20 @@
 //! ```
 //!
 //! While any group is at rest, its node exchanges pulses with the nodes of the group's other members: one for each
-//! ordered pair of nodes, however many groups they stand for. When a peer's pulse stops, or begins again, all groups
+//! pair of nodes, however many groups they stand for. When a peer's pulse stops, or begins again, all groups
 //! wake that have it as a member, and raft sees to the rest. Nothing here is needed for safety: a group that wakes for
 //! nothing, or on one node alone, has an election at worst.
 //!
 //! A follower that wakes does not vote at once. Its leader may only have been quiet, and is heard before the follower's
 //! timer runs down.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use marchland_proto::cluster::RaftRest;
 use marchland_proto::cluster::raft_envelope::Body;
-use marchland_proto::cluster::{RaftPulse, RaftRest};
-use marchland_types::{GroupId, ReplicaId, planted, point};
-use tokio::sync::Notify;
+use marchland_types::{GroupKind, ReplicaId, planted, point};
 use tokio::time::Instant;
 
 use openraft::async_runtime::WatchReceiver;
@@ -32,16 +31,13 @@ use openraft::{Instant as _, RaftMetrics, ServerState};
 use crate::api::Role;
 use crate::group::{Group, GroupInner};
 use crate::node::NodeInner;
+use crate::pulses::{Change, LOST_AFTER_BEATS};
 use crate::turns::{Act, TURNS};
 use crate::types::{LogId, TypeConfig, Vote};
 use crate::wire;
 
-/// A peer whose pulse was not answered for so many heartbeats is held to be gone.
-const LOST_AFTER_BEATS: u32 = 3;
 /// At every so many pulses all groups are looked at, though nobody went or came back and none wakes.
 const FULL_LOOK_BEATS: u64 = 10;
-/// For so long pulses go on to a peer that no group at rest needs any more.
-const WANTED_FOR: Duration = Duration::from_secs(10);
 /// Followers of many groups that lost their leader at once begin their elections so far apart.
 const APART: Duration = Duration::from_millis(2);
 
@@ -62,158 +58,21 @@ pub(crate) enum Rest {
     Wakes(Instant),
 }
 
-/// A peer, as it answers pulses.
-#[derive(Debug)]
-struct Peer {
-    /// When it last answered.
-    heard_at: Option<Instant>,
-    /// Unknown until it is heard first, or has had the time to answer.
-    live: Option<bool>,
-    first_wanted_at: Instant,
-    wanted_at: Instant,
-    /// A group that both have: admission is by group.
-    group: GroupId,
-}
-
-/// What a node knows of its peers' pulses.
-#[derive(Debug)]
-pub(crate) struct Pulses {
-    peers: Mutex<BTreeMap<ReplicaId, Peer>>,
-    /// Until when a follower waits for its leader before it wakes, if any does.
-    wakes_until: Mutex<Option<Instant>>,
-    /// There is something to do again.
-    wanted: Notify,
-    every: Duration,
-}
-
-/// A peer that went, or came back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Change(ReplicaId);
-
-impl Pulses {
-    pub(crate) fn new(every: Duration) -> Self {
-        Self { peers: Mutex::default(), wakes_until: Mutex::default(), wanted: Notify::new(), every }
-    }
-
-    fn peers(&self) -> MutexGuard<'_, BTreeMap<ReplicaId, Peer>> {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// From now on this peer's pulse is wanted. `heard` tells that it was heard just now. Returns whether it lives, if
-    /// that is known.
-    pub(crate) fn want(&self, peer: ReplicaId, group: GroupId, now: Instant, heard: bool) -> Option<bool> {
-        let live = {
-            let mut peers = self.peers();
-            let entry = peers.entry(peer).or_insert(Peer {
-                heard_at: None,
-                live: None,
-                first_wanted_at: now,
-                wanted_at: now,
-                group,
-            });
-            entry.wanted_at = now;
-            if heard {
-                entry.heard_at = Some(now);
-                // One that was gone comes back in `changes`, so that the groups wake that rested without it.
-                entry.live.get_or_insert(true);
-            }
-            entry.live
-        };
-        self.wanted.notify_one();
-        live
-    }
-
-    /// A follower wakes then.
-    fn wakes_at(&self, at: Instant) {
-        let mut until = self.wakes_until.lock().unwrap_or_else(PoisonError::into_inner);
-        *until = (*until).max(Some(at));
-    }
-
-    /// Whether a follower may have to be woken, now or later.
-    fn any_wakes(&self, now: Instant) -> bool {
-        let mut until = self.wakes_until.lock().unwrap_or_else(PoisonError::into_inner);
-        let any = until.is_some();
-        // This time it is.
-        if until.is_some_and(|until| until <= now) {
-            *until = None;
-        }
-        any
-    }
-
-    /// What is asked goes on.
-    fn stay_wanted(&self, now: Instant) {
-        for peer in self.peers().values_mut() {
-            peer.wanted_at = now;
-        }
-    }
-
-    pub(crate) fn is_live(&self, peer: ReplicaId) -> bool {
-        self.peers().get(&peer).is_some_and(|peer| peer.live == Some(true))
-    }
-
-    fn answered(&self, peer: ReplicaId, now: Instant) {
-        if let Some(peer) = self.peers().get_mut(&peer) {
-            peer.heard_at = Some(now);
-        }
-    }
-
-    /// Who is to be asked.
-    fn asked(&self) -> Vec<(ReplicaId, GroupId)> {
-        self.peers().iter().map(|(id, peer)| (*id, peer.group)).collect()
-    }
-
-    /// Who went, or came back, since the last call.
-    fn changes(&self, now: Instant) -> Vec<Change> {
-        let lost_after = self.every * LOST_AFTER_BEATS;
-        let mut changes = Vec::new();
-        let mut peers = self.peers();
-        for (id, peer) in peers.iter_mut() {
-            let live = now.saturating_duration_since(peer.heard_at.unwrap_or(peer.first_wanted_at)) < lost_after;
-            if live && peer.heard_at.is_none() {
-                continue;
-            }
-            if peer.live.replace(live).is_some_and(|before| before != live) {
-                changes.push(Change(*id));
-            }
-        }
-        changes
-    }
-
-    /// Nothing is at rest: who was not wanted of late is asked no more.
-    fn forget(&self, now: Instant) {
-        self.peers().retain(|_, peer| now.saturating_duration_since(peer.wanted_at) < WANTED_FOR);
-    }
-
-    fn is_idle(&self) -> bool {
-        self.peers().is_empty()
-    }
-}
-
-/// Exchanges pulses while there is anything at rest, and wakes what is to be woken. Runs until the node is dropped.
-pub(crate) async fn run(node: Weak<NodeInner>, pulses: Arc<Pulses>) {
+/// Sends pulses, and starts and stops the timers of groups. Runs until the node is dropped.
+pub(crate) async fn run(node: Weak<NodeInner>) {
     for number in 0_u64.. {
-        if pulses.is_idle() {
-            pulses.wanted.notified().await;
-        }
-        let began = Instant::now();
-        {
-            let Some(node) = node.upgrade() else { return };
-            beat(&node, &pulses, number.is_multiple_of(FULL_LOOK_BEATS)).await;
-        }
-        tokio::time::sleep_until(began + pulses.every).await;
+        let Some(due) = node.upgrade().map(|node| node.beat.after(node.pulses().every)) else { return };
+        tokio::time::sleep_until(due).await;
+        let (Some(node), now) = (node.upgrade(), Instant::now()) else { return };
+        node.pulses().woke(due, now);
+        node.send_pulses(now);
+        wake_groups(&node, now, number.is_multiple_of(FULL_LOOK_BEATS));
+        node.review_timers(now);
     }
 }
 
-/// One pulse to every peer, and what follows from the answers.
-async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
-    let asks = pulses.asked().into_iter().map(|(peer, group)| async move {
-        let answer = node.links().ask(peer, group, Body::Pulse(RaftPulse::default()), pulses.every).await;
-        if matches!(answer, Ok(Body::Pulse(_))) {
-            pulses.answered(peer, Instant::now());
-        }
-    });
-    futures::future::join_all(asks).await;
-    let now = Instant::now();
+fn wake_groups(node: &Arc<NodeInner>, now: Instant, full: bool) {
+    let pulses = node.pulses();
     let changes = pulses.changes(now);
     // There may be thousands of groups: nothing is looked up while nothing happens.
     let any_wakes = pulses.any_wakes(now);
@@ -234,7 +93,12 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
             continue;
         }
         match group.rest() {
-            Rest::Awake => {}
+            Rest::Awake => {
+                node.awake.add(group.id());
+                if full {
+                    group.call_leader(node);
+                }
+            }
             Rest::Wakes(at) if now >= at => node.in_turn(group, Act::Tick),
             Rest::Wakes(_) => rests = true,
             Rest::Idle(_) => {
@@ -242,7 +106,7 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
                 // Planted: whoever rests does not look who is gone.
                 if !planted!("rest-outlives-leader")
                     && !changes.is_empty()
-                    && group.status().voters.iter().any(|voter| changes.contains(&Change(*voter)))
+                    && group.others(node).into_iter().any(|member| changes.contains(&Change(member)))
                 {
                     node.in_turn(group, Act::Wake(APART * number));
                     number += 1;
@@ -257,12 +121,31 @@ async fn beat(node: &Arc<NodeInner>, pulses: &Pulses, full: bool) {
 }
 
 impl GroupInner {
-    /// Lets the library tick, unless its core waits for the disk: its ticks would only gather.
+    /// Lets the library tick, unless it is muted or its core waits for the disk, in which case ticks would pile up.
     fn tick(&self) {
-        self.raft().runtime_config().tick(*self.store.held_up().borrow() == 0);
+        let is_muted = self.is_muted.load(Ordering::Relaxed);
+        self.raft().runtime_config().tick(!is_muted && *self.store.held_up().borrow() == 0);
+        self.node.upgrade().inspect(|node| node.awake.add(self.id()));
     }
 
-    /// The library's core begins to wait for the disk, or goes on.
+    /// The voters and learners on other nodes.
+    fn others(&self, node: &NodeInner) -> Vec<ReplicaId> {
+        let status = self.status();
+        status.voters.into_iter().chain(status.learners).filter(|member| *member != node.me()).collect()
+    }
+
+    /// Wakes the voters of a learner that hears no leader. It may have restarted between two pulses, and unlike a voter
+    /// it asks for no votes.
+    fn call_leader(&self, node: &Arc<NodeInner>) {
+        if self.majority_ago().is_none_or(|ago| ago > node.pulses().every * LOST_AFTER_BEATS) {
+            let status = self.status();
+            if status.learners.contains(&node.me()) {
+                self.tell(node, status.voters);
+            }
+        }
+    }
+
+    /// Applies a change in the conditions of [`Self::tick`].
     pub(crate) fn tick_if_awake(&self) {
         let state = self.rest_mut();
         if *state == Rest::Awake {
@@ -309,25 +192,27 @@ impl GroupInner {
         settled.then(|| (metrics.vote, last))
     }
 
-    /// For the leader: asks every voter that can be reached, and rests if they agree and are a majority with it.
+    /// For the leader: asks every live member, and rests if all agree and its voters are a majority.
     pub(crate) async fn try_rest(&self, node: &Arc<NodeInner>) -> bool {
         let me = node.me();
         let status = self.status();
         let now = Instant::now();
-        let voters: Vec<ReplicaId> = status.voters.iter().copied().filter(|voter| *voter != me).collect();
+        let others = self.others(node);
         // Whoever is wanted is asked for its pulse from now on: if not this time, it is known the next time.
         let pulses: Vec<Option<bool>> =
-            voters.iter().map(|voter| node.pulses().want(*voter, self.id(), now, false)).collect();
+            others.iter().map(|member| node.pulses().want(*member, self.id(), now, false)).collect();
         // A voter that lives and is not asked would hear nothing more, and its first pulse wakes no group.
         if pulses.contains(&None) {
             return false;
         }
         let live: Vec<ReplicaId> =
-            voters.iter().zip(pulses).filter(|(_, live)| *live == Some(true)).map(|(id, _)| *id).collect();
-        let is_majority = (live.len() + 1) * 2 > status.voters.len();
+            others.iter().zip(pulses).filter(|(_, live)| *live == Some(true)).map(|(id, _)| *id).collect();
+        let is_majority =
+            (live.iter().filter(|member| status.voters.contains(member)).count() + 1) * 2 > status.voters.len();
         let ready = matches!(status.role, Role::Leader(_))
             && is_majority
-            && status.learners.is_empty()
+            // A region's learner is about to become a voter.
+            && (status.learners.is_empty() || self.id().kind() != Some(GroupKind::Region))
             && status.halted.is_none();
         let Some((vote, last)) = self.settled().filter(|_| ready && self.is_unused()) else { return false };
         if matches!(self.rest(), Rest::Idle(_)) {
@@ -347,7 +232,7 @@ impl GroupInner {
                 return true;
             }
         }
-        self.tell(node, voters);
+        self.tell(node, others);
         false
     }
 
@@ -355,7 +240,8 @@ impl GroupInner {
     pub(crate) fn rests_with(&self, leader: ReplicaId, vote: &Vote, last: &LogId) -> bool {
         let Some(node) = self.node.upgrade() else { return false };
         let status = self.status();
-        let follows = matches!(status.role, Role::Follower { leader: Some(known), .. } if known == leader);
+        let follows =
+            matches!(status.role, Role::Follower { .. } | Role::Learner { .. }) && status.leader == Some(leader);
         if !follows || status.halted.is_some() {
             return false;
         }
@@ -389,6 +275,7 @@ impl GroupInner {
         point!("raft.wakes");
         // It had a majority until now.
         self.sign.seen();
+        self.is_muted.store(false, Ordering::Relaxed);
         if leader != node.me() {
             let at = Instant::now() + node.patience(self.id()) + later;
             *state = Rest::Wakes(at);
@@ -400,8 +287,7 @@ impl GroupInner {
         *state = Rest::Awake;
         self.probe.begin(Instant::now());
         self.tick();
-        let others = self.status().voters.into_iter().filter(|voter| *voter != leader).collect();
-        self.tell(&node, others);
+        self.tell(&node, self.others(&node));
         let group = self.clone();
         tokio::spawn(async move {
             if let Err(error) = group.raft().trigger().heartbeat().await {
@@ -463,8 +349,7 @@ impl GroupInner {
         let Some(node) = self.node.upgrade() else { return };
         let rest = std::mem::take(&mut *self.rest_mut());
         if matches!(rest, Rest::Idle(_)) && !*node.closing().borrow() {
-            let others = self.status().voters.into_iter().filter(|voter| *voter != node.me()).collect();
-            self.tell(&node, others);
+            self.tell(&node, self.others(&node));
         }
     }
 
@@ -487,76 +372,4 @@ async fn ask(node: &NodeInner, group: &GroupInner, voter: ReplicaId, rest: RaftR
     let deadline = Duration::from_millis(node.timings().heartbeat_ms);
     let answer = node.links().ask(voter, group.id(), Body::Rest(rest), deadline).await;
     matches!(answer, Ok(Body::RestAnswer(answer)) if answer.agreed)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const EVERY: Duration = Duration::from_millis(100);
-    const PEER: ReplicaId = ReplicaId(2);
-    const GROUP: GroupId = GroupId(7);
-
-    #[test]
-    fn a_peer_lives_while_it_answers_and_each_change_is_told_once() {
-        let pulses = Pulses::new(EVERY);
-        let began = Instant::now();
-        assert!(pulses.is_idle());
-        assert_eq!(pulses.want(PEER, GROUP, began, false), None, "nothing was heard yet");
-        assert_eq!(pulses.changes(began), [], "who was never heard did not go");
-        pulses.answered(PEER, began);
-        assert_eq!(pulses.changes(began), [], "nor did it come back");
-        assert!(pulses.want(PEER, GROUP, began, false) == Some(true) && pulses.is_live(PEER));
-        assert_eq!(pulses.changes(began + EVERY * 2), []);
-        assert_eq!(pulses.changes(began + EVERY * 3), [Change(PEER)], "it is gone");
-        assert_eq!(pulses.changes(began + EVERY * 4), []);
-        pulses.answered(PEER, began + EVERY * 5);
-        assert_eq!(pulses.changes(began + EVERY * 5), [Change(PEER)], "it is back");
-    }
-
-    #[test]
-    fn a_peer_that_never_answered_is_gone_after_its_time_and_comes_back_however_it_is_heard() {
-        let pulses = Pulses::new(EVERY);
-        let began = Instant::now();
-        pulses.want(PEER, GROUP, began, false);
-        assert_eq!(pulses.changes(began + EVERY * 2), []);
-        assert_eq!(pulses.want(PEER, GROUP, began + EVERY * 2, false), None);
-        assert_eq!(pulses.changes(began + EVERY * 3), []);
-        assert_eq!(pulses.want(PEER, GROUP, began + EVERY * 3, false), Some(false));
-        pulses.want(PEER, GROUP, began + EVERY * 4, true);
-        assert_eq!(pulses.changes(began + EVERY * 4), [Change(PEER)]);
-    }
-
-    #[test]
-    fn whoever_wakes_is_looked_for_until_after_its_time() {
-        let pulses = Pulses::new(EVERY);
-        let now = Instant::now();
-        assert!(!pulses.any_wakes(now));
-        pulses.wakes_at(now + EVERY * 3);
-        pulses.wakes_at(now + EVERY);
-        assert!(pulses.any_wakes(now) && pulses.any_wakes(now + EVERY * 2), "the last of them is waited for");
-        assert!(pulses.any_wakes(now + EVERY * 3), "it is its time");
-        assert!(!pulses.any_wakes(now + EVERY * 4));
-    }
-
-    #[test]
-    fn a_peer_that_nobody_wants_is_asked_no_more() {
-        let pulses = Pulses::new(EVERY);
-        let began = Instant::now();
-        assert_eq!(pulses.want(PEER, GROUP, began, true), Some(true), "heard just now");
-        assert_eq!(pulses.asked(), [(PEER, GROUP)]);
-        let later = began + WANTED_FOR / 2;
-        pulses.answered(PEER, later);
-        pulses.forget(later);
-        pulses.stay_wanted(later);
-        pulses.forget(began + WANTED_FOR);
-        assert!(!pulses.is_idle());
-        assert_eq!(
-            pulses.changes(later + WANTED_FOR),
-            [Change(PEER)],
-            "a node that stood still has not forgotten whom it watches"
-        );
-        pulses.forget(later + WANTED_FOR);
-        assert!(pulses.is_idle());
-    }
 }

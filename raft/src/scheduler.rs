@@ -46,7 +46,8 @@ pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut since: BTreeMap<GroupId, Instant> = BTreeMap::new();
     let mut wait = pause;
     loop {
-        tokio::time::sleep(wait).await;
+        let Some(due) = node.upgrade().map(|node| node.beat.after(wait)) else { return };
+        tokio::time::sleep_until(due).await;
         // Until something fails.
         let after_failure = (wait * 2).min(PAUSE_MAX.max(pause));
         wait = pause;

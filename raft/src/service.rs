@@ -151,6 +151,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             Ok(Body::VoteAnswer(wire::vote_answer_out(&answer.map_err(|e| stopped(&e))?)))
         }
         Some(Body::Transfer(transfer)) => {
+            group.mute(false);
             group.wake(Duration::ZERO);
             let answer = raft.handle_transfer_leader(wire::transfer_in(&transfer)?).await.map_err(|e| stopped(&e))?;
             Ok(Body::TransferAnswer(wire::transfer_answer_out(&answer)))
@@ -179,7 +180,10 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
 }
 
 /// A pulse is about no group. Unless it asks about an exit, any response will do.
-async fn answer_pulse(node: &NodeInner, request: Option<Body>) -> RaftPulse {
+async fn answer_pulse(node: &NodeInner, from: ReplicaId, request: Option<Body>) -> RaftPulse {
+    if from < node.me() {
+        node.pulses().received(from, Instant::now());
+    }
     match request {
         // Boxed, or every request's future would be as large.
         Some(Body::Pulse(it)) if it.exited != 0 && node.is_refused_by(ReplicaId(it.exited)).boxed().await => it,
@@ -251,7 +255,7 @@ async fn serve(
                         running.push(async move {
                             let body = match admitted {
                                 Ok(Some(group)) => handle(&group, from, envelope.body).await,
-                                Ok(None) => Ok(Body::Pulse(answer_pulse(node, envelope.body).await)),
+                                Ok(None) => Ok(Body::Pulse(answer_pulse(node, from, envelope.body).await)),
                                 Err(error) => Err(error),
                             };
                             let body = Some(body.unwrap_or_else(Body::Error));

@@ -4,6 +4,7 @@
 //! apply what it missed. Whoever proposes can therefore ask how far behind the majority is, and propose less.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 
 use marchland_types::{LogIndex, ReplicaId};
@@ -28,6 +29,8 @@ pub(crate) struct Standby {
     words: Mutex<BTreeMap<ReplicaId, Word>>,
     /// Set while a member receives a large snapshot.
     pub(crate) log_hold: LogHold,
+    /// [`Machine::is_cheap`](crate::Machine::is_cheap), as of the last proposal.
+    pub(crate) is_cheap: AtomicBool,
 }
 
 impl Standby {

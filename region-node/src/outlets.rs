@@ -1,7 +1,7 @@
 //! The channels between a region's replica and the rest of the node. They stay when another replica takes its place.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use marchland_raft::Role;
@@ -46,6 +46,8 @@ pub(crate) struct Outlets {
     pub(crate) divergence: DivergenceCheck,
     /// When the next tick takes what waits for it.
     pub(crate) next_tick: NextTick,
+    /// Whether recent ticks took almost no time.
+    pub(crate) is_cheap: Arc<AtomicBool>,
     /// Why this build is not the region's, once that is known.
     pub(crate) misfit: Arc<watch::Sender<Option<Misfit>>>,
     /// Which rules the state has, and the build.
@@ -83,6 +85,7 @@ impl Default for Outlets {
             delivered: Arc::default(),
             divergence: DivergenceCheck::default(),
             next_tick: NextTick::default(),
+            is_cheap: Arc::default(),
             misfit: Arc::default(),
             rules: Arc::default(),
         }

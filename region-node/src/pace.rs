@@ -8,9 +8,9 @@
 //! writes and wakes each receiver once. One moment cannot hold many regions, so there are a few time slots:
 //!
 //! ```text
-//! wall clock  0         12        25        37        50 ms
-//! regions     1 to 31   32 to 63  64 to 95  96 to 127 1 to 31
-//!                                                     128 to 159, and so on
+//! wall clock  0         12         25          37          50 ms
+//! regions     1 to 63   64 to 127  128 to 191  192 to 255  1 to 63
+//!                                                          256 to 319, and so on
 //! ```
 //!
 //! A region that was woken, or whose tick came late, comes back to its slot by a millisecond a tick. Nothing depends on
@@ -33,15 +33,19 @@ pub(crate) const IDLE: Duration = Duration::from_secs(3);
 /// Moments within a tick's length at which regions tick.
 const SLOTS: u64 = 4;
 /// Regions with consecutive numbers that tick at the same moment.
-const SLOT_REGIONS: u64 = 32;
+const SLOT_REGIONS: u64 = 64;
 /// By how much one tick comes sooner or later so that those after it fall into their slot: two percent of its length.
 const NUDGE: Duration = Duration::from_millis(1);
+
+pub(crate) fn slot_of(region: RegionId) -> u64 {
+    u64::from(region.0) / SLOT_REGIONS % SLOTS
+}
 
 /// When the tick comes that follows, by `then`, the one that was due at `due`. It is `now`, and `wall_ms` by the wall clock. Late ticks
 /// move the ones after them; early ones keep the beat.
 pub(crate) fn next_due(due: Instant, then: Duration, now: Instant, wall_ms: u64, region: RegionId) -> Instant {
     let next = (due + then).max(now);
-    let slot_ms = u64::from(region.0) / SLOT_REGIONS % SLOTS * TICK_MS / SLOTS;
+    let slot_ms = slot_of(region) * TICK_MS / SLOTS;
     let late_ms = (wall_ms + (next - now).as_millis() as u64 + TICK_MS - slot_ms) % TICK_MS;
     match late_ms {
         // The clocks are read to a millisecond.
@@ -86,7 +90,7 @@ mod tests {
     #[test]
     fn regions_of_a_slot_come_together_from_wherever_they_begin() {
         for first_ms in 0..50 {
-            for (region, slot_ms) in [(1, 0), (31, 0), (32, 12), (64, 25), (96, 37), (128, 0)] {
+            for (region, slot_ms) in [(1, 0), (63, 0), (64, 12), (128, 25), (192, 37), (256, 0)] {
                 let phases = phases(region, first_ms, &[]);
                 let off = |phase: u64| (phase + 50 - slot_ms) % 50;
                 assert_eq!(phases[0], first_ms, "the first comes when it is wanted");

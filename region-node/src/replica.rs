@@ -118,6 +118,10 @@ pub(crate) struct Replica<G: Game> {
     falls_asleep: bool,
     /// When the last tick was proposed, while it ticks at the rate of a region that is only watched.
     slow_since: Option<Duration>,
+    /// The time to apply an entry, as a moving average.
+    step_time: Duration,
+    /// Ticks since the neighbours were last sent ghosts.
+    unshown_ticks: u64,
     usage: Usage,
 }
 
@@ -159,6 +163,8 @@ impl<G: Game> Replica<G> {
             ticked_at: None,
             falls_asleep: false,
             slow_since: None,
+            step_time: Duration::ZERO,
+            unshown_ticks: 0,
             usage: Usage::default(),
         }
     }

@@ -97,7 +97,7 @@ pub(crate) async fn hand_over(groups: Vec<Group>) -> HandedOver {
 pub(crate) async fn make_way(raft: RaftNode) {
     let mut short_since = None;
     loop {
-        sleep(LOOK_EVERY).await;
+        raft.pause(LOOK_EVERY).await;
         let groups = raft.groups();
         // All of them write to one log.
         if !groups.first().is_some_and(Group::is_short_of_room) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use marchland_raft::{Group, GroupStatus, RaftNode, Role};
 use marchland_types::{GroupId, GroupKind, LogIndex, Term};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -18,7 +18,7 @@ const IDLE_FOR: Duration = Duration::from_secs(5);
 pub(crate) async fn let_rest(raft: RaftNode) {
     let mut idle = IdleGroups::default();
     loop {
-        sleep(LOOK_EVERY).await;
+        raft.pause(LOOK_EVERY).await;
         let groups = raft.groups();
         let keyed = |group: &&Group| {
             matches!(

@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use marchland_raft::{Group, GroupStatus, RaftNode, Role};
 use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, ReplicaId, Term};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::members::Members;
 
@@ -38,7 +38,7 @@ const LIVE_WITHIN: u64 = 16;
 pub(crate) async fn spread(raft: RaftNode, members: Members) {
     let mut watched: BTreeMap<GroupId, Leadership> = BTreeMap::new();
     for look in 0.. {
-        sleep(LOOK_EVERY).await;
+        raft.pause(LOOK_EVERY).await;
         let groups = raft.groups();
         let regions = || groups.iter().filter(|group| group.id().kind() == Some(GroupKind::Region));
         let nodes = Vec::from_iter(members.active());

@@ -9,6 +9,7 @@ mod refusals;
 mod rest;
 mod stall;
 mod support;
+mod timers;
 mod turns;
 mod upkeep;
 mod waiting;

@@ -145,3 +145,19 @@ async fn a_group_with_something_under_way_or_a_stranger_as_its_leader_does_not_r
         sleep(Duration::from_millis(20)).await;
     }
 }
+
+#[tokio::test]
+async fn a_learner_rests_too_and_finds_its_leader_after_it_is_reopened() {
+    let mut cluster = Cluster::three().await;
+    let (_, leader) = cluster.leader().await;
+    cluster.start(4).await;
+    let learner = cluster.open(4, group_id()).await;
+    leader.add_learner(replica(4)).await.unwrap();
+    propose(&leader, 0, 5).await;
+    put_to_rest(&cluster, &leader).await;
+    assert!(learner.is_at_rest());
+    cluster.power_off(4, 3).await;
+    cluster.start(4).await;
+    cluster.open(4, group_id()).await;
+    cluster.converge(5).await;
+}

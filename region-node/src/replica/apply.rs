@@ -1,5 +1,6 @@
 //! Applies committed entries, and acts on their effects.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +16,8 @@ use crate::scope::RulesScope;
 
 /// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
 const CUTS_KEPT: usize = 4;
+/// Followers apply several entries at once if each takes less than this. A failover is then hardly longer.
+const CHEAP_STEP: Duration = Duration::from_millis(1);
 
 impl<G: Game> Replica<G> {
     pub(crate) fn apply(&mut self, entries: Vec<Entry>) -> Result<Vec<Bytes>, NotApplied> {
@@ -138,7 +141,10 @@ impl<G: Game> Replica<G> {
         NotApplied::Halt(Halt { index, reason: format!("tick {tick}: {reason}") })
     }
 
-    fn time_step(&self, position: Position, took: Duration) {
+    fn time_step(&mut self, position: Position, took: Duration) {
+        // Capped, so that one preempted entry does not count for long.
+        self.step_time = (self.step_time * 7 + took.min(CHEAP_STEP * 4)) / 8;
+        self.outlets.is_cheap.store(self.step_time < CHEAP_STEP, Ordering::Relaxed);
         if took <= self.step {
             return;
         }

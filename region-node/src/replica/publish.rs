@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use marchland_proto::cluster::{self, EntityRecord, GhostPost, SessionBatch, SessionMoved, StoredReply};
 use marchland_proto::records::OwnState;
 use marchland_region_core::{Game, HandedOff, Region};
+use marchland_types::limits::TICK_MS;
 use marchland_types::{CellId, CharacterId, GroupId, point};
 
 use super::Replica;
@@ -31,9 +32,13 @@ impl<G: Game> Replica<G> {
     fn show_neighbours(&mut self) {
         let world = self.region.world();
         let (_, map) = world.map();
-        if map.len() < 2 || world.is_spare() || !world.tick().0.is_multiple_of(SHOW_EVERY_TICKS) {
+        // The clock chooses the tick, so that the ghosts of all regions share one message. A tick may be a little early.
+        let is_turn = (self.now)().1.is_none_or(|ms| ((ms + TICK_MS / 10) / TICK_MS).is_multiple_of(SHOW_EVERY_TICKS));
+        self.unshown_ticks += 1;
+        if map.len() < 2 || world.is_spare() || !(is_turn || self.unshown_ticks >= SHOW_EVERY_TICKS) {
             return;
         }
+        self.unshown_ticks = 0;
         let mut players = None;
         for neighbour in map.iter().filter(|neighbour| neighbour.region != world.region().0) {
             if let Some(batch) = self.region.ghosts_for(neighbour) {

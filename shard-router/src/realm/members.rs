@@ -13,7 +13,7 @@ use marchland_raft::{
     Group, GroupStatus, ProposeError, RaftNode, Replacement, Role, Seat, next_replacement, next_seating,
 };
 use marchland_types::{GroupId, NodeId, point};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::timeout;
 
 use crate::realm::registry::Registry;
 
@@ -38,7 +38,6 @@ pub async fn keep_members<F: Future<Output = bool>>(raft: RaftNode, registry: Re
     let mut said: BTreeMap<GroupId, Replacement> = BTreeMap::new();
     let mut news = registry.watch();
     for look in 0.. {
-        let mut next_look = Instant::now() + LOOK_EVERY;
         let is_news = news.has_changed().unwrap_or(false);
         news.mark_unchanged();
         let mut steps = Vec::new();
@@ -77,12 +76,9 @@ pub async fn keep_members<F: Future<Output = bool>>(raft: RaftNode, registry: Re
             perform(group, step, preferred, new)
         };
         futures::stream::iter(steps).for_each_concurrent(STEPS_AT_ONCE, perform).await;
-        if is_placed && is_fresh {
-            next_look = Instant::now() + STEP_EVERY;
-        }
         let open = raft.groups();
         said.retain(|id, _| open.binary_search_by_key(id, Group::id).is_ok());
-        sleep_until(next_look).await;
+        raft.pause(if is_placed && is_fresh { STEP_EVERY } else { LOOK_EVERY }).await;
     }
 }
 
