@@ -118,7 +118,7 @@ pub const ALL: &[Bug] = &[
         50,
         "a replica that restores a checkpoint does not know that its region sleeps",
     ),
-    bug("stuck-leader-supported", "odd-replica", 150, "followers wait for a silent leader while its node is alive"),
+    bug("stuck-leader-supported", "counter", 20, "followers wait for a silent leader while its node is alive"),
     bug("rest-outlives-leader", "asleep", 50, "a group at rest does not wake when its leader's node is gone"),
     bug(
         "realm-issues-twice",

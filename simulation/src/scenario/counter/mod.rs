@@ -19,6 +19,7 @@ use rand::RngExt;
 
 use self::draw::draw;
 use self::machine::Counter;
+use self::node::{STUCK_LEADER, StuckLeader};
 use super::{Outcome, Scenario, nothing};
 use crate::director::Director;
 use crate::fact::{Fact, tell};
@@ -48,6 +49,8 @@ const NODES: u32 = 3;
 const GROUP: GroupId = GroupId::new(GroupKind::Bench, WorldId(1), 1);
 const LOAD_MS: u64 = 12_000;
 const QUIET_MS: u64 = 6_000;
+/// Enough for several split votes on the slowest network.
+const REPLACED_MS: u64 = 5_000;
 
 /// The counter of each node's newest boot.
 type Counters = Rc<RefCell<BTreeMap<u32, Arc<Counter>>>>;
@@ -94,14 +97,18 @@ fn drive(world: &mut World, director: &mut Director, counters: &Counters) -> Res
     director.run(world, quiet_ms + QUIET_MS)?;
     node::stop_writing(true);
     director.run(world, quiet_ms + QUIET_MS + 1_500)?;
-    node::stop_writing(false);
-    let counters = counters.borrow();
-    let after = counters.values().map(|c| c.commands()).max().unwrap_or_default();
+    let after = counters.borrow().values().map(|c| c.commands()).max().unwrap_or_default();
     if after <= before {
         return Err(Violation::new("served-at-end", format!("nothing was committed in {QUIET_MS} ms without faults")));
     }
-    for counter in counters.values() {
+    for counter in counters.borrow().values() {
         tell(&Fact::Final(counter.final_state()));
+    }
+    STUCK_LEADER.set(StuckLeader::Wanted);
+    director.run(world, quiet_ms + QUIET_MS + 1_500 + REPLACED_MS)?;
+    node::stop_writing(false);
+    if STUCK_LEADER.replace(StuckLeader::None) != StuckLeader::None {
+        return Err(Violation::new("served-at-end", format!("a stuck leader was not replaced in {REPLACED_MS} ms")));
     }
     Ok(())
 }

@@ -29,7 +29,16 @@ const LARGE_BYTES: usize = 1_200;
 /// Between two reads of a leader.
 const READ_EVERY: Duration = Duration::from_millis(40);
 
+/// The last phase, in which the leader's replica stops while its node keeps answering pulses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StuckLeader {
+    None,
+    Wanted,
+    Stuck,
+}
+
 thread_local! {
+    pub(super) static STUCK_LEADER: Cell<StuckLeader> = const { Cell::new(StuckLeader::None) };
     static STOPPED: Cell<bool> = const { Cell::new(false) };
     /// The newest entry that any writer was told of.
     static ACKNOWLEDGED: Cell<LogIndex> = const { Cell::new(LogIndex(0)) };
@@ -125,7 +134,14 @@ async fn write(group: Group, client: ClientId) -> anyhow::Result<()> {
         if let Some(fault) = status.fault {
             anyhow::bail!("group: {fault}");
         }
-        if STOPPED.get() || !matches!(status.role, Role::Leader(_)) {
+        if !matches!(status.role, Role::Leader(_)) {
+            continue;
+        }
+        if STUCK_LEADER.replace(StuckLeader::None) == StuckLeader::Wanted {
+            STUCK_LEADER.set(StuckLeader::Stuck);
+            group.shutdown().await;
+        }
+        if STOPPED.get() {
             continue;
         }
         seq = seq.next();
