@@ -80,6 +80,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let span = Span::root("edge.sign_in", None);
         let place = self.line.enter(Errand::SignIn);
         while tokio::time::timeout(TELL_EVERY, place.called()).await.is_err() {
+            if !wanted() {
+                return Err(SignInRefused { code: Code::Unavailable as u32, reason: "the client has left".into() });
+            }
             tell(place.outlook());
         }
         let _turn = place.take_turn();

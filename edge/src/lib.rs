@@ -25,10 +25,13 @@ mod worker;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
+use futures::future::BoxFuture;
 use marchland_proto::net::{ClusterSecurity, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 
 pub use marchland_edge_core::{InterestConfig, SessionConfig};
 pub use options::{BadOptions, EdgeLimits, EdgeOptions, EdgePeers, OtherEdge};
@@ -63,6 +66,9 @@ pub(crate) struct Shared {
     pub(crate) served: served::Served,
     pub(crate) peers: watch::Sender<EdgePeers>,
     pub(crate) stop: watch::Sender<bool>,
+    pub(crate) sign_in_pause_ms: AtomicU64,
+    /// By worker.
+    probes: Vec<mpsc::Sender<BoxFuture<'static, ()>>>,
 }
 
 /// A handle to a running edge. Dropping it changes nothing.
@@ -92,9 +98,14 @@ impl Edge {
         let (nodes, other_edges, edges) =
             (options.nodes.clone(), options.other_edges.clone(), options.session.edges.clone());
         let peers = watch::Sender::new(EdgePeers { nodes, other_edges, edges, drains: false });
-        let shared = Arc::new(Shared { options, counters, admission, sockets, served, peers, stop });
+        let (probes, probed): (_, Vec<_>) = (0..workers).map(|_| mpsc::channel(1)).unzip();
+        let sign_in_pause_ms = AtomicU64::new(0);
+        let shared =
+            Arc::new(Shared { options, counters, admission, sockets, served, peers, stop, sign_in_pause_ms, probes });
         let workers = (0..workers)
-            .map(|number| EdgeWorker {
+            .zip(probed)
+            .map(|(number, probes)| EdgeWorker {
+                probes,
                 shared: shared.clone(),
                 number,
                 transport: transport.clone(),
@@ -130,6 +141,16 @@ impl Edge {
         if !peers.nodes.is_empty() && *self.shared.peers.borrow() != peers {
             self.shared.peers.send_replace(peers);
         }
+    }
+
+    /// Makes each worker wait this long between two sign-ins. Zero, the default, sets no limit. Resumes ignore it.
+    pub fn set_sign_in_pause(&self, pause: Duration) {
+        self.shared.sign_in_pause_ms.store(pause.as_millis() as u64, Relaxed);
+    }
+
+    /// Runs a probe among the tasks of a worker, counted modulo their number. It is dropped if another one still waits.
+    pub fn run_on(&self, worker: usize, probe: BoxFuture<'static, ()>) {
+        drop(self.shared.probes[worker % self.shared.probes.len()].try_send(probe));
     }
 
     /// Stops: every client is told `GoingAway` and where else to go, what is written is flushed, and the workers end within

@@ -2,10 +2,10 @@
 //!
 //! After a restart all players connect at once, and a directory that got all their calls would answer none in time. So
 //! only a few calls are in flight, and the rest wait here. Resumed sessions go before new ones. Each kind is served in
-//! order of arrival.
+//! order of arrival. An overloaded node also sets a pause between sign-ins.
 
 use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -15,9 +15,8 @@ use tokio::time::Instant;
 /// Calls under way at a time. Many sign-ins share an entry of the directory's log, so this fills entries, and still
 /// leaves room for other calls on the connection.
 const UNDER_WAY_MAX: usize = 32;
-/// While a region cannot keep its rate, so many are let in at each look at the regions, some fifty times a second: those
-/// who are there come first, and nobody waits for long either.
-const SLOWLY_AT_A_LOOK: usize = 2;
+/// How much of its pauses the queue may skip ahead. A busy worker advances it only a few times a second.
+const BURST: Duration = Duration::from_millis(200);
 /// Time of a sign-in before any was measured.
 const FIRST_GUESS: Duration = Duration::from_millis(5);
 /// Weight of the newest measurement, of so many.
@@ -37,14 +36,16 @@ pub(crate) struct Line(RefCell<State>);
 
 struct State {
     under_way: usize,
-    /// While a region is slow: sign-ins that may still begin before the next look.
-    slowly: Option<usize>,
+    /// Between the starts of two sign-ins, on average.
+    pause: Duration,
+    next_start: Instant,
     resumes: VecDeque<Rc<Place>>,
-    sign_ins: VecDeque<Rc<Place>>,
+    /// By number. Clients that leave are removed, so the limit on connections bounds it.
+    sign_ins: BTreeMap<u64, Rc<Place>>,
     /// Between two sign-ins that are done, while others wait.
     pace: Duration,
     last_done: Option<Instant>,
-    /// Sign-ins that ever entered the line, and that have left it.
+    /// The numbers of the last sign-in that was queued, and of the last that was started.
     entered: u64,
     called: u64,
 }
@@ -82,9 +83,10 @@ impl Line {
     pub(crate) fn new() -> Rc<Self> {
         let state = State {
             under_way: 0,
-            slowly: None,
+            pause: Duration::ZERO,
+            next_start: Instant::now(),
             resumes: VecDeque::new(),
-            sign_ins: VecDeque::new(),
+            sign_ins: BTreeMap::new(),
             pace: FIRST_GUESS,
             last_done: None,
             entered: 0,
@@ -101,7 +103,8 @@ impl Line {
             Errand::Resume => state.resumes.push_back(place.clone()),
             Errand::SignIn => {
                 state.entered += 1;
-                state.sign_ins.push_back(place.clone());
+                state.sign_ins.insert(state.entered, place.clone());
+                queued().increment(1);
             }
         }
         let number = state.entered;
@@ -109,10 +112,10 @@ impl Line {
         Waiting { line: self.clone(), place, errand, number }
     }
 
-    /// The regions that are played here were looked at: some of them cannot keep their rate, or all do.
-    pub(crate) fn looked(&self, is_slow: bool) {
+    /// Sets the pause between sign-ins, and starts those that are due.
+    pub(crate) fn advance(&self, pause: Duration) {
         let state = &mut *self.0.borrow_mut();
-        state.slowly = is_slow.then_some(SLOWLY_AT_A_LOOK);
+        state.pause = pause;
         state.call();
     }
 
@@ -143,14 +146,18 @@ impl State {
     }
 
     fn next_sign_in(&mut self) -> Option<Rc<Place>> {
-        if self.slowly == Some(0) {
+        let (first, now) = (self.sign_ins.first_entry()?, Instant::now());
+        if self.next_start > now + BURST {
             return None;
         }
-        let next = self.sign_ins.pop_front()?;
-        self.called += 1;
-        self.slowly = self.slowly.map(|left| left - 1);
-        Some(next)
+        (self.called, self.next_start) = (*first.key(), self.next_start.max(now) + self.pause);
+        queued().decrement(1);
+        Some(first.remove())
     }
+}
+
+fn queued() -> metrics::Gauge {
+    metrics::gauge!("marchland_edge_queued_sign_ins")
 }
 
 impl Waiting {
@@ -171,13 +178,16 @@ impl Waiting {
 
     pub(crate) fn outlook(&self) -> Outlook {
         let state = self.line.0.borrow();
-        let ahead = self.number.saturating_sub(state.called + 1);
-        Outlook { ahead, wait: state.pace * u32::try_from(ahead + 1).unwrap_or(u32::MAX) }
+        let ahead = self.number.saturating_sub(state.called).min(state.sign_ins.len() as u64).saturating_sub(1);
+        Outlook { ahead, wait: state.pace.max(state.pause) * u32::try_from(ahead + 1).unwrap_or(u32::MAX) }
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
+        if self.errand == Errand::SignIn && self.line.0.borrow_mut().sign_ins.remove(&self.number).is_some() {
+            queued().decrement(1);
+        }
         if !self.place.is_left.replace(true) && self.place.is_called.get() {
             self.line.done(self.errand);
         }
@@ -219,18 +229,20 @@ mod tests {
         assert_eq!(line.0.borrow().under_way, 0);
     }
 
-    #[tokio::test]
-    async fn while_a_region_is_slow_few_are_let_in_at_a_time_and_resumes_all() {
-        let line = Line::new();
-        line.looked(true);
-        let waiting: Vec<Waiting> = (0..10).map(|_| line.enter(Errand::SignIn)).collect();
+    #[tokio::test(start_paused = true)]
+    async fn a_pause_spaces_sign_ins_but_not_resumes_and_is_not_spent_on_clients_that_left() {
+        let (line, pause) = (Line::new(), Duration::from_secs(1));
+        line.advance(pause);
+        let mut waiting: Vec<Waiting> = (0..15).map(|_| line.enter(Errand::SignIn)).collect();
+        waiting.drain(1..6);
         let called = || waiting.iter().filter(|waiting| is_called(waiting)).count();
-        assert_eq!(called(), SLOWLY_AT_A_LOOK);
         assert!(is_called(&line.enter(Errand::Resume)));
-        line.looked(true);
-        assert_eq!(called(), 2 * SLOWLY_AT_A_LOOK);
-        line.looked(false);
-        assert_eq!(called(), 10);
+        assert_eq!((called(), waiting[9].outlook()), (1, Outlook { ahead: 8, wait: pause * 9 }));
+        for (next_pause, expected) in [(pause, 2), (pause, 3), (Duration::ZERO, 10)] {
+            tokio::time::advance(pause).await;
+            line.advance(next_pause);
+            assert_eq!(called(), expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -14,14 +14,16 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use futures::future::BoxFuture;
 use marchland_edge_core::{Effect, FrameWriter, RegionMap, SessionConfig, Views};
 use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::task::{JoinSet, spawn_local};
 use tonic::transport::Channel;
 
@@ -56,6 +58,7 @@ pub struct EdgeWorker<T: Transport, C, E> {
     pub(crate) clock: C,
     pub(crate) entropy: E,
     pub(crate) listener: Arc<T::Listener>,
+    pub(crate) probes: mpsc::Receiver<BoxFuture<'static, ()>>,
 }
 
 /// A running loop.
@@ -117,7 +120,7 @@ pub(crate) struct State<S> {
 impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
     /// Runs until the edge is shut down. Must be called within a [`tokio::task::LocalSet`].
     pub async fn run(self) {
-        let Self { shared, number, transport, security, clock, entropy, listener } = self;
+        let Self { shared, number, transport, security, clock, entropy, listener, mut probes } = self;
         let mut news = shared.peers.subscribe();
         let (peers, session) = (news.borrow_and_update().clone(), shared.options.session.clone());
         let reach = Reach::new(shared.options.own_node);
@@ -167,6 +170,11 @@ impl<T: Transport, C: Clock, E: Entropy> EdgeWorker<T, C, E> {
         loops.spawn_local(worker.clone().sweep());
         loops.spawn_local(worker.clone().follow_peers(news));
         loops.spawn_local(worker.clone().learn_map());
+        loops.spawn_local(async move {
+            while let Some(probe) = probes.recv().await {
+                probe.await;
+            }
+        });
         if let Some(after) = worker.shared.options.steer_after {
             loops.spawn_local(worker.clone().steer(after));
         }
@@ -213,6 +221,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 () = tokio::time::sleep(if idle { SWEEP_IDLE } else { SWEEP }) => {}
             }
             self.look_after_routes();
+            self.line.advance(Duration::from_millis(self.shared.sign_in_pause_ms.load(Relaxed)));
             if round % SESSIONS_EVERY == 0 {
                 let all: Vec<_> = self.state.borrow().connections.values().cloned().collect();
                 let now = self.clock.monotonic();

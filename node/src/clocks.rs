@@ -27,6 +27,7 @@ use self::agreement::{Agreement, Heard};
 use crate::members::Members;
 use crate::metrics::history::History;
 use crate::metrics::node_events::NodeEvents;
+use crate::overload::Overload;
 
 /// How often the others are asked.
 const EVERY: Duration = Duration::from_secs(2);
@@ -46,9 +47,10 @@ pub struct NodeClock<C> {
     agreement: Arc<Mutex<Agreement>>,
     /// When each of the others last answered; at first, when they began to be asked.
     answered_at: Arc<Mutex<BTreeMap<NodeId, Duration>>>,
-    /// Its samples travel with the clocks' replies.
+    /// These three travel with the clocks' replies.
     pub(crate) history: History,
     pub(crate) events: NodeEvents,
+    pub(crate) overload: Overload,
 }
 
 impl<C: Clock> NodeClock<C> {
@@ -60,6 +62,7 @@ impl<C: Clock> NodeClock<C> {
             answered_at: Arc::default(),
             history: History::default(),
             events: NodeEvents::default(),
+            overload: Overload::default(),
         };
         clock.count(members);
         clock
@@ -100,7 +103,7 @@ impl<C: Clock> NodeClock<C> {
 
     /// Tells other nodes what this one's own clock says.
     pub(super) fn server(&self, members: Members) -> ClocksServer<OwnClock<C>> {
-        ClocksServer::new(OwnClock(self.own.clone(), members, self.history.clone(), self.events.clone()))
+        ClocksServer::new(OwnClock(self.clone(), members))
     }
 
     fn settle(&self) {
@@ -120,8 +123,9 @@ impl<C: Clock> NodeClock<C> {
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
-                let ClockReply { load, replicas, started, greeting, .. } = reply.into_inner();
+                let ClockReply { load, replicas, started, greeting, overload, .. } = reply.into_inner();
                 self.history.hear(node, load, replicas);
+                self.overload.hear(now, node, overload);
                 started.into_iter().for_each(|start| self.events.hear(start));
                 members.answered(node, address, greeting.unwrap_or_default());
             }
@@ -177,18 +181,19 @@ impl<C: Clock> Clock for NodeClock<C> {
 }
 
 /// Answers other nodes.
-pub(super) struct OwnClock<C>(C, Members, History, NodeEvents);
+pub(super) struct OwnClock<C>(NodeClock<C>, Members);
 
 #[tonic::async_trait]
 impl<C: Clock> Clocks for OwnClock<C> {
     async fn tell(&self, request: Request<ClockRequest>) -> Result<Response<ClockReply>, Status> {
         let peer = peer_of(&request)?.clone();
-        let (load, replicas) = self.2.own();
+        let (load, replicas) = self.0.history.own();
         Ok(Response::new(ClockReply {
-            wall_ms: self.0.wall_ms(),
+            wall_ms: self.0.own.wall_ms(),
             load,
             replicas,
-            started: self.3.start_of(self.1.own()),
+            overload: self.0.overload.own(),
+            started: self.0.events.start_of(self.1.own()),
             greeting: self.1.called(&peer, request.into_inner().greeting),
         }))
     }

@@ -22,6 +22,8 @@ mod members;
 
 mod metrics;
 
+mod overload;
+
 mod clocks;
 
 mod game;

@@ -45,14 +45,25 @@ pub(crate) fn slot_of(region: RegionId) -> u64 {
 /// move the ones after them; early ones keep the beat.
 pub(crate) fn next_due(due: Instant, then: Duration, now: Instant, wall_ms: u64, region: RegionId) -> Instant {
     let next = (due + then).max(now);
-    let slot_ms = slot_of(region) * TICK_MS / SLOTS;
-    let late_ms = (wall_ms + (next - now).as_millis() as u64 + TICK_MS - slot_ms) % TICK_MS;
+    let late_ms = (wall_ms + (next - now).as_millis() as u64 + TICK_MS - slot_ms(region, TICK_MS)) % TICK_MS;
     match late_ms {
         // The clocks are read to a millisecond.
         0..=1 | 49.. => next,
         2..=25 => (next - NUDGE).max(now),
         26.. => next + NUDGE,
     }
+}
+
+/// The same on an overloaded node. Ticks come at multiples of `length` on the wall clock, so a slot's regions stay
+/// together when the length changes or a tick is late.
+pub(crate) fn next_lengthened(due: Instant, length: Duration, now: Instant, wall_ms: u64, region: RegionId) -> Instant {
+    let (earliest, length_ms) = ((due + length / 2).max(now), length.as_millis() as u64);
+    let past_ms = (wall_ms + (earliest - now).as_millis() as u64 + length_ms - slot_ms(region, length_ms)) % length_ms;
+    earliest + Duration::from_millis(length_ms - past_ms)
+}
+
+fn slot_ms(region: RegionId, length_ms: u64) -> u64 {
+    slot_of(region) * length_ms / SLOTS
 }
 
 /// What an owner's ticker does next.
@@ -108,6 +119,16 @@ mod tests {
         assert_eq!((phases[49], phases[50]), (0, 20));
         assert_eq!(phases[51], 20, "the next one follows at once, and is not made up for");
         assert!(phases[80..].iter().all(|phase| matches!(phase, 0..=1 | 49)), "{phases:?}");
+    }
+
+    #[test]
+    fn lengthened_ticks_meet_at_once_and_keep_their_length() {
+        let (began, ms) = (Instant::now(), Duration::from_millis);
+        let next = |(due_ms, now_ms)| {
+            next_lengthened(began + ms(due_ms), ms(75), began + ms(now_ms), 750_000 + now_ms, RegionId(1)) - began
+        };
+        let dues = [(0, 0), (20, 21), (0, 70), (74, 74), (76, 76), (0, 90)].map(next);
+        assert_eq!(dues.map(|due| due.as_millis()), [75, 75, 75, 150, 150, 150]);
     }
 
     #[test]

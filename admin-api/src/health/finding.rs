@@ -323,6 +323,11 @@ pub enum Finding {
         /// The names of the receiving groups.
         to: String,
     },
+    /// The node, or most of its peers, has more work than its threads can do.
+    Overloaded {
+        /// What the node does about it.
+        detail: String,
+    },
     /// Regions run an older behaviour than a node's build has. It is only ever a notice.
     UpgradeDue {
         /// The oldest version in force.
@@ -391,6 +396,7 @@ impl Finding {
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::QueueStuck { .. }
+            | Self::Overloaded { .. }
             | Self::UpgradeDue { .. }
             | Self::Rot { .. } => Level::AtRisk,
         }
@@ -444,6 +450,7 @@ impl Finding {
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
             Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
+            Self::Overloaded { .. } => "the node is overloaded".into(),
             Self::UpgradeDue { .. } => "an upgrade is due".into(),
             Self::NotReady { .. } => "the node is not ready".into(),
         }
@@ -540,6 +547,7 @@ impl Finding {
             Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
             Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
             Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
+            Self::Overloaded { detail } => format!("overloaded: {detail}"),
             Self::UpgradeDue { behaviour, available } => {
                 format!("an upgrade is due: the world runs behaviour {behaviour}, and the build has {available}")
             }
@@ -690,6 +698,11 @@ impl Finding {
             Self::QueueStuck { .. } => {
                 "Look for another finding about the receiver, and check the network between the nodes and their \
                  logs. Nothing is lost: delivery is retried automatically."
+                    .into()
+            }
+            Self::Overloaded { .. } => {
+                "Players in the world are still served, and this ends by itself when the load falls. If it lasts, \
+                 check for a CPU limit or other work on the machine, split crowded regions, or add nodes or edges."
                     .into()
             }
             Self::UpgradeDue { .. } => {

@@ -115,6 +115,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::LacksRules => Some(Finding::ServicesLackRules { groups: trouble.detail }),
         TroubleKind::Discovery => Some(Finding::Discovery { reason: trouble.detail }),
         TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),
+        TroubleKind::Overloaded => Some(Finding::Overloaded { detail: trouble.detail }),
         // It is only a notice.
         TroubleKind::Muted | TroubleKind::Unspecified => None,
     }

@@ -18,8 +18,6 @@ use crate::routes::Asked;
 
 /// By how much the runtime's timers may be late.
 const TIMER: Duration = Duration::from_millis(1);
-/// Percent of real time at which a region ticks that has the time for it.
-const FULL_RATE: u32 = 100;
 /// How long a region is kept that nobody wants, of several.
 const IDLE: Duration = Duration::from_secs(5);
 /// How long if its owner has still to be told something: longer than anything there waits for a client.
@@ -53,7 +51,6 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let mut unserved_since: Option<Duration> = None;
         // A world's only region is wanted again sooner or later.
         let drops = self.only_region().is_none();
-        let mut is_slow = false;
         {
             let State { regions, views, .. } = &mut *self.state.borrow_mut();
             for (&group, region) in regions {
@@ -75,14 +72,12 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     let since = region.route.served_at();
                     unserved_since = Some(unserved_since.map_or(since, |longest| longest.min(since)));
                 }
-                is_slow |= !region.players.is_empty() && view.time_rate() < FULL_RATE;
                 if let Some(change) = region.route.handle_time(now, view.time_rate(), &self.nodes.borrow()) {
                     region.subscribed = false;
                     asked.push((group, change));
                 }
             }
         }
-        self.line.looked(is_slow);
         self.shared.served.looked(self.number, unserved_since);
         self.drop_idle(now, &idle);
         for (group, Asked { node, left }) in asked {

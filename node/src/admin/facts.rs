@@ -21,6 +21,7 @@ impl<C: Clock> NodeAdmin<C> {
         let groups = self.groups.get().filter(|_| !is_outside);
         let is_short = groups.is_some_and(|groups| groups.raft.groups().first().is_some_and(Group::is_short_of_room));
         let disk = |free_bytes| DiskFacts { free_bytes, reserve_bytes: self.reserve_bytes, is_short };
+        let troubles = self.services.troubles().into_iter().chain(groups.and_then(stuck_queues));
         NodeFacts {
             node: self.node,
             is_outside,
@@ -55,7 +56,7 @@ impl<C: Clock> NodeAdmin<C> {
             placement: self.members.registry.placement(),
             lineage: self.members.lineage(),
             refusals: self.members.refusals.all(),
-            troubles: self.services.troubles().into_iter().chain(groups.and_then(stuck_queues)).collect(),
+            troubles: troubles.chain(self.clock.overload.trouble()).collect(),
             behaviour: self.groups.get().map(|groups| groups.behaviour),
             replica: groups.map(|groups| groups.raft.replica()),
             rules: self.groups.get().map(|groups| groups.rules),
@@ -65,6 +66,12 @@ impl<C: Clock> NodeAdmin<C> {
             edges: Vec::new(),
             operators: Vec::new(),
         }
+    }
+
+    /// Whether any player is on this node's edge or in one of its replicas.
+    pub(crate) fn has_players(&self) -> bool {
+        let regions = || self.replicas.all().into_iter().filter_map(|(_, hosted)| hosted.region());
+        self.edge.get().is_some_and(|edge| edge.stats().clients > 0) || regions().any(|it| it.facts().sessions > 0)
     }
 
     /// The facts of every hosted replica, including those that are being rebuilt.

@@ -30,6 +30,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::host::pumps::RegionOutbox;
 use crate::members::{LocalRoutes, Members};
+use crate::overload::Overload;
 
 /// How long another replica may take to tell its hash.
 const ASK_WITHIN: Duration = Duration::from_millis(500);
@@ -56,6 +57,7 @@ pub(crate) struct Keeper<T> {
     pub(crate) machine: Arc<dyn RegionUnit>,
     pub(crate) peers: Peers<T>,
     pub(crate) members: Members,
+    pub(crate) overload: Overload,
     pub(crate) delivery: Arc<PeerDelivery<T, LocalRoutes>>,
     pub(crate) fatal: watch::Sender<Option<String>>,
     /// The node stops: nothing new is begun.
@@ -94,7 +96,8 @@ impl<T: Transport> Keeper<T> {
         let mut again: u32 = 0;
         loop {
             let mut work = JoinSet::new();
-            let ticker = run_ticker(self.machine.clone(), group.clone());
+            let overload = self.overload.clone();
+            let ticker = run_ticker(self.machine.clone(), group.clone(), move || overload.level().tick());
             work.spawn(until_copied(group.clone(), self.members.clone()).then(|()| ticker));
             work.spawn(run_switch(self.machine.clone(), group.clone()));
             let outbox = Arc::new(RegionOutbox::new(self.machine.clone(), self.machine.posted()));

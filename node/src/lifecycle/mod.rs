@@ -109,6 +109,7 @@ impl<S: Seams> Node<S> {
             start.start_edge_upkeep();
         }
         let (edge, edge_end) = start.start_edge(walls).await?.unzip();
+        start.watch_overload(edge.clone());
         source.waits(None);
         let Start { tasks, watchers, fatal, stopping, .. } = start;
         let parts = Mutex::new(Some(Parts { tasks, watchers, stop_server, edge_end, storage }));

@@ -307,6 +307,12 @@ impl<'a, S: Seams> Start<'a, S> {
         tasks.spawn(Arc::clone(source).report_edge(peers.clone(), gate.introduction().run, stopping.subscribe()));
     }
 
+    pub(crate) fn watch_overload(&mut self, edge: Option<Edge>) {
+        let (seams, source) = (self.seams, self.source.clone());
+        let overload = source.clock.overload.clone();
+        self.watchers.spawn(overload.watch(seams.clock(), seams.executor(), edge, move || source.has_players()));
+    }
+
     /// Returns the edge and its end, if this node serves players.
     pub(crate) async fn start_edge(
         &mut self,

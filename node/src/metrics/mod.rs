@@ -139,6 +139,8 @@ const COUNTERS: &[Counted] = &[
 /// What is so at the moment.
 const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_edge_clients", Unit::Count, "Players connected."),
+    ("marchland_edge_queued_sign_ins", Unit::Count, "Players who wait in the sign-in queue."),
+    ("marchland_overload_level", Unit::Count, "0 normally. From 1 sign-ins are slowed, and from 3 to 7 also ticks."),
     (
         "marchland_edge_unserved_seconds",
         Unit::Seconds,
@@ -254,7 +256,9 @@ pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
         "Time from a tick's arrival until all frames were written, in milliseconds (old name)."
     );
     drop(histogram!(OLD[0]));
-    for name in ["marchland_edge_clients", "marchland_disk_short"] {
+    for name in
+        ["marchland_edge_clients", "marchland_edge_queued_sign_ins", "marchland_overload_level", "marchland_disk_short"]
+    {
         gauge!(name).set(0.0);
     }
     gauge!("marchland_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1.0);

@@ -20,7 +20,7 @@ impl<S: Seams> Operations<S> {
     /// Whether every replica of the directory applies orders about characters.
     pub(crate) async fn has_character_orders(&self) -> bool {
         if !self.has_character_orders.load(Ordering::Relaxed)
-            && self.directory.view().operations().await.is_ok_and(|all| all.version >= CHARACTERS_VERSION)
+            && self.directory.view().orders_version().await.is_ok_and(|version| version >= CHARACTERS_VERSION)
         {
             self.has_character_orders.store(true, Ordering::Relaxed);
         }

@@ -52,7 +52,8 @@ impl<S: Seams> Operations<S> {
         loop {
             let is_moving = if self.leads() { self.plan(is_new).await } else { Ok(false) };
             let is_moving = is_moving.inspect_err(|error| tracing::warn!(%error, "the planner is blocked"));
-            if is_moving.unwrap_or(false) {
+            // Overload slows moves but never stops them, because moves to a new node are its remedy.
+            if is_moving.unwrap_or(false) && !self.clock.overload.level().is_raised() {
                 sleep(PLAN_WHILE_MOVING_EVERY).await;
             } else {
                 let _ = timeout(PLAN_EVERY, self.members.registry.watch().changed()).await;

@@ -122,6 +122,7 @@ impl<S: Seams> Kind for Regions<S> {
                 machine,
                 peers: context.peers.clone(),
                 members: context.members.clone(),
+                overload: context.clock.overload.clone(),
                 delivery: context.delivery.clone(),
                 fatal: context.fatal.clone(),
                 stopping: context.stopping.subscribe(),

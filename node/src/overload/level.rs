@@ -1,0 +1,151 @@
+//! Turns probes into a level of overload, and defines what each level does. Pure: time and results go in.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use marchland_types::NodeId;
+use marchland_types::limits::TICK_MS;
+
+/// For each level: the length of a tick, and the pause between two sign-ins on one edge thread, in milliseconds.
+/// Sign-ins never stop, so that the queue keeps moving even if the players are not the cause.
+const LEVELS: [(u64, u64); 8] =
+    [(TICK_MS, 0), (TICK_MS, 10), (TICK_MS, 25), (60, 50), (75, 125), (100, 333), (140, 1_000), (200, 1_000)];
+/// The level changes at most once in a window of this many probes.
+const WINDOW: u32 = 12;
+/// This many late probes end a window and raise the level. Bursts that are shorter than a tick delay less than half.
+const RISES_AT: u32 = 8;
+/// With at most this many, the level falls. The gap to [`RISES_AT`] lets it settle.
+const FALLS_AT: u32 = 3;
+/// Peers are asked every two seconds.
+const HEARD_FOR: Duration = Duration::from_secs(6);
+/// A shorter overload needs no operator.
+const REPORTED_AFTER: Duration = Duration::from_secs(4);
+
+/// How much work a node holds back. The default is none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Level(u32);
+
+impl Level {
+    fn new(number: u32) -> Self {
+        Self(number.min(LEVELS.len() as u32 - 1))
+    }
+
+    pub(crate) fn number(self) -> u32 {
+        self.0
+    }
+
+    pub(crate) fn is_raised(self) -> bool {
+        self.0 > 0
+    }
+
+    pub(crate) fn tick(self) -> Duration {
+        Duration::from_millis(LEVELS[self.0 as usize].0)
+    }
+
+    pub(super) fn sign_in_pause(self) -> Duration {
+        Duration::from_millis(LEVELS[self.0 as usize].1)
+    }
+
+    /// A probe that takes longer is late. It grows with the tick, because longer ticks have room for longer bursts.
+    pub(super) fn delay_max(self) -> Duration {
+        self.tick() / 2
+    }
+}
+
+/// One node's signal.
+#[derive(Debug, Default)]
+pub(super) struct Signal {
+    /// From this node's probes alone. Peers get only this, so that nodes cannot keep each other's level up.
+    pub(super) own: Level,
+    /// In force: `own`, or what most peers report if that is higher.
+    pub(super) level: Level,
+    pub(super) is_reported: bool,
+    raised_at: Option<Duration>,
+    probes: u32,
+    late: u32,
+    peers: BTreeMap<NodeId, (Duration, Level)>,
+}
+
+impl Signal {
+    pub(super) fn handle_probe(&mut self, now: Duration, is_late: bool) {
+        if is_late || !self.is_calm() {
+            self.probes += 1;
+            self.late += u32::from(is_late);
+        }
+        if self.probes == WINDOW || self.late == RISES_AT {
+            let step = match self.late {
+                0 => -2,
+                1..=FALLS_AT => -1,
+                RISES_AT.. => 1,
+                _ => 0,
+            };
+            (self.own, self.probes, self.late) = (Level::new(self.own.0.saturating_add_signed(step)), 0, 0);
+        }
+        self.peers.retain(|_, (at, _)| now < *at + HEARD_FOR);
+        let mut levels: Vec<_> = self.peers.values().map(|(_, level)| *level).collect();
+        levels.sort_unstable();
+        // The lower median: one slow machine must not slow down the whole world.
+        self.level = self.own.max(levels.get(levels.len().saturating_sub(1) / 2).copied().unwrap_or_default());
+        self.raised_at = self.level.is_raised().then(|| self.raised_at.unwrap_or(now));
+        self.is_reported = self.raised_at.is_some_and(|at| now >= at + REPORTED_AFTER);
+    }
+
+    pub(super) fn handle_peer(&mut self, now: Duration, node: NodeId, level: u32) {
+        self.peers.insert(node, (now, Level::new(level)));
+    }
+
+    /// Whether rare probes are enough. The first late one begins a window.
+    pub(super) fn is_calm(&self) -> bool {
+        self.probes == 0 && !self.own.is_raised()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::overload::PROBE_EVERY;
+
+    /// The level after each of 500 probes of a thread that works for `burst_ms` from the start of every tick.
+    fn levels(signal: &mut Signal, burst_ms: u128) -> Vec<Level> {
+        let probe = |number| {
+            let (now, tick_ms) = (PROBE_EVERY * number, signal.level.tick().as_millis());
+            let delay_ms = burst_ms.saturating_sub(now.as_millis() % tick_ms);
+            signal.handle_probe(now, burst_ms > tick_ms || delay_ms > signal.level.delay_max().as_millis());
+            signal.level
+        };
+        (0..500).map(probe).collect()
+    }
+
+    #[test]
+    fn bursts_within_a_tick_are_no_overload() {
+        for burst_ms in [0, 10, 20, 45] {
+            assert!(levels(&mut Signal::default(), burst_ms).iter().all(|level| !level.is_raised()), "{burst_ms}");
+        }
+    }
+
+    #[test]
+    fn sign_ins_slow_down_first_then_ticks_settle_where_the_work_fits_and_all_recovers() {
+        let mut signal = Signal::default();
+        let rising = levels(&mut signal, 95);
+        let first = rising.iter().find(|level| level.is_raised()).unwrap();
+        assert!(first.tick() == Level::default().tick() && !first.sign_in_pause().is_zero());
+        assert!(rising[50..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
+        assert!(signal.is_reported);
+        assert!(levels(&mut signal, 10)[50..].iter().all(|level| !level.is_raised()));
+        assert!(signal.is_calm() && !signal.is_reported);
+    }
+
+    #[test]
+    fn a_node_follows_most_of_its_peers_while_they_answer() {
+        let mut signal = Signal::default();
+        let mut level_with = |at, peers: &[u32]| {
+            (1..).zip(peers).for_each(|(node, level)| signal.handle_peer(at, NodeId(node), *level));
+            signal.handle_probe(at, false);
+            (signal.own.number(), signal.level.number())
+        };
+        assert_eq!(level_with(Duration::ZERO, &[7, 0]), (0, 0));
+        assert_eq!(level_with(Duration::ZERO, &[7, 0, 3]), (0, 3));
+        assert_eq!(level_with(Duration::ZERO, &[u32::MAX; 3]), (0, 7));
+        assert_eq!(level_with(HEARD_FOR, &[]), (0, 0));
+    }
+}

@@ -1,0 +1,146 @@
+//! Detects overload from the time that work waits on this node's threads.
+//!
+//! The result is one [`Level`]. It first slows sign-ins and replica moves, and then lengthens ticks. It is never part
+//! of replicated state, and resumes, commands and heartbeats ignore it.
+
+mod level;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use marchland_edge::Edge;
+use marchland_proto::cluster::{Trouble, TroubleKind};
+use marchland_region::Executor;
+use marchland_types::limits::TICK_MS;
+use marchland_types::seam::Clock;
+use marchland_types::{GroupId, NodeId, RegionId, WorldId};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use self::level::{Level, Signal};
+
+/// No multiple of a tick, so that the probes of one window meet all of a tick's phases.
+const PROBE_EVERY: Duration = Duration::from_millis(113);
+const CALM_PROBE_EVERY: Duration = Duration::from_millis(1_013);
+/// A node that has just started is busy with elections and with catching up.
+const FIRST_PROBE_AFTER: Duration = Duration::from_secs(3);
+/// A commit passes through about this many tasks. One turn would be short even on a runtime that is never idle.
+const TURNS: usize = 12;
+/// A thread that hangs must not stop the probes.
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+
+/// A node's level of overload. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct Overload(Arc<Mutex<Signal>>);
+
+impl Overload {
+    fn signal(&self) -> MutexGuard<'_, Signal> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn level(&self) -> Level {
+        self.signal().level
+    }
+
+    /// What peers pass to [`Overload::hear`].
+    pub(crate) fn own(&self) -> u32 {
+        self.signal().own.number()
+    }
+
+    pub(crate) fn hear(&self, now: Duration, node: NodeId, level: u32) {
+        self.signal().handle_peer(now, node, level);
+    }
+
+    /// For `health`.
+    pub(crate) fn trouble(&self) -> Option<Trouble> {
+        let signal = self.signal();
+        let detail = match signal.is_reported.then(|| signal.level.tick().as_millis() as u64)? {
+            TICK_MS => "new players are queued".to_owned(),
+            tick_ms => format!("new players are queued, and ticks are {tick_ms} ms apart"),
+        };
+        Some(Trouble { kind: TroubleKind::Overloaded.into(), name: String::new(), detail })
+    }
+
+    /// Probes until it is dropped. A node without players is never overloaded, because it has nobody to protect.
+    pub(crate) async fn watch(
+        self,
+        clock: impl Clock,
+        executor: impl Executor,
+        edge: Option<Edge>,
+        has_players: impl Fn() -> bool,
+    ) {
+        let mut due = Instant::now() + FIRST_PROBE_AFTER;
+        for thread in (0..=u16::MAX).cycle() {
+            sleep_until(due).await;
+            let is_late = has_players() && probe(due, self.level().delay_max(), thread, &executor, edge.as_ref()).await;
+            let mut signal = self.signal();
+            let was_reported = signal.is_reported;
+            signal.handle_probe(clock.monotonic(), is_late);
+            edge.iter().for_each(|edge| edge.set_sign_in_pause(signal.level.sign_in_pause()));
+            metrics::gauge!("marchland_overload_level").set(signal.level.number());
+            match (was_reported, signal.is_reported) {
+                (false, true) => tracing::warn!("overloaded: new players are queued, and ticks may be lengthened"),
+                (true, false) => tracing::info!("no longer overloaded"),
+                _ => {}
+            }
+            // Missed probes are skipped, so that a pause of any length counts once.
+            let every = if signal.is_calm() { CALM_PROBE_EVERY } else { PROBE_EVERY };
+            due += every * (due.elapsed().div_duration_f64(every) as u32 + 1);
+        }
+    }
+}
+
+/// Whether work waits longer than `limit` on this runtime, on one region thread or on one edge thread.
+async fn probe(due: Instant, limit: Duration, thread: u16, executor: &impl Executor, edge: Option<&Edge>) -> bool {
+    let deadline = Instant::now() + limit;
+    let ((on_region, of_region), (on_edge, of_edge)) = (oneshot::channel(), oneshot::channel());
+    let group = GroupId::region(WorldId(0), RegionId(thread.into()));
+    let is_full = executor.submit(group, Box::new(move || _ = on_region.send(Instant::now() > deadline))).is_err();
+    match edge {
+        Some(edge) => edge.run_on(thread.into(), Box::pin(async move { _ = on_edge.send(misses(deadline).await) })),
+        None => _ = on_edge.send(false),
+    }
+    let is_late = misses(due + limit).await;
+    let answers = timeout(ANSWER_WITHIN, async { (of_region.await, of_edge.await) }).await;
+    is_full || is_late || answers != Ok((Ok(false), Ok(false)))
+}
+
+/// Whether the caller's runtime needs beyond the deadline for [`TURNS`] turns through its queue.
+async fn misses(deadline: Instant) -> bool {
+    for _ in 0..TURNS {
+        if Instant::now() > deadline {
+            return true;
+        }
+        tokio::task::yield_now().await;
+    }
+    Instant::now() > deadline
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_region::InlineExecutor;
+    use tokio::time::{advance, sleep};
+
+    use super::*;
+    use crate::seams::SystemClock;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_runtime_that_is_never_idle_is_overloaded_but_not_after_one_pause_or_without_players() {
+        let nodes = [true, false].map(|has_players| {
+            let overload = Overload::default();
+            tokio::spawn(overload.clone().watch(SystemClock::start(), InlineExecutor, None, move || has_players));
+            overload
+        });
+        let raised = || nodes.each_ref().map(|node| node.level().is_raised());
+        sleep(FIRST_PROBE_AFTER).await;
+        advance(Duration::from_secs(60)).await;
+        sleep(PROBE_EVERY).await;
+        assert_eq!(raised(), [false, false]);
+        for _ in 0..1_000 {
+            advance(Duration::from_millis(5)).await;
+        }
+        assert_eq!(raised(), [true, false]);
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(raised(), [false, false]);
+    }
+}
