@@ -42,15 +42,16 @@ pub(super) struct BackupArgs {
 pub(super) async fn run(args: &BackupArgs, dir: &Site) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GridConfig { columns: 2, rows: 2 }, ..plan("backup", dir)? };
     let (backups, copy) = (dir.join("backups"), dir.join("copy"));
-    let mut outcome = on_cluster(dir.asked(&plan), async |servers| measure(args, servers, &backups).await).await?;
-    let (began, mut restore) = (Instant::now(), Command::new(std::env::current_exe()?));
+    let mut outcome = on_cluster(dir, dir.asked(&plan), async |servers| measure(args, servers, &backups).await).await?;
+    let (began, mut restore) =
+        (Instant::now(), Command::new(dir.server.clone().map_or_else(std::env::current_exe, Ok)?));
     restore.args(["restore", "--name", "copy", "--from"]).arg(&backups).arg("--data").arg(&copy).stdout(Stdio::null());
     ensure!(restore.status().await?.success(), "cannot restore the backup with matching hashes");
     let asked = Asked { data: copy, base_port: Some(plan.base_port), ..Asked::default() };
     let check = async |servers: &mut LocalCluster| {
         Ok(verify(Cluster::of(&servers.ready())?.admin(), Duration::from_secs(60)).await?)
     };
-    let verdict = on_cluster(asked, check).await?;
+    let verdict = on_cluster(dir, asked, check).await?;
     ensure!(
         verdict.sound() && verdict.characters == args.characters + u64::from(args.players),
         "the restored copy failed verification: {verdict:?}"

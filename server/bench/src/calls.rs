@@ -49,7 +49,7 @@ pub(super) struct CallsArgs {
 }
 
 pub(super) async fn run(args: &CallsArgs, dir: &Site) -> anyhow::Result<Outcome> {
-    on_cluster(world(dir)?, async |servers| measure(args, servers).await).await
+    on_cluster(dir, world(dir)?, async |servers| measure(args, servers).await).await
 }
 
 async fn measure(args: &CallsArgs, servers: &LocalCluster) -> anyhow::Result<Outcome> {

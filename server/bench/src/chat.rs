@@ -12,12 +12,10 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use hdrhistogram::Histogram;
 use marchland_bots::{Times, histogram};
-use marchland_node::seams::SystemEntropy;
 use marchland_rules::{Message, code_of};
 use marchland_social::chat::{ChatChannel, ChatLine, ChatSay};
 use marchland_types::limits::TICK_MS;
 use marchland_up::LocalCluster;
-use marchland_up::layout::Layout;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -61,7 +59,7 @@ pub(super) async fn run(args: &ChatArgs, dir: &Site) -> anyhow::Result<Outcome> 
     let (servers_on, [said, heard, line_bytes]) = (pin_apart()?, Default::default());
     let (is_talking, delays_ms) = (AtomicBool::new(false), Mutex::new(histogram()));
     let room = Arc::new(Room { began: Instant::now(), is_talking, said, heard, line_bytes, delays_ms });
-    let mut servers = LocalCluster::start(Layout::open(world(dir)?, &SystemEntropy)?, None, servers_on)?;
+    let mut servers = LocalCluster::start(dir.layout(world(dir)?)?, None, servers_on)?;
     let measured = measure(args, &mut servers, &room).await;
     let is_clean = servers.stop().await;
     let [silent_us, talking_us] = measured?;

@@ -18,11 +18,10 @@ use marchland_admin::seed::seed;
 use marchland_bots::{Target, Times, fetch_token, histogram};
 use marchland_edge::client::{ClientError, Login};
 use marchland_node::config::{GridConfig, GroundConfig};
-use marchland_node::seams::SystemEntropy;
 use marchland_proto::codes::Code;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::json;
@@ -87,7 +86,7 @@ pub(super) async fn run(args: &DormantArgs, dir: &Site, talk: bool) -> anyhow::R
         base_port: free_base_port()?,
         tls: false,
     };
-    let layout = Layout::open(dir.asked(&plan), &SystemEntropy)?;
+    let layout = dir.layout(dir.asked(&plan))?;
     let data = layout.data.clone();
     let mut servers = LocalCluster::start(layout, None, None)?;
     let measured = measure(args, &mut servers, &data, talk).await;

@@ -12,11 +12,10 @@ use indicatif::ProgressBar;
 use marchland_admin::relocate::move_owner;
 use marchland_bots::{BotOptions, Bots, Times, Window};
 use marchland_node::config::{GridConfig, GroundConfig};
-use marchland_node::seams::SystemEntropy;
 use marchland_types::RegionId;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::{Value, json};
@@ -143,7 +142,7 @@ pub(super) fn plan(name: &str, dir: &Site) -> anyhow::Result<ClusterPlan> {
 }
 
 fn start(name: &str, dir: &Site) -> anyhow::Result<LocalCluster> {
-    LocalCluster::start(Layout::open(dir.asked(&plan(name, dir)?), &SystemEntropy)?, None, None)
+    LocalCluster::start(dir.layout(dir.asked(&plan(name, dir)?))?, None, None)
 }
 
 /// Measures how long players wait while something is done to the servers, again and again.

@@ -17,13 +17,12 @@ use marchland_admin::client::{AdminCluster, AdminNode};
 use marchland_admin::verify::{VerifyReport, verify};
 use marchland_bots::{Behaviour, BotOptions, Bots, Report, Times, histogram};
 use marchland_node::config::{GridConfig, GroundConfig};
-use marchland_node::seams::SystemEntropy;
 use marchland_proto::codes::Code;
 use marchland_types::limits::TICK_MS;
 use marchland_types::{CutNumber, GroupId};
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::json;
@@ -100,7 +99,7 @@ pub(super) async fn run(args: &HandoffArgs, dir: &Site, talk: bool) -> anyhow::R
         base_port: free_base_port()?,
         tls: false,
     };
-    let mut servers = LocalCluster::start(Layout::open(dir.asked(&plan), &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(dir.layout(dir.asked(&plan))?, None, None)?;
     let seen = cross(args, &mut servers, talk).await;
     let clean = servers.stop().await;
     let seen = seen?;

@@ -17,11 +17,10 @@ use marchland_admin::status::ReplicaView;
 use marchland_bots::{Behaviour, BotOptions, Bots, Target, Times, fetch_token, histogram};
 use marchland_edge::client::{Heard, Login};
 use marchland_node::config::{GridConfig, GroundConfig, REGIONS_MAX};
-use marchland_node::seams::SystemEntropy;
 use marchland_types::{GroupId, RegionId, WorldId};
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde::Serialize;
@@ -30,7 +29,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::login_client::connect;
 use super::process::{cpu_us, rss_bytes};
-use super::{Outcome, owners_now, pass, settled_owners};
+use super::{Outcome, on_cluster, owners_now, pass, settled_owners};
 use crate::site::Site;
 
 /// Side of a region, in metres: those around a player's are few.
@@ -71,6 +70,9 @@ pub(super) struct IdleArgs {
     /// Number of sleeping regions to wake.
     #[arg(long, default_value_t = 20)]
     wakes: u32,
+    /// Measure only the CPU time of nodes without players, as soon as all regions sleep.
+    #[arg(long, conflicts_with_all = ["players", "wakes"])]
+    cpu_only: bool,
 }
 
 /// What one cluster took.
@@ -136,6 +138,10 @@ pub(super) async fn run(args: &IdleArgs, dir: &Site, talk: bool) -> anyhow::Resu
     ensure!(args.players <= 1000, "--players must be at most 1000");
     ensure!((1..=3600).contains(&args.seconds), "--seconds must be between 1 and 3600");
     ensure!((1..=1000).contains(&args.wakes), "--wakes must be between 1 and 1000");
+    if args.cpu_only {
+        let asked = dir.asked(&plan_of(&dir.below("many"), "idle", grid)?);
+        return on_cluster(dir, asked, async |servers| cpu_only(args, grid, servers).await).await;
+    }
     let one = cluster(args, GridConfig::default(), &dir.below("one"), talk).await.context("with one region")?;
     let many = cluster(args, grid, &dir.below("many"), talk)
         .await
@@ -159,6 +165,17 @@ pub(super) async fn run(args: &IdleArgs, dir: &Site, talk: bool) -> anyhow::Resu
     })
 }
 
+async fn cpu_only(args: &IdleArgs, grid: GridConfig, servers: &LocalCluster) -> anyhow::Result<Outcome> {
+    let (cluster, regions) = (Cluster::of(&servers.ready())?, grid.regions() as usize);
+    settled_owners(&cluster, regions).await?;
+    until_all_sleep(&cluster, regions).await?;
+    sleep(SETTLE).await;
+    let cpu = cpu_percent(&servers.pids(), args.seconds, &ProgressBar::hidden()).await?;
+    let (params, results) =
+        (params(&IdleArgs { players: 0, wakes: 0, ..*args }, grid), json!({ "cpu_percent_per_node": cpu }));
+    Ok(Outcome { name: "idle", params, results, baseline: json!({}), ratios: [].into() })
+}
+
 fn params(args: &IdleArgs, grid: GridConfig) -> Value {
     json!({
         "regions": args.regions, "grid": grid.to_string(), "region_m": REGION_M, "players": args.players,
@@ -169,8 +186,7 @@ fn params(args: &IdleArgs, grid: GridConfig) -> Value {
 /// Measures one cluster, and stops it whatever happens.
 async fn cluster(args: &IdleArgs, grid: GridConfig, dir: &Site, talk: bool) -> anyhow::Result<Taken> {
     let began = Instant::now();
-    let mut servers =
-        LocalCluster::start(Layout::open(dir.asked(&plan_of(dir, "idle", grid)?), &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(dir.layout(dir.asked(&plan_of(dir, "idle", grid)?))?, None, None)?;
     let taken = taken(args, grid, &mut servers, began, talk).await;
     let clean = servers.stop().await;
     let taken = taken?;

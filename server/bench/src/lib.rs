@@ -11,6 +11,7 @@ mod calls;
 mod chat;
 mod commit;
 mod crowd;
+mod directory;
 mod disk;
 mod dormant;
 mod failover;
@@ -22,9 +23,12 @@ mod login;
 mod login_accounts;
 mod login_client;
 mod npc;
+mod overload;
+mod pools;
 mod process;
 mod rebalance;
 mod scale;
+mod sharding;
 mod site;
 mod sizing;
 mod social;
@@ -43,13 +47,12 @@ use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use marchland_admin::client::{AdminCluster, cluster_status};
 use marchland_admin::verify::verify;
-use marchland_bots::{Behaviour, BotOptions, Bots, Report};
-use marchland_node::seams::SystemEntropy;
+use marchland_bots::{Behaviour, BotOptions, Bots, Report, Target};
 use marchland_types::GroupId;
 use marchland_types::output::{eprintln, println};
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{Asked, Layout};
+use marchland_up::layout::Asked;
 use marchland_up::ready::ReadyNode;
 use serde::Serialize;
 use serde_json::Value;
@@ -72,6 +75,9 @@ pub struct BenchArgs {
     /// Kind of world to measure. [default: shipped]
     #[arg(long, global = true, value_enum, value_name = "KIND")]
     world: Option<WorldKind>,
+    /// Executable that the nodes run, to measure another build with this build's benchmark. [default: this one]
+    #[arg(long, global = true, value_name = "FILE")]
+    server: Option<PathBuf>,
 }
 
 #[derive(Subcommand, Clone, Debug)]
@@ -108,6 +114,12 @@ enum What {
     Idle(idle::IdleArgs),
     /// Tick cost of a lightly populated region in a world with many regions, versus a world with few.
     Spread(spread::SpreadArgs),
+    /// CPU time for players who are spread over many regions, versus the same players in one region.
+    Sharding(sharding::ShardingArgs),
+    /// The directory's CPU time for a sign-in and for a border crossing, above that of an idle replica.
+    Directory(directory::DirectoryArgs),
+    /// Useful work when twice as many players come as the nodes can serve, versus the peak.
+    Overload(overload::OverloadArgs),
     /// Work per node when the same world runs on 3, 6, 9 and 12 nodes.
     Scale(scale::ScaleArgs),
     /// The machines needed for 1,000 to 1,000,000 players, computed from costs that it measures.
@@ -169,8 +181,11 @@ pub fn run(args: BenchArgs) -> futures::future::LocalBoxFuture<'static, anyhow::
 async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
     let has_world = !matches!(args.what, What::Log(_) | What::Commit(_) | What::Bare(_));
     ensure!(has_world || args.world.is_none(), "--world does not apply: this benchmark runs no world");
+    ensure!(has_world || args.server.is_none(), "--server does not apply: this benchmark runs no world");
+    let find = |path: &PathBuf| path.canonicalize().with_context(|| format!("--server {}", path.display()));
+    let server = args.server.as_ref().map(find).transpose()?;
     let (scratch, talk) = (Scratch::new(args.dir.as_ref())?, !args.json);
-    let dir = &Site { path: scratch.0.clone(), world: args.world.unwrap_or(WorldKind::Shipped) };
+    let dir = &Site { path: scratch.0.clone(), world: args.world.unwrap_or(WorldKind::Shipped), server };
     let mut outcome = match &args.what {
         What::Bare(it) => {
             // It runs until it is killed.
@@ -193,6 +208,9 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Login(it) => login::run(it, dir, talk).await?,
         What::Idle(it) => idle::run(it, dir, talk).await?,
         What::Spread(it) => spread::run(it, dir, talk).await?,
+        What::Sharding(it) => sharding::run(it, dir).await?,
+        What::Directory(it) => directory::run(it, dir).await?,
+        What::Overload(it) => overload::run(it, dir).await?,
         What::Scale(it) => scale::run(it, dir, talk).await?,
         What::Sizing(it) => sizing::run(it, dir, talk).await?,
         What::Calls(it) => calls::run(it, dir).await?,
@@ -214,10 +232,18 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
 
 /// Measures on a cluster that is ready, and stops it whatever comes of that.
 async fn on_cluster<T>(
+    dir: &Site,
     asked: Asked,
     measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let mut servers = LocalCluster::start(Layout::open(asked, &SystemEntropy)?, None, None)?;
+    on_started(LocalCluster::start(dir.layout(asked)?, None, None)?, measure).await
+}
+
+/// The same for a cluster that the caller has started.
+async fn on_started<T>(
+    mut servers: LocalCluster,
+    measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let outcome = match servers.until_ready().await {
         Ok(()) => measure(&mut servers).await,
         Err(error) => Err(error),
@@ -226,10 +252,14 @@ async fn on_cluster<T>(
     outcome
 }
 
+fn targets(servers: &LocalCluster) -> anyhow::Result<Vec<Target>> {
+    servers.ready().nodes.iter().map(ReadyNode::target).collect()
+}
+
 /// Players on all edges, once they are in the world and its regions have settled.
 async fn players(servers: &LocalCluster, count: u32, behaviour: Behaviour) -> anyhow::Result<Bots> {
     let ready = servers.ready();
-    let targets = ready.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+    let targets = targets(servers)?;
     let bots = Bots::start(BotOptions { count: count as usize, targets, behaviour, ..BotOptions::default() })?;
     bots.until_here(SETTLED_WITHIN).await?;
     settled_owners(&Cluster::of(&ready)?, servers.layout.cluster.grid.regions() as usize).await?;
@@ -239,8 +269,14 @@ async fn players(servers: &LocalCluster, count: u32, behaviour: Behaviour) -> an
 /// Ends the players. Fails unless the world is sound and they have lost nothing.
 async fn conclude(admin: &AdminCluster, bots: Bots) -> anyhow::Result<Report> {
     let verdict = verify(&admin.current().await, SETTLED_WITHIN).await.context("cannot verify the world")?;
-    let report = bots.stop().await;
+    let report = dismiss(bots).await;
     ensure!(verdict.sound(), "not sound: {verdict:?}");
+    report
+}
+
+/// Ends the players. Fails unless they have lost nothing.
+async fn dismiss(bots: Bots) -> anyhow::Result<Report> {
+    let report = bots.stop().await;
     ensure!(report.sound(), "commands were lost, duplicated or rolled back: {}", report.complaints.join("; "));
     Ok(report)
 }

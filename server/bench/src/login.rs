@@ -16,10 +16,9 @@ use marchland_admin::client::cluster_status;
 use marchland_bots::{BotOptions, Bots, Target, Times, Window, fetch_token, histogram};
 use marchland_edge::client::Login;
 use marchland_node::config::{GridConfig, GroundConfig};
-use marchland_node::seams::SystemEntropy;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::{Value, json};
@@ -58,17 +57,6 @@ pub(super) struct LoginArgs {
     /// Repeat the run with built-in accounts, and also measure passwords and a flood of wrong ones.
     #[arg(long)]
     accounts: bool,
-}
-
-/// Sign-ins per second when a thousand players come at once.
-pub(super) async fn rate_per_s(dir: &Site) -> anyhow::Result<f64> {
-    let outcome = run(
-        &LoginArgs { players: 1_000, present: 20, grid: GridConfig { columns: 2, rows: 2 }, accounts: false },
-        dir,
-        false,
-    )
-    .await?;
-    outcome.results["log_ins_per_s"].as_f64().ok_or_else(|| anyhow::anyhow!("no sign-in was measured"))
 }
 
 struct Measured {
@@ -113,7 +101,7 @@ async fn one_run(args: &LoginArgs, dir: &Site, talk: bool) -> anyhow::Result<Out
         base_port: free_base_port()?,
         tls: false,
     };
-    let mut servers = LocalCluster::start(Layout::open(dir.asked(&plan), &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(dir.layout(dir.asked(&plan))?, None, None)?;
     let measured = measure(args, &mut servers, talk).await;
     let clean = servers.stop().await;
     let Measured { quiet_ms, wait_ms, took, met, present, passwords } = measured?;

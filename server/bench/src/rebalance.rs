@@ -84,7 +84,7 @@ struct Slowest {
 
 pub(super) async fn run(args: &RebalanceArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     let plan = ClusterPlan { grid: GRID, ..plan("rebalance", dir)? };
-    on_cluster(dir.asked(&plan), async |servers| measure(args, servers, dir, talk).await).await
+    on_cluster(dir, dir.asked(&plan), async |servers| measure(args, servers, dir, talk).await).await
 }
 
 async fn measure(args: &RebalanceArgs, servers: &mut LocalCluster, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {

@@ -8,29 +8,28 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use futures::future::join_all;
+use futures::future::try_join_all;
 use indicatif::ProgressBar;
 use marchland_bots::{Behaviour, BotOptions, Bots};
 use marchland_node::config::NODES_MAX;
-use marchland_node::seams::SystemEntropy;
 use marchland_types::limits::TICK_MS;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{Asked, Layout};
-use marchland_up::ready::ReadyNode;
+use marchland_up::layout::Asked;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::idle::{READY_WITHIN, REGION_M, grid_of, plan_of};
-use super::process::{rss_bytes, server_cpu_us};
-use super::{Outcome, SETTLED_WITHIN, pass, print_table, settled_owners, spread};
+use super::pools::{Pool, Pools};
+use super::process::rss_bytes;
+use super::{Outcome, SETTLED_WITHIN, dismiss, pass, print_table, settled_owners, spread, targets};
 use crate::site::Site;
 
 pub(super) const REPLICAS: u32 = 3;
 /// Short, so that players are at the edges of their areas when the measurement begins.
 const STEER_AFTER_S: u32 = 2;
-/// Players join in waves, so that most are steered before the machine is busy.
+/// Players join larger clusters in waves, so that most are steered before the machine is busy.
 const WAVE: u32 = 90;
 /// Below this share of the full tick rate, scaling up would say little.
 const TICK_RATE_MIN: f64 = 0.5;
@@ -75,6 +74,7 @@ pub(super) struct Usage {
     pub(super) edge_cpu_percent: f64,
     pub(super) rss_bytes: f64,
     pub(super) log_bytes_per_s: f64,
+    pub(super) pool_cpu_percent: Pools,
 }
 
 impl Usage {
@@ -85,7 +85,13 @@ impl Usage {
             edge_cpu_percent: combine(self.edge_cpu_percent, other.edge_cpu_percent),
             rss_bytes: combine(self.rss_bytes, other.rss_bytes),
             log_bytes_per_s: combine(self.log_bytes_per_s, other.log_bytes_per_s),
+            pool_cpu_percent: self.pool_cpu_percent.with(other.pool_cpu_percent, &combine),
         }
+    }
+
+    pub(super) fn with_cpu(self, pool_cpu_percent: Pools) -> Self {
+        let (all, edge_cpu_percent) = (pool_cpu_percent.total(), pool_cpu_percent[Pool::Edge]);
+        Self { replica_cpu_percent: all - edge_cpu_percent, edge_cpu_percent, pool_cpu_percent, ..self }
     }
 
     pub(super) fn times(self, factor: f64) -> Self {
@@ -120,7 +126,7 @@ pub(super) async fn run(args: &ScaleArgs, dir: &Site, talk: bool) -> anyhow::Res
         let title = format!("From {} to {} nodes", first.shape.nodes, last.shape.nodes);
         let rows = [("busiest node: falls by a factor of", fall), ("all nodes: grows by a factor of", growth)];
         let rows = rows.map(|(name, ratios)| {
-            let Usage { replica_cpu_percent, edge_cpu_percent, rss_bytes, log_bytes_per_s } = ratios;
+            let Usage { replica_cpu_percent, edge_cpu_percent, rss_bytes, log_bytes_per_s, .. } = ratios;
             let ratios = [replica_cpu_percent, edge_cpu_percent, rss_bytes, log_bytes_per_s];
             [name.to_owned()].into_iter().chain(ratios.map(|ratio| format!("{ratio:.2}"))).collect()
         });
@@ -155,7 +161,6 @@ impl ScaleArgs {
         let fits = |nodes: &u32| (REPLICAS..=NODES_MAX as u32).contains(nodes);
         ensure!(!self.nodes.is_empty() && self.nodes.iter().all(fits), "--nodes must be between 3 and {NODES_MAX}");
         ensure!((self.regions..=10_000).contains(&self.players), "--players must be between --regions and 10000");
-        ensure!((1..=3600).contains(&self.seconds), "--seconds must be between 1 and 3600");
         let mut runs = Vec::new();
         for &nodes in &self.nodes {
             runs.push(self.measure(Shape { nodes, regions: self.regions, players: self.players }, dir, talk).await?);
@@ -173,9 +178,10 @@ impl ScaleArgs {
 
     /// Measures one cluster, and stops it whatever happens.
     pub(super) async fn measure(&self, shape: Shape, dir: &Site, talk: bool) -> anyhow::Result<Run> {
+        ensure!((1..=3600).contains(&self.seconds), "--seconds must be between 1 and 3600");
         let plan = plan_of(&dir.below("cluster"), "scale", grid_of(shape.regions)?)?;
         let asked = Asked { nodes: Some(shape.nodes), replicas: Some(REPLICAS), ..dir.asked(&plan) };
-        let mut layout = Layout::open(asked, &SystemEntropy)?;
+        let mut layout = dir.layout(asked)?;
         for (path, config) in &mut layout.nodes {
             config.edge.steer_after_s = (!self.no_steering).then_some(STEER_AFTER_S);
             // Elections on a saturated machine would be measured as work.
@@ -194,7 +200,7 @@ impl ScaleArgs {
     async fn play(&self, shape: Shape, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Run> {
         servers.until_ready_within(READY_WITHIN).await?;
         let (cluster, pids) = (Cluster::of(&servers.ready())?, servers.pids());
-        let waves = join(servers, shape.players).await?;
+        let waves = join(servers, shape).await?;
         settled_owners(&cluster, shape.regions as usize).await?;
         let bar = if talk { ProgressBar::new(self.warm_up + self.seconds) } else { ProgressBar::hidden() };
         pass(&bar, self.warm_up).await;
@@ -204,9 +210,7 @@ impl ScaleArgs {
         let (ticks, elapsed_s) = (spread::ticks(&cluster, shape.regions).await?, began.elapsed().as_secs_f64());
         let after = totals(&cluster, &pids).await?;
         bar.finish_and_clear();
-        for report in join_all(waves.into_iter().map(Bots::stop)).await {
-            ensure!(report.sound(), "commands were lost, duplicated or rolled back: {}", report.complaints.join("; "));
-        }
+        try_join_all(waves.into_iter().map(dismiss)).await?;
 
         let ticks_per_region_s = ticks.saturating_sub(ticks_before) as f64 / elapsed_s / f64::from(shape.regions);
         let rate = (ticks_per_region_s * TICK_MS as f64 / 1000.0).min(1.0);
@@ -224,8 +228,8 @@ impl ScaleArgs {
     }
 }
 
-async fn join(servers: &LocalCluster, players: u32) -> anyhow::Result<Vec<Bots>> {
-    let targets: Vec<_> = servers.ready().nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+async fn join(servers: &LocalCluster, Shape { nodes, players, .. }: Shape) -> anyhow::Result<Vec<Bots>> {
+    let targets = targets(servers)?;
     let mut waves = Vec::new();
     for first in (0..players).step_by(WAVE as usize) {
         let (count, name) = (WAVE.min(players - first) as usize, format!("wave{}", waves.len()));
@@ -233,7 +237,9 @@ async fn join(servers: &LocalCluster, players: u32) -> anyhow::Result<Vec<Bots>>
         let bots = Bots::start(BotOptions { targets: targets.clone(), ..options })?;
         bots.until_here(SETTLED_WITHIN).await?;
         waves.push(bots);
-        sleep(Duration::from_secs((STEER_AFTER_S + 1).into())).await;
+        if nodes > REPLICAS || first + WAVE >= players {
+            sleep(Duration::from_secs((STEER_AFTER_S + 1).into())).await;
+        }
     }
     Ok(waves)
 }
@@ -242,13 +248,9 @@ async fn join(servers: &LocalCluster, players: u32) -> anyhow::Result<Vec<Bots>>
 async fn totals(cluster: &Cluster, pids: &[u32]) -> anyhow::Result<Vec<Usage>> {
     let mut totals = Vec::new();
     for (node, pid) in cluster.admin().nodes.iter().zip(pids) {
-        let (all_us, edge_us) = server_cpu_us(*pid)?;
-        totals.push(Usage {
-            replica_cpu_percent: (all_us - edge_us) / 10_000.0,
-            edge_cpu_percent: edge_us / 10_000.0,
-            rss_bytes: rss_bytes(*pid)? as f64,
-            log_bytes_per_s: node.status().await?.log_bytes as f64,
-        });
+        let (rss_bytes, log_bytes_per_s) = (rss_bytes(*pid)? as f64, node.status().await?.log_bytes as f64);
+        let usage = Usage { rss_bytes, log_bytes_per_s, ..Usage::default() };
+        totals.push(usage.with_cpu(Pools::used_us(*pid)?.times(1e-4)));
     }
     Ok(totals)
 }

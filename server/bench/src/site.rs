@@ -3,7 +3,8 @@
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use marchland_up::layout::{Asked, ClusterPlan};
+use marchland_node::seams::SystemEntropy;
+use marchland_up::layout::{Asked, ClusterPlan, Layout};
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -18,11 +19,24 @@ pub(crate) enum WorldKind {
 pub(crate) struct Site {
     pub(crate) path: PathBuf,
     pub(crate) world: WorldKind,
+    /// See [`Layout::server`].
+    pub(crate) server: Option<PathBuf>,
 }
 
 impl Site {
     pub(crate) fn below(&self, name: impl AsRef<Path>) -> Self {
-        Self { path: self.path.join(name), world: self.world }
+        Self { path: self.path.join(name), world: self.world, server: self.server.clone() }
+    }
+
+    pub(crate) fn layout(&self, asked: Asked) -> anyhow::Result<Layout> {
+        let mut layout = Layout::open(asked, &SystemEntropy)?;
+        layout.server.clone_from(&self.server);
+        Ok(layout)
+    }
+
+    /// A placed world with services, in either edition.
+    pub(crate) fn with_services(&self, plan: &ClusterPlan) -> Asked {
+        Asked { replicas: Some(3), social: Some(true), ..self.asked(plan) }
     }
 
     pub(crate) fn asked(&self, plan: &ClusterPlan) -> Asked {

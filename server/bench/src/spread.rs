@@ -21,10 +21,8 @@ use marchland_admin::client::cluster_status;
 use marchland_admin::seed::seed;
 use marchland_bots::{Behaviour, BotOptions, Bots, Target};
 use marchland_node::config::GridConfig;
-use marchland_node::seams::SystemEntropy;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::Layout;
 use marchland_up::ready::ReadyNode;
 use serde::Serialize;
 use serde_json::json;
@@ -92,7 +90,7 @@ pub(super) async fn run(args: &SpreadArgs, dir: &Site, talk: bool) -> anyhow::Re
 
 /// Measures one world, and stops it whatever happens.
 async fn world(args: &SpreadArgs, grid: GridConfig, dir: &Site, talk: bool) -> anyhow::Result<Taken> {
-    let layout = Layout::open(dir.asked(&plan_of(dir, "spread", grid)?), &SystemEntropy)?;
+    let layout = dir.layout(dir.asked(&plan_of(dir, "spread", grid)?))?;
     let mut servers = LocalCluster::start(layout, None, None)?;
     let taken = taken(args, grid.regions(), &mut servers, talk).await;
     let clean = servers.stop().await;

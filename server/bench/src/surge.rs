@@ -85,7 +85,7 @@ impl Watch<'_> {
 
 pub(super) async fn run(args: &SurgeArgs, dir: &Site) -> anyhow::Result<Outcome> {
     let (grid, ground) = (GridConfig { columns: 2, rows: 2 }, GroundConfig::Open { side_m: 2.0 * REGION_M });
-    on_cluster(dir.asked(&ClusterPlan { grid, ground, ..plan("surge", dir)? }), async |servers| {
+    on_cluster(dir, dir.asked(&ClusterPlan { grid, ground, ..plan("surge", dir)? }), async |servers| {
         measure(args, servers).await
     })
     .await

@@ -16,7 +16,7 @@ use marchland_types::NodeId;
 use marchland_types::seam::Entropy;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{ClusterPlan, Layout, OwnMap};
+use marchland_up::layout::{ClusterPlan, OwnMap};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -56,7 +56,7 @@ pub(super) async fn run(args: &UpgradeArgs, dir: &Site, talk: bool) -> anyhow::R
         map: Some(OwnMap { file: maps[0].clone(), content, reader: None }),
         ..plan("upgrade", dir)?
     };
-    let servers = LocalCluster::start_awaiting_rules(Layout::open(dir.asked(&plan), &SystemEntropy)?)?;
+    let servers = LocalCluster::start_awaiting_rules(dir.layout(dir.asked(&plan))?)?;
     let round = std::cell::Cell::new(0);
     let strike = async |servers: &mut LocalCluster, cluster: &Cluster| {
         let began = Instant::now();

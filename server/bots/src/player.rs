@@ -134,10 +134,11 @@ impl Player {
             match heard {
                 Ok(Ok(Heard::Frame(info))) => {
                     let behind_ms = self.clock.wall_ms().saturating_sub(info.server_ms);
-                    let now = self.clock.monotonic();
+                    let (now, handoffs) = (self.clock.monotonic(), truth.figures.handoffs);
                     if let Some(gap) = truth.frame(&client.view, info.size_bytes, info.region, behind_ms, now) {
                         self.longest_gap.note(&self.shared, gap);
                     }
+                    self.shared.handoffs.fetch_add(truth.figures.handoffs - handoffs, Ordering::Relaxed);
                     self.shared.frame(info.size_bytes, behind_ms);
                     for reply in client.view.take_replies() {
                         self.reply(truth, &reply);

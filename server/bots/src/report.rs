@@ -20,6 +20,7 @@ pub(super) struct Shared {
     here: AtomicU64,
     frames: AtomicU64,
     bytes: AtomicU64,
+    pub(super) handoffs: AtomicU64,
     sent: AtomicU64,
     gathered: AtomicU64,
     failed: AtomicU64,
@@ -154,6 +155,16 @@ impl Counters {
     /// Players that are connected.
     pub fn here(&self) -> u64 {
         self.shared.here.load(Ordering::Relaxed)
+    }
+
+    /// Frames received so far.
+    pub fn frames(&self) -> u64 {
+        self.shared.frames.load(Ordering::Relaxed)
+    }
+
+    /// Border crossings so far.
+    pub fn handoffs(&self) -> u64 {
+        self.shared.handoffs.load(Ordering::Relaxed)
     }
 
     /// Rates since the last call, in words.

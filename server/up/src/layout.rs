@@ -189,6 +189,8 @@ pub struct Layout {
     pub nodes: Vec<(PathBuf, NodeConfig)>,
     /// What operators' tools present as bearer.
     pub admin_token: String,
+    /// The executable that the nodes run, if it is not this program.
+    pub server: Option<PathBuf>,
     _claim: Claim,
 }
 
@@ -456,7 +458,7 @@ impl Claimed {
         secret(&data.join(WEBSITE_KEY), "whsec_", entropy)?;
         certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
         let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
-        Ok(Layout { data, cluster, nodes, admin_token, _claim: claim })
+        Ok(Layout { data, cluster, nodes, admin_token, server: None, _claim: claim })
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::children::NodeProcess;
+use crate::children::{Launch, NodeProcess};
 use crate::cluster::Cluster;
 use crate::first_start::NotReadyYet;
 use crate::layout::Layout;
@@ -25,6 +25,11 @@ pub struct LocalCluster {
     pub layout: Layout,
     pub(super) nodes: Vec<NodeProcess>,
     ready_file: Option<PathBuf>,
+}
+
+fn launch(layout: &Layout, pin: Option<usize>, options: &[OsString]) -> Launch {
+    let command = layout.server.iter().map(Into::into).collect();
+    Launch { command, options: options.to_vec(), pin, ..Launch::default() }
 }
 
 impl LocalCluster {
@@ -58,7 +63,7 @@ impl LocalCluster {
         let mut nodes = Vec::new();
         for (path, config) in &layout.nodes {
             let log = layout.data.join(format!("node-{}", config.node)).join("node.log");
-            let process = NodeProcess::start(config.node, path, &log, pin, options);
+            let process = NodeProcess::launch(config.node, path, &log, launch(&layout, pin, options));
             nodes.push(process.with_context(|| format!("cannot start node {}", config.node))?);
         }
         Ok(Self { layout, nodes, ready_file })
@@ -67,14 +72,16 @@ impl LocalCluster {
     /// Starts one more node, which waits to be added. Returns its number.
     pub fn start_newcomer(&mut self) -> anyhow::Result<u32> {
         let (path, config) = self.layout.add_node()?;
-        self.nodes.push(NodeProcess::start(config.node, &path, &path.with_extension("log"), None, &[])?);
+        let launch = launch(&self.layout, None, &[]);
+        self.nodes.push(NodeProcess::launch(config.node, &path, &path.with_extension("log"), launch)?);
         Ok(config.node)
     }
 
     /// Starts the next node that `up --add-node` has written.
     pub(super) fn start_added(&mut self, options: &[OsString]) -> anyhow::Result<&NodeProcess> {
         let (path, config) = &self.layout.load_added()?;
-        let process = NodeProcess::start(config.node, path, &path.with_extension("log"), None, options);
+        let process =
+            NodeProcess::launch(config.node, path, &path.with_extension("log"), launch(&self.layout, None, options));
         self.nodes.push(process.with_context(|| format!("cannot start node {}", config.node))?);
         ready::write_profile(&self.layout)?;
         self.write_ready_file()?;

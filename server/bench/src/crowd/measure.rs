@@ -13,13 +13,13 @@ use marchland_bots::Target;
 use marchland_edge::InterestConfig;
 use marchland_edge::client::ClientOptions;
 use marchland_node::config::{GridConfig, GroundConfig};
-use marchland_node::seams::{SystemClock, SystemEntropy};
+use marchland_node::seams::SystemClock;
 use marchland_proto::net::ClusterSecurity;
 use marchland_types::GroupId;
 use marchland_types::output::eprintln;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::{Cluster, player_tls};
-use marchland_up::layout::{ClusterPlan, Layout};
+use marchland_up::layout::ClusterPlan;
 use marchland_up::ports::free_base_port;
 use marchland_up::ready::ReadyNode;
 use serde_json::{Value, json};
@@ -194,7 +194,7 @@ pub(crate) async fn measure(scene: &Scene, dir: &Site, talk: bool) -> anyhow::Re
         base_port: free_base_port()?,
         tls: scene.tls,
     };
-    let layout = Layout::open(dir.asked(&plan), &SystemEntropy)?;
+    let layout = dir.layout(dir.asked(&plan))?;
     let mut servers = LocalCluster::start(layout, None, scene.servers_on)?;
     let measured = walk(scene, &mut servers, talk).await;
     let clean = servers.stop().await;

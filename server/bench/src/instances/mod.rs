@@ -18,11 +18,10 @@ use marchland_admin::client::AdminCluster;
 use marchland_admin::verify::verify;
 use marchland_bots::{Times, histogram};
 use marchland_node::config::GridConfig;
-use marchland_node::seams::SystemEntropy;
 use marchland_proto::cluster::outside_call::Target;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::{Asked, Layout};
+use marchland_up::layout::Asked;
 use marchland_up::ready::ReadyNode;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -120,7 +119,7 @@ async fn on_placed<T>(
     measure: impl AsyncFnOnce(&mut LocalCluster) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let asked = Asked { nodes: Some(args.nodes), replicas: Some(3), grid: Some(grid), ..world(dir)? };
-    let mut servers = LocalCluster::start(Layout::open(asked, &SystemEntropy)?, None, None)?;
+    let mut servers = LocalCluster::start(dir.layout(asked)?, None, None)?;
     let outcome = match servers.until_ready_within(READY_WITHIN).await {
         Ok(()) => measure(&mut servers).await,
         Err(error) => Err(error),
