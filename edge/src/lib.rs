@@ -26,7 +26,6 @@ mod worker;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::Duration;
 
 use futures::future::BoxFuture;
 use marchland_proto::net::{ClusterSecurity, Listener, Transport};
@@ -143,9 +142,10 @@ impl Edge {
         }
     }
 
-    /// Makes each worker wait this long between two sign-ins. Zero, the default, sets no limit. Resumes ignore it.
-    pub fn set_sign_in_pause(&self, pause: Duration) {
-        self.shared.sign_in_pause_ms.store(pause.as_millis() as u64, Relaxed);
+    /// Limits the sign-ins of one second to a share of the edge's players. Resumes are never limited.
+    pub fn limit_sign_ins(&self, per_mille: Option<u64>) {
+        let players = self.stats().clients / self.shared.options.workers as u64;
+        self.shared.sign_in_pause_ms.store(per_mille.map_or(0, |share| line::pause_ms(players, share)), Relaxed);
     }
 
     /// Runs a probe among the tasks of a worker, counted modulo their number. It is dropped if another one still waits.

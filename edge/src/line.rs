@@ -17,10 +17,18 @@ use tokio::time::Instant;
 const UNDER_WAY_MAX: usize = 32;
 /// How much of its pauses the queue may skip ahead. A busy worker advances it only a few times a second.
 const BURST: Duration = Duration::from_millis(200);
+/// A worker with fewer players admits new ones as if it had this many.
+const PLAYERS_MIN: u64 = 50;
 /// Time of a sign-in before any was measured.
 const FIRST_GUESS: Duration = Duration::from_millis(5);
 /// Weight of the newest measurement, of so many.
 const MEASURED_OVER: u32 = 32;
+
+/// The pause with which a worker's players grow by `per_mille` a second. A fixed rate would flood a small node, or
+/// starve a large one. At least one player enters each second, because the players may not be the overload's cause.
+pub(crate) fn pause_ms(players: u64, per_mille: u64) -> u64 {
+    1_000_000 / players.max(PLAYERS_MIN).saturating_mul(per_mille).max(1_000)
+}
 
 /// What somebody asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -227,6 +235,11 @@ mod tests {
         assert!(is_called(&third), "whoever has left is passed over, and who is called and goes makes room");
         drop((resumes, third, busy));
         assert_eq!(line.0.borrow().under_way, 0);
+    }
+
+    #[test]
+    fn the_rate_grows_with_the_players_and_never_ends() {
+        assert_eq!([pause_ms(0, 200), pause_ms(500, 200), pause_ms(500, 0)], [100, 10, 1_000]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -6,10 +6,17 @@ use std::time::Duration;
 use marchland_types::NodeId;
 use marchland_types::limits::TICK_MS;
 
-/// For each level: the length of a tick, and the pause between two sign-ins on one edge thread, in milliseconds.
-/// Sign-ins never stop, so that the queue keeps moving even if the players are not the cause.
-const LEVELS: [(u64, u64); 8] =
-    [(TICK_MS, 0), (TICK_MS, 10), (TICK_MS, 25), (60, 50), (75, 125), (100, 333), (140, 1_000), (200, 1_000)];
+/// For each level: the length of a tick in milliseconds, and an edge's sign-ins a second per thousand of its players.
+const LEVELS: [(u64, Option<u64>); 8] = [
+    (TICK_MS, None),
+    (TICK_MS, Some(200)),
+    (TICK_MS, Some(80)),
+    (60, Some(30)),
+    (75, Some(10)),
+    (100, Some(5)),
+    (140, Some(2)),
+    (200, Some(0)),
+];
 /// The level changes at most once in a window of this many probes.
 const WINDOW: u32 = 12;
 /// This many late probes end a window and raise the level. Bursts that are shorter than a tick delay less than half.
@@ -42,8 +49,8 @@ impl Level {
         Duration::from_millis(LEVELS[self.0 as usize].0)
     }
 
-    pub(super) fn sign_in_pause(self) -> Duration {
-        Duration::from_millis(LEVELS[self.0 as usize].1)
+    pub(super) fn sign_ins_per_mille(self) -> Option<u64> {
+        LEVELS[self.0 as usize].1
     }
 
     /// A probe that takes longer is late. It grows with the tick, because longer ticks have room for longer bursts.
@@ -128,7 +135,7 @@ mod tests {
         let mut signal = Signal::default();
         let rising = levels(&mut signal, 95);
         let first = rising.iter().find(|level| level.is_raised()).unwrap();
-        assert!(first.tick() == Level::default().tick() && !first.sign_in_pause().is_zero());
+        assert!(first.tick() == Level::default().tick() && first.sign_ins_per_mille().is_some());
         assert!(rising[50..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
         assert!(signal.is_reported);
         assert!(levels(&mut signal, 10)[50..].iter().all(|level| !level.is_raised()));

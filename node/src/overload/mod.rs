@@ -19,9 +19,10 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use self::level::{Level, Signal};
 
-/// No multiple of a tick, so that the probes of one window meet all of a tick's phases.
-const PROBE_EVERY: Duration = Duration::from_millis(113);
-const CALM_PROBE_EVERY: Duration = Duration::from_millis(1_013);
+/// Spreads the probes of a window evenly over a tick of any level: at most seven fall into one half of it.
+const PROBE_EVERY: Duration = Duration::from_millis(82);
+const CALM_PROBE_EVERY: Duration = Duration::from_millis(313);
+const IDLE_CHECK_EVERY: Duration = Duration::from_secs(1);
 /// A node that has just started is busy with elections and with catching up.
 const FIRST_PROBE_AFTER: Duration = Duration::from_secs(3);
 /// A commit passes through about this many tasks. One turn would be short even on a runtime that is never idle.
@@ -72,11 +73,12 @@ impl Overload {
         let mut due = Instant::now() + FIRST_PROBE_AFTER;
         for thread in (0..=u16::MAX).cycle() {
             sleep_until(due).await;
-            let is_late = has_players() && probe(due, self.level().delay_max(), thread, &executor, edge.as_ref()).await;
+            let is_idle = !has_players();
+            let is_late = !is_idle && probe(due, self.level().delay_max(), thread, &executor, edge.as_ref()).await;
             let mut signal = self.signal();
             let was_reported = signal.is_reported;
             signal.handle_probe(clock.monotonic(), is_late);
-            edge.iter().for_each(|edge| edge.set_sign_in_pause(signal.level.sign_in_pause()));
+            edge.iter().for_each(|edge| edge.limit_sign_ins(signal.level.sign_ins_per_mille()));
             metrics::gauge!("marchland_overload_level").set(signal.level.number());
             match (was_reported, signal.is_reported) {
                 (false, true) => tracing::warn!("overloaded: new players are queued, and ticks may be lengthened"),
@@ -84,7 +86,11 @@ impl Overload {
                 _ => {}
             }
             // Missed probes are skipped, so that a pause of any length counts once.
-            let every = if signal.is_calm() { CALM_PROBE_EVERY } else { PROBE_EVERY };
+            let every = match signal.is_calm() {
+                true if is_idle => IDLE_CHECK_EVERY,
+                true => CALM_PROBE_EVERY,
+                false => PROBE_EVERY,
+            };
             due += every * (due.elapsed().div_duration_f64(every) as u32 + 1);
         }
     }
