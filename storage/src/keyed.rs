@@ -1,9 +1,10 @@
 //! The [`KeyedStore`] seam: an ordered map on disk, for state machines that do not live in memory.
 //!
 //! Off the acknowledgement path: a write is applied at once and becomes durable at the next [`KeyedStore::persist`].
-//! Every batch is atomic and survives whole or not at all; after a crash the store is some whole-batch prefix at or
+//! Every batch is atomic and survives whole or not at all; after a crash each namespace is a whole-batch prefix at or
 //! after the last persist. The applied raft index travels in the batch that it belongs to.
 
+mod cache;
 mod disk_store;
 mod durable;
 mod engine;
@@ -108,6 +109,32 @@ pub trait KeyedStore: Clone + Send + Sync + 'static {
     /// The value of a key. Values larger than the engine likes are split and joined inside.
     fn get(&self, key: &[u8]) -> impl Future<Output = Result<Option<Bytes>, KeyedError>> + Send;
 
+    /// The value of a key, or `None` if reading it would mean waiting.
+    fn cached(&self, _key: &[u8]) -> Option<Option<Bytes>> {
+        None
+    }
+
+    /// The values of several keys, in one request. A batch that is applied meanwhile may show in only some of them.
+    fn get_many(&self, keys: &[Bytes]) -> impl Future<Output = Result<Vec<Option<Bytes>>, KeyedError>> + Send {
+        async move {
+            let mut values = Vec::with_capacity(keys.len());
+            for key in keys {
+                values.push(self.get(key).await?);
+            }
+            Ok(values)
+        }
+    }
+
+    /// Searches the keys of a [`KeyedStore::range`], on the store's own thread if it has one.
+    fn find_keys(
+        &self,
+        (from, to): (&[u8], &[u8]),
+        limit: usize,
+        matches: fn(&[u8]) -> bool,
+    ) -> impl Future<Output = Result<FoundKeys, KeyedError>> + Send {
+        async move { Ok(FoundKeys::among(self.range(from, to, limit).await?, matches)) }
+    }
+
     /// Up to `limit` pairs with keys in `from..to` (`to` empty: no upper end), in order.
     fn range(&self, from: &[u8], to: &[u8], limit: usize) -> impl Future<Output = Result<Pairs, KeyedError>> + Send;
 
@@ -123,6 +150,21 @@ pub trait KeyedStore: Clone + Send + Sync + 'static {
     /// Replaces the whole content by what the source yields, in one synced step: a crash leaves the old or the new content.
     /// Nothing else may be applied to the namespace meanwhile; a snapshot of it is lost.
     fn install(&self, source: Box<dyn KeyedSnapshot>) -> impl Future<Output = Result<(), KeyedError>> + Send;
+}
+
+/// One page of [`KeyedStore::find_keys`].
+pub struct FoundKeys {
+    /// In order.
+    pub keys: Vec<Bytes>,
+    /// Where the next page starts. `None` if this one was empty.
+    pub next: Option<Bytes>,
+}
+
+impl FoundKeys {
+    fn among(pairs: Pairs, matches: fn(&[u8]) -> bool) -> Self {
+        let next = pairs.last().map(|(last, _)| [&last[..], &[0]].concat().into());
+        Self { keys: pairs.into_iter().map(|(key, _)| key).filter(|key| matches(key)).collect(), next }
+    }
 }
 
 /// Pairs in key order.

@@ -1,4 +1,4 @@
-//! [`DiskKeyedNode`]: the keyed store of a node on two threads of its own.
+//! [`DiskKeyedNode`]: the keyed store of a node on two threads of its own, behind a [`Cache`].
 //!
 //! One thread runs the engine. The other syncs the disk, once for all waiting callers, so reads and writes continue
 //! meanwhile. The first thread's remaining work ([`Map::commit`](super::map::Map::commit)) is short. Both threads wait
@@ -7,18 +7,20 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 
 use bytes::Bytes;
 use marchland_types::{GroupId, point};
 use tokio::sync::{mpsc, oneshot};
 
+use super::cache::Cache;
 use super::engine::Engine;
 use super::layout::Space;
 use super::map::{DAMAGED, Durable};
 use super::open::{KeyedOptions, Mark, OpenStore, open};
-use super::{Batch, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
+use super::{Batch, FoundKeys, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
 use crate::patience::Patience;
 use crate::shortage::Shortage;
 
@@ -29,18 +31,52 @@ const INSTALL_BYTES: usize = 256 * 1024;
 
 type Reply<T> = oneshot::Sender<Result<T, KeyedError>>;
 
-enum Request {
-    Get { group: GroupId, key: Bytes, reply: Reply<Option<Bytes>> },
-    Range { group: GroupId, from: Bytes, to: Bytes, limit: usize, reply: Reply<Pairs> },
-    Apply { group: GroupId, batch: Batch, reply: Reply<()> },
-    Snapshot { group: GroupId, reply: Reply<Arc<()>> },
-    SnapshotNext { group: GroupId, token: Arc<()>, max_bytes: usize, reply: Reply<Pairs> },
-    BeginInstall { group: GroupId, reply: Reply<Space> },
-    Fill { space: Space, pairs: Pairs, reply: Reply<()> },
-    Switch { space: Space, reply: Reply<Space> },
-    Clear { space: Space, reply: Reply<()> },
-    Groups { reply: Reply<Vec<GroupId>> },
-    Commit { reply: Reply<()> },
+type Request = Box<dyn FnOnce(&mut Worker, &Health, &Path) + Send>;
+
+/// A request that runs `work` on the engine's thread, and the receiver of its result.
+fn request<T: Send + 'static>(
+    work: impl FnOnce(&mut Worker) -> Result<T, KeyedError> + Send + 'static,
+) -> (Request, oneshot::Receiver<Result<T, KeyedError>>) {
+    let (reply, answer) = oneshot::channel();
+    // The caller may have stopped waiting.
+    (Box::new(|worker, health, dir| drop(reply.send(health.guard(dir, || work(worker))))), answer)
+}
+
+fn lock(cache: &Mutex<Cache>) -> MutexGuard<'_, Cache> {
+    cache.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The state of the engine's thread. It never holds the cache's lock while the engine works.
+struct Worker {
+    engine: Engine,
+    cache: Arc<Mutex<Cache>>,
+}
+
+impl Worker {
+    fn get(&mut self, group: GroupId, key: Bytes) -> Result<Option<Bytes>, KeyedError> {
+        if let Some(value) = lock(&self.cache).get(group, &key) {
+            return Ok(value);
+        }
+        let value = self.engine.get(group, &key)?;
+        lock(&self.cache).keep(group, key, value.clone());
+        Ok(value)
+    }
+
+    /// The engine, once it has a group's buffered writes.
+    fn flush(&mut self, group: GroupId) -> Result<&mut Engine, KeyedError> {
+        let mut batch = lock(&self.cache).take_writes(group);
+        if !batch.writes.is_empty() {
+            // redb fills its pages only if keys ascend.
+            batch.writes.sort_unstable();
+            self.engine.apply(group, &batch)?;
+        }
+        Ok(&mut self.engine)
+    }
+
+    fn flush_all(&mut self) -> Result<(), KeyedError> {
+        let groups = lock(&self.cache).written_groups();
+        groups.into_iter().try_for_each(|group| self.flush(group).map(drop))
+    }
 }
 
 /// The first fault; everything after it fails with it.
@@ -79,6 +115,9 @@ pub struct DiskKeyedNode {
     requests: mpsc::Sender<Request>,
     persists: mpsc::Sender<Reply<()>>,
     used: Arc<Used>,
+    cache: Arc<Mutex<Cache>>,
+    health: Health,
+    trips: Arc<AtomicU64>,
 }
 
 /// While somebody uses the store, its threads wait for the disk.
@@ -119,6 +158,7 @@ impl DiskKeyedNode {
     /// Opens the store in `dir`, created if absent. Blocks while it recovers.
     pub fn open(dir: &Path, options: KeyedOptions) -> Result<Opened, KeyedError> {
         let patience = Patience::default();
+        let cache = Arc::new(Mutex::new(Cache::new((options.cache_bytes / 4) as usize)));
         let OpenStore { engine, durable, set_aside } = open(dir, options, &patience)?;
         let (requests, request_queue) = mpsc::channel(REQUESTS_MAX);
         let (persists, persist_queue) = mpsc::channel(REQUESTS_MAX);
@@ -128,21 +168,34 @@ impl DiskKeyedNode {
             started.map_err(|error| KeyedError::Fault(format!("cannot start a thread: {error}")))
         };
         let (at, of_engine) = (dir.to_owned(), health.clone());
-        let engine_thread = start("keyed", Box::new(move || serve(engine, request_queue, &of_engine, &at)))?;
-        let (at, commits) = (dir.to_owned(), requests.clone());
+        let worker = Worker { engine, cache: cache.clone() };
+        let engine_thread = start("keyed", Box::new(move || serve(worker, request_queue, &of_engine, &at)))?;
+        let (at, commits, of_sync) = (dir.to_owned(), requests.clone(), health.clone());
         let sync_thread =
-            start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &health, &at)))?;
+            start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &of_sync, &at)))?;
         let threads = KeyedThreads(vec![engine_thread, sync_thread]);
-        Ok(Opened { node: Self { requests, persists, used: Arc::new(Used(patience)) }, threads, set_aside })
+        let node = Self { requests, persists, used: Arc::new(Used(patience)), cache, health, trips: Arc::default() };
+        Ok(Opened { node, threads, set_aside })
     }
 
-    async fn ask<T>(&self, request: impl FnOnce(Reply<T>) -> Request) -> Result<T, KeyedError> {
-        let (reply, answer) = oneshot::channel();
-        self.requests.send(request(reply)).await.map_err(|_| KeyedError::Closed)?;
+    /// How many requests the engine's thread has been sent.
+    #[must_use]
+    pub fn trips(&self) -> u64 {
+        self.trips.load(Ordering::Relaxed)
+    }
+
+    async fn ask<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Worker) -> Result<T, KeyedError> + Send + 'static,
+    ) -> Result<T, KeyedError> {
+        let (request, answer) = request(work);
+        self.trips.fetch_add(1, Ordering::Relaxed);
+        self.requests.send(request).await.map_err(|_| KeyedError::Closed)?;
         answer.await.map_err(|_| KeyedError::Closed)?
     }
 
     async fn persist(&self) -> Result<(), KeyedError> {
+        self.ask(Worker::flush_all).await?;
         let (reply, answer) = oneshot::channel();
         self.persists.send(reply).await.map_err(|_| KeyedError::Closed)?;
         answer.await.map_err(|_| KeyedError::Closed)?
@@ -152,41 +205,24 @@ impl DiskKeyedNode {
     async fn switch(&self, space: Space) -> Result<(), KeyedError> {
         self.persist().await?;
         point!("keyed.filled");
-        let old = self.ask(|reply| Request::Switch { space, reply }).await?;
+        let switch = move |worker: &mut Worker| {
+            lock(&worker.cache).forget(space.group);
+            worker.engine.switch(space)
+        };
+        let old = self.ask(switch).await?;
         self.persist().await?;
         point!("keyed.switched");
-        self.ask(|reply| Request::Clear { space: old, reply }).await
+        self.ask(move |worker| worker.engine.clear(old)).await
     }
 }
 
 /// The thread of the engine.
-fn serve(mut engine: Engine, mut requests: mpsc::Receiver<Request>, health: &Health, dir: &Path) {
-    /// Answers; nobody may be waiting any more, which is no fault.
-    fn answer<T>(reply: Reply<T>, result: Result<T, KeyedError>) {
-        let _ = reply.send(result);
-    }
+fn serve(mut worker: Worker, mut requests: mpsc::Receiver<Request>, health: &Health, dir: &Path) {
     while let Some(request) = requests.blocking_recv() {
-        let engine = &mut engine;
-        match request {
-            Request::Get { group, key, reply } => answer(reply, health.guard(dir, || engine.get(group, &key))),
-            Request::Range { group, from, to, limit, reply } => {
-                answer(reply, health.guard(dir, || engine.range(group, &from, &to, limit)))
-            }
-            Request::Apply { group, batch, reply } => answer(reply, health.guard(dir, || engine.apply(group, &batch))),
-            Request::Snapshot { group, reply } => answer(reply, health.guard(dir, || engine.snapshot(group))),
-            Request::SnapshotNext { group, token, max_bytes, reply } => {
-                answer(reply, health.guard(dir, || engine.snapshot_next(group, &token, max_bytes)));
-            }
-            Request::BeginInstall { group, reply } => answer(reply, health.guard(dir, || engine.begin_install(group))),
-            Request::Fill { space, pairs, reply } => answer(reply, health.guard(dir, || engine.fill(space, pairs))),
-            Request::Switch { space, reply } => answer(reply, health.guard(dir, || engine.switch(space))),
-            Request::Clear { space, reply } => answer(reply, health.guard(dir, || engine.clear(space))),
-            Request::Groups { reply } => answer(reply, health.guard(dir, || engine.groups())),
-            Request::Commit { reply } => answer(reply, health.guard(dir, || engine.commit())),
-        }
+        request(&mut worker, health, dir);
     }
-    // Nobody waits for it, but a store that is closed in peace should lose nothing. A fault is logged there.
-    let _ = health.guard(dir, || engine.commit());
+    // A clean shutdown should lose nothing. The guard logs a fault.
+    let _ = health.guard(dir, || worker.flush_all().and_then(|()| worker.engine.commit()));
 }
 
 /// The thread that waits for the disk.
@@ -203,8 +239,8 @@ fn persist(
             waiting.push(next);
         }
         let result = health.guard(dir, || durable.sync()).and_then(|()| {
-            let (reply, answer) = oneshot::channel();
-            commits.blocking_send(Request::Commit { reply }).map_err(|_| KeyedError::Closed)?;
+            let (commit, answer) = request(|worker| worker.engine.commit());
+            commits.blocking_send(commit).map_err(|_| KeyedError::Closed)?;
             answer.blocking_recv().map_err(|_| KeyedError::Closed)?
         });
         point!("keyed.persisted");
@@ -226,11 +262,11 @@ impl KeyedNode for DiskKeyedNode {
     }
 
     async fn groups(&self) -> Result<Vec<GroupId>, KeyedError> {
-        self.ask(|reply| Request::Groups { reply }).await
+        self.ask(|worker| worker.flush_all().and_then(|()| worker.engine.groups())).await
     }
 
     async fn remove(&self, group: GroupId) -> Result<(), KeyedError> {
-        let space = self.ask(|reply| Request::BeginInstall { group, reply }).await?;
+        let space = self.ask(move |worker| worker.engine.begin_install(group)).await?;
         self.switch(space).await?;
         self.persist().await
     }
@@ -245,17 +281,46 @@ pub struct DiskKeyed {
 
 impl KeyedStore for DiskKeyed {
     async fn get(&self, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
-        let key = Bytes::copy_from_slice(key);
-        self.node.ask(|reply| Request::Get { group: self.group, key, reply }).await
+        Ok(self.get_many(&[Bytes::copy_from_slice(key)]).await?.pop().flatten())
+    }
+
+    fn cached(&self, key: &[u8]) -> Option<Option<Bytes>> {
+        self.node.health.check().ok()?;
+        lock(&self.node.cache).get(self.group, key)
+    }
+
+    async fn get_many(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, KeyedError> {
+        if let Some(values) = keys.iter().map(|key| self.cached(key)).collect() {
+            return Ok(values);
+        }
+        let (group, keys) = (self.group, keys.to_vec());
+        self.node.ask(move |worker| keys.into_iter().map(|key| worker.get(group, key)).collect()).await
+    }
+
+    async fn find_keys(
+        &self,
+        (from, to): (&[u8], &[u8]),
+        limit: usize,
+        matches: fn(&[u8]) -> bool,
+    ) -> Result<FoundKeys, KeyedError> {
+        let (group, from, to) = (self.group, from.to_vec(), to.to_vec());
+        let find = move |pairs| FoundKeys::among(pairs, matches);
+        self.node.ask(move |worker| worker.flush(group)?.range(group, &from, &to, limit).map(find)).await
     }
 
     async fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Pairs, KeyedError> {
-        let (from, to) = (Bytes::copy_from_slice(from), Bytes::copy_from_slice(to));
-        self.node.ask(|reply| Request::Range { group: self.group, from, to, limit, reply }).await
+        let (group, from, to) = (self.group, from.to_vec(), to.to_vec());
+        self.node.ask(move |worker| worker.flush(group)?.range(group, &from, &to, limit)).await
     }
 
     async fn apply(&self, batch: Batch) -> Result<(), KeyedError> {
-        self.node.ask(|reply| Request::Apply { group: self.group, batch, reply }).await
+        self.node.health.check()?;
+        batch.check()?;
+        if lock(&self.node.cache).is_full() {
+            self.node.ask(Worker::flush_all).await?;
+        }
+        lock(&self.node.cache).write(self.group, batch);
+        Ok(())
     }
 
     async fn persist(&self) -> Result<(), KeyedError> {
@@ -263,18 +328,20 @@ impl KeyedStore for DiskKeyed {
     }
 
     async fn snapshot(&self) -> Result<Box<dyn KeyedSnapshot>, KeyedError> {
-        let token = self.node.ask(|reply| Request::Snapshot { group: self.group, reply }).await?;
+        let group = self.group;
+        let token = self.node.ask(move |worker| worker.flush(group)?.snapshot(group)).await?;
         Ok(Box::new(DiskSnapshot { node: self.node.clone(), group: self.group, token }))
     }
 
     async fn install(&self, mut source: Box<dyn KeyedSnapshot>) -> Result<(), KeyedError> {
-        let space = self.node.ask(|reply| Request::BeginInstall { group: self.group, reply }).await?;
+        let group = self.group;
+        let space = self.node.ask(move |worker| worker.engine.begin_install(group)).await?;
         loop {
             let pairs = source.next(INSTALL_BYTES).await?;
             if pairs.is_empty() {
                 break;
             }
-            self.node.ask(|reply| Request::Fill { space, pairs, reply }).await?;
+            self.node.ask(move |worker| worker.engine.fill(space, pairs)).await?;
         }
         self.node.switch(space).await
     }
@@ -289,6 +356,6 @@ struct DiskSnapshot {
 impl KeyedSnapshot for DiskSnapshot {
     fn next(&mut self, max_bytes: usize) -> SnapshotNext<'_> {
         let (group, token) = (self.group, self.token.clone());
-        Box::pin(self.node.ask(move |reply| Request::SnapshotNext { group, token, max_bytes, reply }))
+        Box::pin(self.node.ask(move |worker| worker.engine.snapshot_next(group, &token, max_bytes)))
     }
 }

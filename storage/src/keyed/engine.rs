@@ -14,7 +14,7 @@ use super::layout::{
     generation_key, kinds, parse_generation_key, value_bytes_max,
 };
 use super::map::{Changes, Map, damaged};
-use super::{Batch, KeyedError, Pairs};
+use super::{Batch, KeyedError, Pairs, VALUE_MAX_BYTES};
 
 /// Before-images that one snapshot may keep. A snapshot that is read so slowly is given up, not the writes.
 const BEFORE_IMAGES_MAX_BYTES: usize = 64 * 1024 * 1024;
@@ -209,6 +209,8 @@ impl Engine {
         for (key, value) in &batch.writes {
             let old_pieces = match written.get(key) {
                 Some(pieces) => *pieces,
+                // This engine never splits a value.
+                None if self.map.piece_bytes() > VALUE_MAX_BYTES => 0,
                 None => match self.map.get(&space.pair(key))?.map(|stored| decode_value(&stored)) {
                     None | Some(Some(Stored::Inline(_))) => 0,
                     Some(Some(Stored::Pieces(pieces))) => pieces,

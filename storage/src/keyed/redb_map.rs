@@ -162,11 +162,8 @@ pub(super) fn open<D: Disk>(
 }
 
 fn name_of(beginning: &[u8]) -> String {
-    use std::fmt::Write;
-    beginning.iter().fold(String::new(), |mut name, byte| {
-        let _ = write!(name, "{byte:02x}");
-        name
-    })
+    let digits = beginning.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])).collect()
 }
 
 fn beginning_of(name: &str) -> Option<Vec<u8>> {

@@ -314,6 +314,13 @@ impl<D: Disk> KeyedStore for SimKeyed<D> {
         Ok(state.groups.get(&self.group).and_then(|map| map.get(key).cloned()))
     }
 
+    /// Pretends to lack about half of all records, so that callers are tested with hits and with misses.
+    fn cached(&self, key: &[u8]) -> Option<Option<Bytes>> {
+        let state = self.node.lock();
+        let is_hit = state.failed.is_none() && !matches!(key, [_, .., last] if last % 2 == 1);
+        is_hit.then(|| state.groups.get(&self.group)?.get(key).cloned())
+    }
+
     async fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Pairs, KeyedError> {
         let state = self.node.lock();
         state.check()?;

@@ -5,6 +5,7 @@
 
 mod conformance;
 mod fixtures;
+mod keyed_cache;
 mod keyed_crash;
 mod log_crash;
 mod refusals;
