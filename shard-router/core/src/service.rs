@@ -53,7 +53,9 @@ pub fn encode_service_entry(now_ms: u64, body: Body) -> Bytes {
 
 fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
     let partners = batch.taken.iter().map(|taken| taken.from_group).chain(batch.posts.iter().map(|post| post.to_group));
-    txn.want(partners.map(|group| Key::Channel(GroupId(group))).chain([Key::Progress, Key::Channels]))?;
+    // The state hash needs their old values.
+    let written = batch.writes.iter().map(|write| Key::Service(write.key.clone()));
+    txn.want(partners.map(|group| Key::Channel(GroupId(group))).chain(written).chain([Key::Progress, Key::Channels]))?;
     let (last, new) = (txn.message::<ServiceProgress>(&Key::Progress)?.unwrap_or_default(), batch.progress);
     let Some(new) = new.filter(|new| new.batch == last.batch + 1 && new.rules_epoch >= last.rules_epoch) else {
         return refuse(Code::Gap, format!("{new:?} does not follow {last:?}"));

@@ -62,12 +62,14 @@ pub(crate) struct Sender {
     pub(crate) map_epoch: MapEpoch,
 }
 
-/// What a transition has done so far. Cloned as a savepoint.
-#[derive(Clone, Default)]
+/// What a transition has done so far.
+#[derive(Default)]
 pub(crate) struct Changes {
     writes: Writes,
+    /// For each write in turn, its key and the earlier write that it replaced.
+    undo: Vec<(Bytes, Option<Option<Bytes>>)>,
     cuts: Vec<(CutNumber, Writes)>,
-    pub(crate) posted: BTreeSet<GroupId>,
+    pub(crate) posted: Vec<GroupId>,
 }
 
 impl<'a> Txn<'a> {
@@ -115,11 +117,35 @@ impl<'a> Txn<'a> {
     }
 
     pub(crate) fn put_bytes(&mut self, key: &Key, value: Bytes) {
-        self.changes.writes.insert(key.encode(), Some(value));
+        self.write(key.encode(), Some(value));
     }
 
     pub(crate) fn remove(&mut self, key: &Key) {
-        self.changes.writes.insert(key.encode(), None);
+        self.write(key.encode(), None);
+    }
+
+    fn write(&mut self, key: Bytes, value: Option<Bytes>) {
+        let replaced = self.changes.writes.insert(key.clone(), value);
+        self.changes.undo.push((key, replaced));
+    }
+
+    /// Runs one part of an entry, and undoes its changes if it is refused.
+    pub(crate) fn attempt<T>(&mut self, part: impl FnOnce(&mut Self) -> Result<T, Abort>) -> Result<T, Abort> {
+        let Changes { undo, cuts, posted, .. } = &self.changes;
+        let (writes, cuts, posted, counters) = (undo.len(), cuts.len(), posted.len(), self.counters);
+        let result = part(self);
+        if let Err(Abort::Refused(..)) = result {
+            for (key, replaced) in self.changes.undo.drain(writes..).rev() {
+                match replaced {
+                    Some(value) => self.changes.writes.insert(key, value),
+                    None => self.changes.writes.remove(&key),
+                };
+            }
+            self.changes.cuts.truncate(cuts);
+            self.changes.posted.truncate(posted);
+            self.counters = counters;
+        }
+        result
     }
 
     pub(crate) fn world(&self) -> Result<Option<DirectoryGenesis>, Abort> {
@@ -231,7 +257,10 @@ impl<'a> Txn<'a> {
         let mut hash = self.counters.state_hash;
         let mut missing = Vec::new();
         for (key, new) in &self.changes.writes {
-            match self.view.get(key) {
+            // A message is written once, under a new number, so there is nothing to fetch.
+            let is_new = new.is_some() && key.first() == Some(&Key::Posted(GroupId(0), 0).ordinal());
+            let old = if is_new { Lookup::Known(None) } else { self.view.get(key) };
+            match old {
                 Lookup::Missing => missing.push(key.clone()),
                 Lookup::Known(old) => {
                     hash = hash.wrapping_sub(old.map_or(0, |old| record_hash(key, &old)));
@@ -256,7 +285,7 @@ impl<'a> Txn<'a> {
         self.put_bytes(&Key::Counters, counters);
         Ok(Written {
             writes: self.changes.writes.into_iter().collect(),
-            posted: self.changes.posted,
+            posted: self.changes.posted.into_iter().collect(),
             cuts: self.changes.cuts,
         })
     }
@@ -267,4 +296,35 @@ pub(crate) struct Written {
     pub(crate) cuts: Vec<(CutNumber, Writes)>,
     pub(crate) writes: Vec<(Bytes, Option<Bytes>)>,
     pub(crate) posted: BTreeSet<GroupId>,
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_proto::codes::Code;
+    use marchland_proto::storage::channel_message::Body;
+
+    use super::*;
+    use crate::group::post::post;
+    use crate::group::{cut, refuse};
+
+    #[test]
+    fn a_refused_attempt_leaves_no_trace() {
+        let (view, fin) = (BTreeMap::<Bytes, Bytes>::new(), || Body::Fin(Default::default()));
+        let [without, with] = [false, true].map(|is_attempted| {
+            let mut txn = Txn::begin(&view, LogIndex(1), &[]).unwrap();
+            txn.sender = Some(Sender { group: GroupId(1), map_epoch: MapEpoch(1) });
+            txn.attempt(|txn| post(txn, GroupId(2), 9, fin())).unwrap();
+            txn.remove(&Key::Upkeep);
+            let refused = |txn: &mut Txn<'_>| {
+                [2, 2, 3].into_iter().try_for_each(|to| post(txn, GroupId(to), 9, fin()))?;
+                txn.put(&Key::Upkeep, &1_u64);
+                cut::take(txn, CutNumber(1))?;
+                refuse::<()>(Code::Full, "too late")
+            };
+            assert!(!is_attempted || txn.attempt(refused).is_err());
+            let Written { cuts, writes, posted } = txn.finish().unwrap();
+            (cuts, writes, posted)
+        });
+        assert_eq!(with, without);
+    }
 }

@@ -8,6 +8,7 @@ use marchland_types::GroupId;
 use super::place;
 use crate::group::inbox::{self, Verdict};
 use crate::group::{Abort, refuse};
+use crate::keys::Key;
 use crate::map::RegionMap;
 use crate::txn::Txn;
 
@@ -19,6 +20,8 @@ pub(super) fn handle(txn: &mut Txn<'_>, messages: Vec<ChannelMessage>) -> Result
     if map.of_group(from).is_none() && txn.plan(from)?.is_none() {
         return refuse(Code::Forbidden, format!("{from} is not known to world {}", map.world().0));
     }
+    let characters: Vec<_> = messages.iter().filter_map(inbox::about).collect();
+    place::want(txn, &characters, vec![Key::Channel(from), Key::Channels])?;
     let taken = inbox::take(txn, from, messages, |txn, message| take(txn, &map, message))?;
     Ok(DirectoryAnswer {
         code: taken.code as u32,

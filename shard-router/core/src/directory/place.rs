@@ -33,6 +33,18 @@ pub(super) fn map_of(world: &DirectoryGenesis) -> Result<RegionMap, Abort> {
         .map_err(|_| Abort::Fault(ApplyFault::Damaged { key: Key::World }))
 }
 
+/// Asks for characters and `others`, and then for the records that messages about those characters need.
+pub(super) fn want(txn: &Txn<'_>, characters: &[CharacterId], others: Vec<Key>) -> Result<(), Abort> {
+    txn.want(characters.iter().copied().map(Key::Character).chain(others))?;
+    let mut keys = Vec::new();
+    for id in characters {
+        let Some(character) = txn.character(*id)? else { continue };
+        keys.extend([character.group, character.admitted_group].map(GroupId).map(Key::Channel));
+        keys.extend(character.pending.map(|_| Key::Account(character.account)));
+    }
+    txn.want(keys)
+}
+
 /// Where a character comes into the world out of its vault: where it left, or where newcomers do.
 fn way_in(txn: &Txn<'_>, map: &RegionMap, character: &DirectoryCharacter) -> Result<MapRegion, Abort> {
     let left = match map.region(RegionId(character.last_region)) {

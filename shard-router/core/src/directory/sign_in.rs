@@ -33,6 +33,7 @@ pub const SIGN_INS_PER_ENTRY_MAX: usize = 64;
 const SECRET_HASH_BYTES: usize = 32;
 
 pub(super) fn handle(txn: &mut Txn<'_>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {
+    want_all(txn, std::slice::from_ref(&order))?;
     let map = txn.map()?;
     decide(txn, map.as_deref(), order)
 }
@@ -49,11 +50,9 @@ pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<
     let map = txn.map()?;
     let mut each = Vec::with_capacity(orders.len());
     for order in orders {
-        let before = (txn.changes.clone(), txn.counters);
-        each.push(match decide(txn, map.as_deref(), order) {
+        each.push(match txn.attempt(|txn| decide(txn, map.as_deref(), order)) {
             Ok(answer) => answer,
             Err(Abort::Refused(code, reason)) => {
-                (txn.changes, txn.counters) = before;
                 DirectoryAnswer { code: code as u32, reason, ..DirectoryAnswer::default() }
             }
             Err(halt @ (Abort::Missing(_) | Abort::Fault(_))) => return Err(halt),
@@ -62,41 +61,35 @@ pub(super) fn handle_all(txn: &mut Txn<'_>, orders: Vec<SignInOrder>) -> Result<
     Ok(DirectoryAnswer { each, ..DirectoryAnswer::default() })
 }
 
-/// Asks for what all of them will read at once: else each would cost the caller rounds of its own.
+/// Asks for the records that the orders will read or replace, in three rounds however many orders there are.
 fn want_all(txn: &Txn<'_>, orders: &[SignInOrder]) -> Result<(), Abort> {
-    let kept = (0..orders.len() as u64).flat_map(|at| {
-        [Key::RequestOrder(txn.counters.requests_end + at), Key::RequestOrder(txn.counters.requests_begin + at)]
-    });
+    let kept = txn.counters.requests_end..txn.counters.requests_end + orders.len() as u64;
+    let forgotten = (txn.counters.requests_begin..kept.end.saturating_sub(REQUESTS_KEPT)).map(Key::RequestOrder);
     let own = orders.iter().flat_map(|order| {
         [Key::Request(request_digest(order)), Key::Name(order.folded_name.clone()), Key::Account(order.account.clone())]
     });
-    txn.want(kept.chain(own).chain([Key::Channels, Key::Maintenance, Key::Upkeep]))?;
-    let (mut characters, mut skeletons) = (Vec::new(), Vec::new());
+    let common = [Key::Channels, Key::Maintenance, Key::Upkeep];
+    txn.want(kept.map(Key::RequestOrder).chain(forgotten.clone()).chain(own).chain(common))?;
+
+    let (map, mut new_id) = (txn.map()?, CharacterId(txn.counters.last_character));
+    let (mut characters, mut keys) = (Vec::new(), Vec::new());
     for order in orders {
-        match txn.name_holder(&order.folded_name)? {
-            Some(holder) => characters.push(holder),
-            None => skeletons.extend(names::keys(&order.skeletons)),
+        if let Some(holder) = txn.name_holder(&order.folded_name)? {
+            characters.push(holder);
+        } else if let Some(map) = &map {
+            new_id = new_id.next();
+            keys.extend(names::keys(&order.skeletons));
+            keys.extend([Key::Character(new_id), Key::Channel(map.entrance_for(new_id).group)]);
         }
     }
-    txn.want(characters.iter().map(|character| Key::Character(*character)).chain(skeletons))?;
-    let mut receivers = Vec::new();
-    for character in characters {
-        receivers.extend(txn.character(character)?.map(|known| [known.group, known.admitted_group]));
+    for key in forgotten {
+        keys.extend(txn.get(&key)?.and_then(|digest| digest[..].try_into().ok()).map(Key::Request));
     }
-    txn.want(receivers.into_iter().flatten().filter(|group| *group != 0).map(|group| Key::Channel(GroupId(group))))
+    place::want(txn, &characters, keys)
 }
 
 fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = request_digest(&order);
-    txn.want([
-        Key::Request(digest),
-        Key::Maintenance,
-        Key::Upkeep,
-        Key::Name(order.folded_name.clone()),
-        Key::Account(order.account.clone()),
-        Key::RequestOrder(txn.counters.requests_end),
-        Key::RequestOrder(txn.counters.requests_begin),
-    ])?;
     if let Some(kept) = txn.request(digest)? {
         return Ok(answer(kept.answer.unwrap_or_default(), kept.reason));
     }
@@ -141,7 +134,6 @@ fn decide(txn: &mut Txn<'_>, map: Option<&RegionMap>, order: SignInOrder) -> Res
             if account.former_names.iter().any(|former| names::resembles(former, &name)) {
                 return refuse(Code::NoCharacter, format!("{:?} was renamed: enter with its new name", name.name));
             }
-            txn.want(names::keys(&name.skeletons))?;
             names::check_distinct(txn, &name, &[])?;
             match characters::create(txn, map, (&order.account, order.slots), name) {
                 Err(Abort::Refused(_, reason)) => return refused(txn, Code::Full, reason),

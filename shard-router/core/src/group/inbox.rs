@@ -7,7 +7,8 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ChannelMessage;
-use marchland_types::{CutNumber, GroupId};
+use marchland_proto::storage::channel_message::Body;
+use marchland_types::{CharacterId, CutNumber, GroupId};
 
 use super::{Abort, cut, refuse};
 use crate::keys::Key;
@@ -42,6 +43,24 @@ pub(crate) fn sender(messages: &[ChannelMessage]) -> Result<GroupId, Abort> {
     Ok(from)
 }
 
+/// The character whose records a keyed group needs for a message.
+pub(crate) fn about(message: &ChannelMessage) -> Option<CharacterId> {
+    Some(CharacterId(match message.body.as_ref()? {
+        Body::Location(update) => update.character,
+        Body::Deposit(deposit) => deposit.character,
+        Body::Withdraw(withdraw) => withdraw.admit.as_ref()?.character,
+        Body::DropStub(stub) => stub.character,
+        Body::Moved(moved) => moved.character,
+        Body::Admit(_)
+        | Body::Expel(_)
+        | Body::MapChange(_)
+        | Body::Handoff(_)
+        | Body::Game(_)
+        | Body::Directive(_)
+        | Body::Fin(_) => return None,
+    }))
+}
+
 /// Takes what is in order, up to the first message that `handle` refuses.
 pub(crate) fn take(
     txn: &mut Txn<'_>,
@@ -52,11 +71,9 @@ pub(crate) fn take(
     txn.want([Key::Channel(from), Key::Channels])?;
     let (mut code, mut reason) = (Code::Ok, String::new());
     for message in messages {
-        let savepoint = (txn.changes.clone(), txn.counters);
-        match take_one(txn, from, message, &mut handle) {
+        match txn.attempt(|txn| take_one(txn, from, message, &mut handle)) {
             Ok(()) => {}
             Err(Abort::Refused(refusal, why)) => {
-                (txn.changes, txn.counters) = savepoint;
                 (code, reason) = (refusal, why);
                 break;
             }

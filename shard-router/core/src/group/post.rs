@@ -30,6 +30,6 @@ pub(crate) fn post(txn: &mut Txn<'_>, to: GroupId, limit: usize, body: Body) -> 
     };
     txn.put(&Key::Posted(to, channel.posted_seq), &message);
     txn.put_channel(&channel)?;
-    txn.changes.posted.insert(to);
+    txn.changes.posted.push(to);
     Ok(())
 }

@@ -29,7 +29,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body as Message;
 use marchland_proto::storage::vault_entry::Body;
 use marchland_proto::storage::{ChannelMessage, VaultAnswer, VaultEntry};
-use marchland_types::{CharacterId, GroupId, GroupKind, LogIndex, MapEpoch};
+use marchland_types::{GroupId, GroupKind, LogIndex, MapEpoch};
 use prost::Message as _;
 
 use crate::group::inbox::{self, Verdict};
@@ -94,7 +94,13 @@ fn take(txn: &mut Txn<'_>, own: GroupId, messages: Vec<ChannelMessage>) -> Resul
     if !known {
         return refuse(Code::Forbidden, format!("{from} has no business with {own}"));
     }
-    txn.want(messages.iter().filter_map(about).flat_map(|id| [Key::Kept(id), Key::Stub(id)]))?;
+    let characters = messages.iter().filter_map(inbox::about).flat_map(|id| [Key::Kept(id), Key::Stub(id)]);
+    let regions = messages.iter().filter_map(|message| {
+        let Some(Message::Withdraw(withdraw)) = &message.body else { return None };
+        Some(GroupId(withdraw.to_group))
+    });
+    let channels = regions.chain([from, GroupId::directory(own.world())]).map(Key::Channel);
+    txn.want(characters.chain(channels).chain([Key::Channels]))?;
     let taken = inbox::take(txn, from, messages, |txn, message| take_one(txn, own, message))?;
     Ok(VaultAnswer {
         code: taken.code as u32,
@@ -132,25 +138,6 @@ fn take_one(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage) -> Result
         )
         | None => Ok(Verdict::SetAside(message.clone().into())),
     }
-}
-
-/// The character that a message is about, if a vault has to do with it.
-fn about(message: &ChannelMessage) -> Option<CharacterId> {
-    let character = match message.body.as_ref()? {
-        Message::Deposit(deposit) => deposit.character,
-        Message::Withdraw(withdraw) => withdraw.admit.as_ref()?.character,
-        Message::DropStub(stub) => stub.character,
-        Message::Moved(moved) => moved.character,
-        Message::Admit(_)
-        | Message::Expel(_)
-        | Message::MapChange(_)
-        | Message::Handoff(_)
-        | Message::Location(_)
-        | Message::Game(_)
-        | Message::Directive(_)
-        | Message::Fin(_) => return None,
-    };
-    Some(CharacterId(character))
 }
 
 fn is_region_of(own: GroupId, group: GroupId) -> bool {
