@@ -17,7 +17,7 @@ use marchland_proto::cluster::{
     GhostRequest, GroupOwner, NodeToEdge, RegionBatch, RegionGone,
 };
 use marchland_proto::codes::Code;
-use marchland_proto::net::{PeerIdentity, Role, peer_of};
+use marchland_proto::net::{PeerIdentity, Role, delivery_server, peer_of};
 use marchland_types::limits::{CHANNEL_MESSAGES_MAX, CLUSTER_MESSAGE_MAX_BYTES};
 use marchland_types::{GroupId, NodeId, ReplicaId, Tick, point};
 use tokio::sync::mpsc;
@@ -102,8 +102,10 @@ impl RegionsService {
 
     /// Adds the service to a port.
     pub fn add_to(&self, routes: &mut RoutesBuilder, others: Arc<dyn OtherGroups>) {
+        let service = Self { others: Some(others), ..self.clone() };
+        routes.add_service(delivery_server(service.clone()));
         routes.add_service(
-            RegionsServer::new(Self { others: Some(others), ..self.clone() })
+            RegionsServer::new(service)
                 .max_decoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
                 .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES),
         );

@@ -130,6 +130,7 @@ macro_rules! cluster_clients {
 cluster_clients!(
     crate::cluster::raft_transport_client::RaftTransportClient<Channel>,
     crate::cluster::regions_client::RegionsClient<Channel>,
+    crate::cluster::channels_client::ChannelsClient<Channel>,
     crate::cluster::topics_client::TopicsClient<Channel>,
     crate::cluster::clocks_client::ClocksClient<Channel>,
     crate::cluster::directory_client::DirectoryClient<Channel>,

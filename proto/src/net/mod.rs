@@ -9,6 +9,7 @@
 mod accept;
 mod authority;
 mod certificate;
+mod deliveries;
 mod denied;
 mod flaws;
 mod grpc;
@@ -38,6 +39,7 @@ pub use authority::{
     make_server_certificate, renew_certificate,
 };
 pub use certificate::{BadSerial, PeerCertificate, Serial, is_operator_name};
+pub use deliveries::{DELIVERY_TIMEOUT, DeliveryStreams, delivery_server};
 pub use denied::{BadDenial, Denial, Denied};
 pub use flaws::{Fault, Flaw, flaws_for_players, flaws_of_node};
 pub use grpc::{CALL_TIMEOUT, ClusterClient, certificate_of, cluster_channel, node_channel, peer_of, serve_cluster};
