@@ -51,6 +51,8 @@ pub struct PumpOptions {
     pub batch_bytes: usize,
     /// Receivers that are served at once; the others wait for their turn.
     pub destinations_at_once: usize,
+    /// Bytes of all deliveries in flight.
+    pub bytes_at_once: usize,
     /// Deliveries under way for one receiver.
     pub deliveries_at_once: usize,
     /// Until a delivery without an answer counts as failed, in milliseconds.
@@ -66,7 +68,9 @@ impl Default for PumpOptions {
         Self {
             batch_messages: 64,
             batch_bytes: 1 << 20,
-            destinations_at_once: 64,
+            // More than the groups of the largest world.
+            destinations_at_once: 8_192,
+            bytes_at_once: 128 << 20,
             deliveries_at_once: 2,
             deliver_ms: 3_000,
             pause_ms: 20,
@@ -121,7 +125,7 @@ impl PumpOptions {
 
     /// Checks the relations between the values.
     pub fn validate(&self) -> Result<(), BadOptions> {
-        if [self.batch_messages, self.destinations_at_once, self.deliveries_at_once].contains(&0)
+        if [self.batch_messages, self.destinations_at_once, self.bytes_at_once, self.deliveries_at_once].contains(&0)
             || self.deliver_ms == 0
         {
             return Err(BadOptions("limits must be greater than 0".into()));

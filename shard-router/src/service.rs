@@ -68,6 +68,12 @@ impl<K: KeyedStore, C: Clock> ServiceGroup<K, C> {
         self.records.bytes(&Key::Service(key.clone())).await
     }
 
+    /// Several of the game's records, in one trip to the store.
+    pub async fn get_many(&self, keys: Vec<Bytes>) -> Result<Vec<Option<Bytes>>, ReadError> {
+        let keys: Vec<_> = keys.into_iter().map(|key| Key::Service(key).encode()).collect();
+        Ok(self.machine.store().get_many(&keys).await?)
+    }
+
     /// The game's first `limit` records with keys from `from` up to `to`.
     pub async fn range(&self, from: &Bytes, to: &Bytes, limit: usize) -> Result<Pairs, ReadError> {
         let [from, to] = [from, to].map(|key| Key::Service(key.clone()).encode());

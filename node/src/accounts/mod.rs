@@ -154,9 +154,9 @@ impl<S: Seams> ServePlayers for Players<S> {
     async fn terms(&self, request: &SignInRequest) -> Terms {
         let (player, operations) = (self.api.player_of(&request.token).await, &self.backend.operations);
         let (login, account) = (player.as_ref().map_or(0, |it| it.login), player.map(|it| it.account));
-        let holder = operations.directory.view().character_named(&fold(&request.character_name)).await;
+        let exists = operations.directory.view().has_name(&fold(&request.character_name)).await;
         // A name may become free before the sign-in is applied, which matters only if creation is turned off.
-        let no_creation = match account.is_ok() && !(self.rules.create_at_sign_in && matches!(holder, Ok(Some(_)))) {
+        let no_creation = match account.is_ok() && !(self.rules.create_at_sign_in && matches!(exists, Ok(true))) {
             true => self.api.objection_to(&request.character_name).await,
             false => None,
         };

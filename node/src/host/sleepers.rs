@@ -112,6 +112,14 @@ impl<O: Outbox> Outbox for Sparing<O> {
         self.sleepers.due.subscribe()
     }
 
+    fn posted_to(&self, to: GroupId) -> watch::Receiver<u64> {
+        self.outbox.posted_to(to)
+    }
+
+    async fn trim(&self) {
+        self.outbox.trim().await;
+    }
+
     async fn receivers(&self) -> Result<Vec<GroupId>, OutboxError> {
         self.outbox.receivers().await
     }

@@ -23,31 +23,9 @@ use crate::seams::Seams;
 /// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
 const BATCH_JOBS_MAX: usize = 512;
 const BATCH_MAX_BYTES: usize = 1024 * 1024;
-/// The cache is emptied when it has grown by this much.
-const CACHE_MAX_BYTES: usize = 256 * 1024;
-/// What a cached record costs besides its bytes.
-const RECORD_OVERHEAD_BYTES: usize = 128;
-
-/// Records that were used recently. Only the leader changes them, so they stay valid for as long as it leads.
-#[derive(Default)]
-pub(super) struct Cache {
-    records: BTreeMap<Bytes, Option<Bytes>>,
-    size_bytes: usize,
-}
-
-impl Cache {
-    fn insert(&mut self, key: Bytes, value: Option<Bytes>) {
-        if self.size_bytes > CACHE_MAX_BYTES {
-            *self = Self::default();
-        }
-        self.size_bytes += key.len() + value.as_ref().map_or(0, Bytes::len) + RECORD_OVERHEAD_BYTES;
-        self.records.insert(key, value);
-    }
-}
 
 pub(super) struct Batch<'a, S: Seams> {
     leader: &'a Leader<S>,
-    cache: &'a mut Cache,
     conditions: Arc<Conditions>,
     pub(super) writes: Writes,
     pub(super) notices: Vec<Notice>,
@@ -62,10 +40,10 @@ pub(super) struct Batch<'a, S: Seams> {
 }
 
 impl<'a, S: Seams> Batch<'a, S> {
-    pub(super) fn new(leader: &'a Leader<S>, cache: &'a mut Cache, conditions: Conditions) -> Self {
+    pub(super) fn new(leader: &'a Leader<S>, conditions: Conditions) -> Self {
         let (writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters) = Default::default();
         let conditions = Arc::new(conditions);
-        Self { leader, cache, conditions, writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters }
+        Self { leader, conditions, writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters }
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -162,14 +140,9 @@ impl<'a, S: Seams> Batch<'a, S> {
             Query::Get(key) => {
                 // Planted: a handler does not see what earlier ones of its batch have written.
                 let written = self.writes.0.get(key).filter(|_| !planted!("stale-service-read"));
-                let known = written.or(self.cache.records.get(key)).cloned();
-                let value = match known {
-                    Some(value) => value,
-                    None => {
-                        let value = group.get(key).await?;
-                        self.cache.insert(key.clone(), value.clone());
-                        value
-                    }
+                let value = match written {
+                    Some(value) => value.clone(),
+                    None => group.get(key).await?,
                 };
                 return Ok(Vec::from_iter(value.map(|value| (key.clone(), value))));
             }
@@ -194,10 +167,9 @@ impl<'a, S: Seams> Batch<'a, S> {
         })
     }
 
-    /// The log entry, unless nothing has changed. The cache is ahead of the store from here until it is committed.
+    /// The log entry, unless nothing has changed.
     pub(super) fn finish(self, progress: ServiceProgress) -> Option<ServiceBatch> {
-        let Self { cache, writes, posts, taken, cut, .. } = self;
-        writes.0.iter().for_each(|(key, value)| cache.insert(key.clone(), value.clone()));
+        let Self { writes, posts, taken, cut, .. } = self;
         (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
             progress: Some(progress),
             cut,

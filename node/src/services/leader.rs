@@ -24,7 +24,7 @@ use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::batch::{Batch, Cache};
+use super::batch::Batch;
 use super::listeners::Listeners;
 use super::metrics::LeaderGauge;
 use super::{ServiceHub, Work};
@@ -79,7 +79,6 @@ pub(crate) struct Leader<S: Seams> {
 struct Term {
     progress: ServiceProgress,
     conditions: Conditions,
-    cache: Cache,
     listeners: Listeners,
     /// When the earliest timer is due, or an earlier time.
     due_ms: u64,
@@ -178,7 +177,7 @@ impl<S: Seams> Leader<S> {
 
     async fn run_batch(&self, term: &mut Term, work: impl Iterator<Item = Work>) -> Result<(), Interrupted> {
         let (now_ms, timers) = (term.conditions.now_ms, timers_until(u64::MAX));
-        let mut batch = Batch::new(self, &mut term.cache, term.conditions.clone());
+        let mut batch = Batch::new(self, term.conditions.clone());
         if term.due_ms <= now_ms {
             term.due_ms = u64::MAX;
             for (at, (key, mail)) in (0..).zip(self.group.range(&timers.start, &timers.end, TIMERS_AT_ONCE + 1).await?)
@@ -226,8 +225,7 @@ impl<S: Seams> Leader<S> {
         replies.into_iter().for_each(|(reply, done)| drop(done.send(reply.unwrap_or_default())));
         for (stream, out, ListenRequest { add, remove, .. }) in listens {
             out.into_iter().for_each(|out| term.listeners.open(stream, out));
-            let added = futures::future::try_join_all(add.into_iter().map(|character| self.subscriptions(character)));
-            term.listeners.change(stream, remove, added.await?);
+            term.listeners.change(stream, remove, self.subscriptions(add).await?);
         }
         Ok(())
     }
@@ -237,9 +235,13 @@ impl<S: Seams> Leader<S> {
         self.kept.send_replace(counts.unwrap_or_default().into());
     }
 
-    async fn subscriptions(&self, character: u64) -> Result<Subscriptions, ReadError> {
-        let stored = self.group.get(&subscriptions_key(CharacterId(character))).await?;
-        Ok(Subscriptions { character, ..Subscriptions::decode(stored.unwrap_or_default()).unwrap_or_default() })
+    async fn subscriptions(&self, characters: Vec<u64>) -> Result<Vec<Subscriptions>, ReadError> {
+        let keys = characters.iter().map(|character| subscriptions_key(CharacterId(*character))).collect();
+        let decode = |(character, stored): (u64, Option<Bytes>)| Subscriptions {
+            character,
+            ..Subscriptions::decode(stored.unwrap_or_default()).unwrap_or_default()
+        };
+        Ok(characters.into_iter().zip(self.group.get_many(keys).await?).map(decode).collect())
     }
 
     /// How many of this group's messages wait for each service group.

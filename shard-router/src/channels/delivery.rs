@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
-use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
 use marchland_proto::codes::Code;
-use marchland_proto::net::{ClusterClient, Transport};
+use marchland_proto::net::{DELIVERY_TIMEOUT, DeliveryStreams, Transport};
 use marchland_raft::BoxFuture;
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::{GroupId, NodeId, ReplicaId};
@@ -77,12 +75,10 @@ impl Routes for Vec<(NodeId, String)> {
     }
 }
 
-/// How long one member may take. An owner answers with its next tick; whoever has lost its power does not say so.
-const MEMBER_WITHIN: Duration = Duration::from_secs(1);
-
-/// Delivery by `Regions.Deliver` to whichever member owns the group. The caller sets the deadline.
+/// Delivery to whichever member owns the group. The caller sets the deadline.
 pub struct PeerDelivery<T, R> {
     peers: Peers<T>,
+    streams: DeliveryStreams,
     routes: R,
     /// Who owned a group last, or is asked next. One entry a receiver.
     owners: Mutex<BTreeMap<GroupId, NodeId>>,
@@ -92,7 +88,7 @@ pub struct PeerDelivery<T, R> {
 impl<T: Transport, R: Routes> PeerDelivery<T, R> {
     /// To members that `routes` names.
     pub fn new(peers: Peers<T>, routes: R) -> Self {
-        Self { peers, routes, owners: Mutex::default(), stalls: Stalls::default() }
+        Self { peers, streams: DeliveryStreams::default(), routes, owners: Mutex::default(), stalls: Stalls::default() }
     }
 
     /// For the node's health.
@@ -137,11 +133,10 @@ impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
             let (node, address) = left.remove(at);
             hint = None;
             let mut asking = Asking { delivery: self, to, next: left.first().map(|(next, _)| *next) };
-            let mut client = RegionsClient::over(self.peers.channel(node, &address));
-            match timeout(MEMBER_WITHIN, client.deliver(request.clone())).await {
+            let connect = || self.peers.channel(node, &address);
+            match timeout(DELIVERY_TIMEOUT, self.streams.deliver(node, connect, &request)).await {
                 Ok(Ok(answer)) => {
                     asking.next = None;
-                    let answer = answer.into_inner();
                     if answer.code == Code::NotLeader as u32 {
                         hint = Some(ReplicaId(answer.leader).node()).filter(|_| answer.leader != 0);
                         reason = format!("node {node} does not own it");
@@ -152,7 +147,7 @@ impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
                     return Ok(answer);
                 }
                 Ok(Err(status)) => reason = format!("node {node}: {status}"),
-                Err(_) => reason = format!("node {node}: no response within {MEMBER_WITHIN:?}"),
+                Err(_) => reason = format!("node {node}: no response within {DELIVERY_TIMEOUT:?}"),
             }
         }
         Err(DeliverError { to, reason })

@@ -2,61 +2,109 @@
 //! need not read every channel after each post.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use marchland_proto::storage::DirectoryChannel;
+use marchland_proto::storage::{ChannelAck, DirectoryChannel};
 use marchland_types::GroupId;
+use marchland_types::limits::CHANNEL_MESSAGES_MAX;
+use tokio::sync::watch;
+
+/// Taken messages that may stay in a channel. They count towards its limit.
+const UNTRIMMED_MAX: u64 = CHANNEL_MESSAGES_MAX as u64 / 8;
 
 /// The receivers with unacknowledged messages. Clones share them.
 #[derive(Clone, Default)]
-pub struct DueChannels(Arc<Mutex<Receivers>>);
+pub struct DueChannels(Arc<Mutex<BTreeMap<GroupId, Channel>>>);
 
-/// Each with the number of its last message.
 #[derive(Default)]
-struct Receivers {
-    due: BTreeMap<GroupId, u64>,
-    held: BTreeMap<GroupId, u64>,
+struct Channel {
+    /// The number of the last message.
+    posted: watch::Sender<u64>,
+    acked_seq: u64,
+    /// The receiver's last acknowledgement, which may not be in the log yet.
+    taken: ChannelAck,
+    /// Acknowledgements are not deferred until this message is trimmed.
+    urgent_seq: u64,
+    is_held: bool,
+}
+
+impl Channel {
+    fn untaken(&self) -> Range<u64> {
+        self.acked_seq.max(self.taken.seq) + 1..*self.posted.borrow() + 1
+    }
 }
 
 impl DueChannels {
-    fn lock(&self) -> MutexGuard<'_, Receivers> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<GroupId, Channel>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts again from all channels of a store.
     pub(crate) fn reset(&self, channels: &[DirectoryChannel]) {
-        *self.lock() = Receivers::default();
+        self.lock().clear();
         channels.iter().for_each(|channel| self.note(channel));
     }
 
     /// Takes in a channel that has changed.
-    pub(crate) fn note(&self, channel: &DirectoryChannel) {
-        let (to, Receivers { due, held }) = (GroupId(channel.group), &mut *self.lock());
-        if channel.posted_seq <= channel.acked_seq {
-            due.remove(&to);
-            held.remove(&to);
-        } else if held.get(&to) != Some(&channel.posted_seq) {
-            held.remove(&to);
-            due.insert(to, channel.posted_seq);
+    pub(crate) fn note(&self, stored: &DirectoryChannel) {
+        let (to, mut channels) = (GroupId(stored.group), self.lock());
+        if stored.posted_seq <= stored.acked_seq && channels.get(&to).is_none_or(|it| it.posted.is_closed()) {
+            channels.remove(&to);
+            return;
+        }
+        let channel = channels.entry(to).or_default();
+        channel.acked_seq = stored.acked_seq;
+        if channel.posted.send_if_modified(|last| std::mem::replace(last, stored.posted_seq) != stored.posted_seq) {
+            channel.is_held = false;
         }
     }
 
-    /// The receivers that are not held, in the order of their ids.
+    /// The receivers that have messages to take and are not held, in the order of their ids.
     #[must_use]
     pub fn receivers(&self) -> Vec<GroupId> {
-        self.lock().due.keys().copied().collect()
+        self.lock().iter().filter(|(_, it)| !it.is_held && !it.untaken().is_empty()).map(|(to, _)| *to).collect()
+    }
+
+    pub(crate) fn posted(&self, to: GroupId) -> watch::Receiver<u64> {
+        self.lock().entry(to).or_default().posted.subscribe()
+    }
+
+    /// The numbers of the messages that a receiver is not known to have taken.
+    pub(crate) fn untaken(&self, to: GroupId) -> Range<u64> {
+        self.lock().get(&to).map_or(0..0, Channel::untaken)
+    }
+
+    pub(crate) fn mark_urgent(&self, to: GroupId, seq: u64) {
+        self.lock().entry(to).and_modify(|it| it.urgent_seq = it.urgent_seq.max(seq));
+    }
+
+    /// Remembers an acknowledgement for [`DueChannels::deferred`]. Returns false if it must be committed now.
+    pub(crate) fn defer(&self, ack: ChannelAck) -> bool {
+        let mut channels = self.lock();
+        let Some(channel) = channels.get_mut(&GroupId(ack.from_group)) else { return false };
+        let untaken = channel.untaken();
+        let may_wait =
+            channel.urgent_seq <= channel.acked_seq && ack.seq < untaken.end.min(channel.acked_seq + UNTRIMMED_MAX);
+        if may_wait && ack.seq >= untaken.start {
+            channel.taken = ack;
+        }
+        may_wait
+    }
+
+    /// The acknowledgements that are not in the log yet.
+    pub(crate) fn deferred(&self) -> Vec<ChannelAck> {
+        self.lock().values().filter(|it| it.taken.seq > it.acked_seq).map(|it| it.taken).collect()
     }
 
     /// Leaves a receiver out until it is released, or has a message after number `seq`.
     pub fn hold(&self, to: GroupId, seq: u64) {
-        let Receivers { due, held } = &mut *self.lock();
-        held.extend(due.extract_if(to..=to, |_, last| *last == seq));
+        self.lock().entry(to).and_modify(|it| it.is_held |= *it.posted.borrow() == seq);
     }
 
     /// Undoes [`DueChannels::hold`].
     pub fn release(&self, to: GroupId) {
-        let Receivers { due, held } = &mut *self.lock();
-        due.extend(held.remove_entry(&to));
+        self.lock().entry(to).and_modify(|it| it.is_held = false);
     }
 }
 

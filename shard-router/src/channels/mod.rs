@@ -1,5 +1,6 @@
 //! Channels: ordered messages from one group to another, each taken once.
 
+pub(crate) mod cadence;
 pub(crate) mod delivery;
 pub(crate) mod due;
 pub(crate) mod outbox;

@@ -14,6 +14,8 @@
 //! not wait for its answer. Each carries everything that is not known to be taken, so neither needs the other to
 //! arrive. None is under way while this replica does not lead. An old leader may still be delivering: it sends the same
 //! messages, and the receiver takes them once.
+//!
+//! All receivers are served at once, within a budget of bytes, so the rate does not depend on the round trip.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -22,15 +24,25 @@ use std::time::Duration;
 
 use marchland_proto::cluster::DeliverRequest;
 use marchland_proto::codes::Code;
-use marchland_proto::storage::{ChannelAck, ChannelMessage};
+use marchland_proto::storage::channel_message::Body;
+use marchland_proto::storage::{ChannelAck, ChannelMessage, Directive};
 use marchland_raft::Role;
 use marchland_types::{GroupId, planted, point};
 use prost::Message;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
 
+use crate::channels::cadence::{Cadence, FEW_MESSAGES};
 use crate::channels::delivery::Deliver;
 use crate::options::PumpOptions;
+
+/// How long requests to drop a stub wait for other messages to their receiver. They only free memory there.
+const STUBS_EVERY: Duration = Duration::from_secs(1);
+/// Reads of the outbox at a time. Their messages do not count towards the budget of bytes yet.
+const READS_MAX: usize = 64;
+/// Deliveries of maps and announcements at a time. These go to every region, and must not wake all at once.
+const BROADCASTS_MAX: usize = 64;
 
 /// Why an outbox could not be read or trimmed. The pump tries again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,6 +53,11 @@ pub struct OutboxError(pub String);
 pub trait Outbox: Send + Sync + 'static {
     /// Changes whenever something was posted. Never closes while the outbox lives.
     fn posted(&self) -> watch::Receiver<u64>;
+
+    /// Changes at least whenever something was posted to this group.
+    fn posted_to(&self, _to: GroupId) -> watch::Receiver<u64> {
+        self.posted()
+    }
 
     /// Groups with unacknowledged messages.
     fn receivers(&self) -> impl Future<Output = Result<Vec<GroupId>, OutboxError>> + Send;
@@ -55,6 +72,28 @@ pub trait Outbox: Send + Sync + 'static {
     /// A receiver has taken messages: record it in the group's log. May return before that has happened; it is told again for
     /// as long as the messages are pending.
     fn acked(&self, ack: ChannelAck) -> impl Future<Output = Result<(), OutboxError>> + Send;
+
+    /// Records the acknowledgements that [`Outbox::acked`] has deferred. Runs while this replica leads, and never ends.
+    fn trim(&self) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
+}
+
+/// Shared by the tasks of all receivers.
+struct Limits {
+    bytes: Semaphore,
+    reads: Semaphore,
+    broadcasts: Semaphore,
+    stubs: Cadence,
+}
+
+/// Whether these messages are not worth a delivery of their own yet.
+fn may_wait(messages: &[ChannelMessage]) -> bool {
+    messages.len() < FEW_MESSAGES && messages.iter().all(|message| matches!(message.body, Some(Body::DropStub(_))))
+}
+
+fn is_broadcast(message: &ChannelMessage) -> bool {
+    matches!(message.body, Some(Body::MapChange(_) | Body::Directive(Directive { character: 0, .. })))
 }
 
 /// Delivers the channels of one group while its replica here leads.
@@ -63,6 +102,7 @@ pub struct ChannelPump<O, D> {
     outbox: Arc<O>,
     delivery: Arc<D>,
     options: PumpOptions,
+    limits: Arc<Limits>,
 }
 
 impl<O, D> Clone for ChannelPump<O, D> {
@@ -72,6 +112,7 @@ impl<O, D> Clone for ChannelPump<O, D> {
             outbox: self.outbox.clone(),
             delivery: self.delivery.clone(),
             options: self.options.clone(),
+            limits: self.limits.clone(),
         }
     }
 }
@@ -88,7 +129,13 @@ enum Progress {
 impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
     /// For the channels from `group`.
     pub fn new(group: GroupId, outbox: Arc<O>, delivery: Arc<D>, options: PumpOptions) -> Self {
-        Self { group, outbox, delivery, options }
+        let limits = Arc::new(Limits {
+            bytes: Semaphore::new(options.bytes_at_once),
+            reads: Semaphore::new(READS_MAX),
+            broadcasts: Semaphore::new(BROADCASTS_MAX),
+            stubs: Cadence::new(STUBS_EVERY),
+        });
+        Self { group, outbox, delivery, options, limits }
     }
 
     /// Pumps until the sender of `roles` is gone or the replica has stopped. Dropping the future stops it at once.
@@ -102,6 +149,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                         biased;
                         changed = roles.changed() => if changed.is_err() { return },
                         () = self.lead() => {}
+                        () = self.outbox.trim() => {}
                     }
                 }
                 Role::Follower { .. } | Role::Learner { .. } => {
@@ -146,30 +194,49 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                 changed = posted.changed() => if changed.is_err() { return },
                 () = tokio::time::sleep(again.unwrap_or_default()), if again.is_some() => {}
             }
+            for to in std::iter::from_fn(|| tasks.try_join_next()).flatten() {
+                serving.remove(&to);
+            }
         }
     }
 
     /// Delivers to one receiver until nothing is pending.
     async fn serve(&self, to: GroupId) {
-        let mut posted = self.outbox.posted();
+        let mut posted = self.outbox.posted_to(to);
         // What the receiver is known to have taken, though the channel may not be trimmed yet.
         let mut ack = ChannelAck { from_group: to.0, seq: 0, cut: 0 };
         let mut pause_ms = self.options.pause_ms;
         // Deliveries under way, and the last message that they carry.
         let mut calls = JoinSet::new();
         let mut sent = 0;
+        let mut held_until = None;
         loop {
             // Before the outbox is read: what is posted after wakes this loop again.
             posted.borrow_and_update();
             let (mut failed, mut awaits_trim) = (None, false);
-            match self.outbox.pending(to, self.options.batch_messages).await {
+            let reading = self.limits.reads.acquire().await;
+            let pending = self.outbox.pending(to, self.options.batch_messages).await;
+            drop(reading);
+            match pending {
                 Err(error) => failed = Some(error.to_string()),
                 Ok(pending) => {
                     let first = pending.first().map(|m| m.seq);
+                    let is_all = pending.len() < self.options.batch_messages;
                     let messages = self.batch(pending, ack.seq);
+                    let is_urgent = !is_all || !may_wait(&messages[messages.partition_point(|m| m.seq <= sent)..]);
+                    if !is_urgent && calls.is_empty() && messages.first().is_some_and(|m| m.seq > sent) {
+                        let until = *held_until.get_or_insert_with(|| self.limits.stubs.next());
+                        if Instant::now() < until {
+                            tokio::select! {
+                                biased;
+                                Ok(()) = posted.changed() => continue,
+                                () = sleep_until(until) => {}
+                            }
+                        }
+                    }
                     match (first, messages.last().map(|m| m.seq)) {
-                        (Some(first), Some(last)) if calls.is_empty() || last > sent => {
-                            sent = last;
+                        (Some(first), Some(last)) if calls.is_empty() || (last > sent && is_urgent) => {
+                            (sent, held_until) = (last, None);
                             let (pump, taken) = (self.clone(), ack.seq);
                             calls.spawn(async move { pump.deliver(to, first, taken, messages).await });
                         }
@@ -243,6 +310,15 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
         }
         let last = messages.last().map_or(taken, |m| m.seq);
         let request = DeliverRequest { to_group: to.0, messages };
+        // Waiting for room would keep the messages in memory, so they are read again later.
+        let size_bytes = request.encoded_len().min(self.options.bytes_at_once);
+        let Ok(_bytes) = self.limits.bytes.try_acquire_many(size_bytes as u32) else {
+            return Progress::None(format!("{} bytes are in flight", self.options.bytes_at_once));
+        };
+        let _turn = match request.messages.iter().all(is_broadcast) {
+            true => self.limits.broadcasts.acquire().await.ok(),
+            false => None,
+        };
         point!("pump.before_deliver");
         let deadline = Duration::from_millis(self.options.deliver_ms);
         let answer = tokio::time::timeout(deadline, self.delivery.deliver(request)).await;

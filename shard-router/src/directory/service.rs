@@ -4,6 +4,7 @@
 //! deadline: all of them take effect once, however often they are committed.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
@@ -15,7 +16,8 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role};
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    ChannelAck, CharacterSeed, Cut, DirectoryAnswer, MapOrder, NodeRegistration, RealmNode, SignInOrder,
+    ChannelAck, ChannelMessage, CharacterSeed, Cut, DirectoryAnswer, MapOrder, NodeRegistration, RealmNode,
+    SignInOrder, channel_message,
 };
 use marchland_raft::BoxFuture;
 use marchland_router_core::{MapRegion, TOKEN_PREFIX, TokenVerifier, encode_entry, roster, skeleton_hashes};
@@ -23,6 +25,7 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, CutNumber, GroupId, Incarnation, NodeId, ReplicaId, WorldId};
 
+use crate::channels::cadence::{Cadence, FEW_MESSAGES};
 use crate::channels::outbox::KeyedService;
 use crate::directory::accounts::Accounts;
 use crate::directory::sign_ins::{SignInQueue, TooMany};
@@ -36,11 +39,15 @@ use crate::options::DirectoryOptions;
 use crate::realm::client::RealmError;
 use crate::realm::issuer::Issuer;
 
+/// Location reports are proposed together this often, so that they share a commit. No crossing waits for its report.
+const LOCATIONS_EVERY: Duration = Duration::from_millis(25);
+
 /// One world's directory on one node.
 pub struct DirectoryService<G, K, C> {
     world: WorldId,
     pub(super) orders: Arc<Orders<G, C>>,
     sign_ins: SignInQueue<G, C>,
+    locations: Cadence,
     view: DirectoryView<K>,
     /// Never changes once the world has begun.
     verifier: OnceLock<TokenVerifier>,
@@ -70,6 +77,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         Self {
             world,
             sign_ins: SignInQueue::new(orders.clone()),
+            locations: Cadence::new(LOCATIONS_EVERY),
             orders,
             view,
             verifier: OnceLock::new(),
@@ -196,9 +204,9 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             Err(bad) => return refused(Code::BadName, bad.to_string()),
         };
         if let Some((code, reason)) = no_creation.clone() {
-            match self.view.character_named(&name.key).await {
-                Ok(Some(_)) => {}
-                Ok(None) => return refused(code, reason),
+            match self.view.has_name(&name.key).await {
+                Ok(true) => {}
+                Ok(false) => return refused(code, reason),
                 Err(error) => return failed(&OrderError::Fault(error.to_string())),
             }
         }
@@ -368,6 +376,10 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
 
     /// Takes messages of another group's channel: they are committed when this says so.
     pub async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> DeliverAnswer {
+        let is_location = |message: &ChannelMessage| matches!(message.body, Some(channel_message::Body::Location(_)));
+        if request.messages.len() < FEW_MESSAGES && request.messages.iter().all(is_location) {
+            self.locations.wait().await;
+        }
         let commit = async |messages| {
             let taken = self.order(Body::Messages(messages)).await?;
             Ok(Taken { code: taken.code, reason: taken.reason, seq: taken.taken_seq, cut: taken.cut })

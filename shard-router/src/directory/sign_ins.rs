@@ -7,13 +7,14 @@
 //!                         └───── the next entry holds all that came meanwhile
 //! ```
 //!
-//! One entry is in flight at a time, so slower commits make larger batches. A lone sign-in does not wait for a batch to
-//! fill.
+//! One batch is in flight at a time, so slower commits make larger batches. A large batch takes several entries, which
+//! are proposed together. A lone sign-in does not wait for a batch to fill.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::future::join_all;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{DirectoryAnswer, SignInOrder, SignIns};
@@ -38,8 +39,8 @@ struct Queue {
     waiting: VecDeque<Waiting>,
     /// A task empties the queue.
     is_served: bool,
-    /// How long the last entry took.
-    entry_took: Duration,
+    /// How long the last batch took.
+    batch_took: Duration,
 }
 
 /// The queue of one directory.
@@ -67,8 +68,8 @@ impl<G: KeyedGroup, C: Clock> SignInQueue<G, C> {
         {
             let mut queue = lock(&self.queue);
             if queue.waiting.len() >= self.orders.options.sign_ins_waiting {
-                let entries = queue.waiting.len() / SIGN_INS_PER_ENTRY_MAX + 1;
-                return Err(TooMany { retry_after: queue.entry_took.max(ENTRY_MIN) * entries as u32 });
+                let batches = queue.waiting.len() / BATCH_MAX + 1;
+                return Err(TooMany { retry_after: queue.batch_took.max(ENTRY_MIN) * batches as u32 });
             }
             queue.waiting.push_back(Waiting { order, until, tell });
             if !std::mem::replace(&mut queue.is_served, true) {
@@ -80,6 +81,8 @@ impl<G: KeyedGroup, C: Clock> SignInQueue<G, C> {
     }
 }
 
+/// Enough for 7,000 sign-ins a second if a commit takes 35 ms.
+const BATCH_MAX: usize = 4 * SIGN_INS_PER_ENTRY_MAX;
 /// Less than any commit takes.
 const ENTRY_MIN: Duration = Duration::from_millis(5);
 
@@ -94,7 +97,7 @@ async fn serve<G: KeyedGroup, C: Clock>(orders: Arc<Orders<G, C>>, queue: Arc<Mu
         {
             let mut queue = lock(&queue);
             // Whoever has given up meanwhile is not signed in: that would end the session that they may have by now.
-            while next.len() < SIGN_INS_PER_ENTRY_MAX
+            while next.len() < BATCH_MAX
                 && let Some(waiting) = queue.waiting.pop_front()
             {
                 if !waiting.tell.is_closed() {
@@ -107,11 +110,15 @@ async fn serve<G: KeyedGroup, C: Clock>(orders: Arc<Orders<G, C>>, queue: Arc<Mu
             }
         }
         let began = Instant::now();
-        let again = commit(&orders, next).await;
+        let mut entries = Vec::new();
+        while !next.is_empty() {
+            entries.push(commit(&orders, next.drain(..next.len().min(SIGN_INS_PER_ENTRY_MAX)).collect()));
+        }
+        let again: Vec<_> = join_all(entries).await.into_iter().flatten().collect();
         let has_room = again.is_empty();
         {
             let mut queue = lock(&queue);
-            queue.entry_took = began.elapsed();
+            queue.batch_took = began.elapsed();
             again.into_iter().rev().for_each(|waiting| queue.waiting.push_front(waiting));
         }
         if !has_room {

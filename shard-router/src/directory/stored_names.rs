@@ -51,16 +51,15 @@ impl OldNames {
 
     async fn read<K: KeyedStore>(records: &Records<K>) -> Result<Self, ReadError> {
         let mut old = Self::default();
-        let take = |key, _| {
-            if let Key::Name(stored) = key
-                && !stored.is_ascii()
-                && Name::parse(&stored).map_or(true, |name| name.folded() != stored)
-            {
+        let is_old = |key: &[u8]| {
+            let is_current = |stored: &str| Name::parse(stored).is_ok_and(|name| name.folded() == stored);
+            !key.is_ascii() && !matches!(Key::decode(key), Ok(Key::Name(stored)) if is_current(&stored))
+        };
+        for key in records.find_keys(&Key::Name(String::new()), is_old).await? {
+            if let Key::Name(stored) = key {
                 old.keys.insert(stored);
             }
-            Ok(())
-        };
-        records.each_bytes(&Key::Name(String::new()), take).await?;
+        }
         for stored in &old.keys {
             let folded = fold(stored);
             if records.bytes(&Key::Name(folded.clone())).await?.is_none() {

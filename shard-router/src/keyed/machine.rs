@@ -1,9 +1,8 @@
 //! The state machine of a keyed group, a directory, a vault or the realm, over the keyed store.
 //!
-//! Entries are applied in batches. Records that a transition needs are fetched once, then updated by the batch's own
-//! writes. At the end of a batch all writes are stored at once, with the applied position. The cached records carry
-//! over to the next batch while they are few: nearly every entry needs the world, counters and channels, and each fetch
-//! is a round trip to the store's thread.
+//! Entries are applied in batches. A transition reads the batch's own writes and the store's cache. When it lacks a
+//! record, the rest of the batch is tried too, so that one trip to the store fetches the records of all entries. At the
+//! end of a batch all writes are stored at once, with the applied position.
 //!
 //! ```text
 //! entry 7 ─▶ missing k ─▶ get k ─▶ writes ┐
@@ -13,14 +12,17 @@
 
 pub(crate) mod at_cut;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use bytes::Bytes;
 use marchland_proto::storage::{DirectoryApplied, DirectoryChannel};
 use marchland_raft::{Applied, BoxFuture, Entry, Machine, MachineFault, Payload, PersistError, Role, Snapshot};
 use marchland_router_core::{
-    KEYED_FORMAT, Key, Lookup, MapCache, NotApplied, Read, Transition, apply, apply_realm, apply_service, apply_vault,
+    KEYED_FORMAT, Key, Lookup, MapCache, NotApplied, Read, Transition, Writes, apply, apply_realm, apply_service,
+    apply_vault,
 };
 use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
 use marchland_types::{GroupId, LogIndex, Position, Term, point};
@@ -33,11 +35,10 @@ use crate::keyed::records::Records;
 use crate::keyed::snapshot::{Incoming, Outgoing};
 use crate::realm::registry::Registry;
 
-/// Records that are kept from one batch to the next, and their bytes.
-const RECENT_MAX: usize = 256;
-const RECENT_MAX_BYTES: usize = 256 * 1024;
 /// Writes after which a batch is given to the store, so that a long replay does not gather in memory.
 const BATCH_WRITES: usize = 1024;
+/// Keys after which no further entry is tried ahead of its turn, for the same reason.
+const PREFETCHED_MAX: usize = 1024;
 
 /// What a group's entries mean.
 enum Kind {
@@ -57,33 +58,41 @@ pub struct KeyedMachine<K> {
     /// What is applied. Held while entries are.
     gate: tokio::sync::Mutex<()>,
     applied: Mutex<Applied>,
-    /// What the last batch knew. Taken by the next one, and put back when that is written.
-    recent: Mutex<BTreeMap<Bytes, Option<Bytes>>>,
+    runs: AtomicU64,
     /// Held by whoever reads a view of the store: there is one at a time.
     view_turn: Arc<tokio::sync::Mutex<()>>,
     role: watch::Sender<Role>,
     posted: watch::Sender<u64>,
     due: DueChannels,
-    maps: Arc<MapCache>,
+    maps: MapCache,
     operations: watch::Sender<()>,
     /// Lives as long as a backup reads.
     undo: Mutex<Weak<Mutex<Undo>>>,
 }
 
-/// What a batch has fetched and written.
-struct Known {
-    records: BTreeMap<Bytes, Option<Bytes>>,
+/// What a batch has read and written.
+struct Known<'a, K> {
+    machine: &'a KeyedMachine<K>,
+    /// Includes the records from the store's cache, which may drop them at any time.
+    records: RefCell<Writes>,
     changed: BTreeSet<Bytes>,
-    maps: Arc<MapCache>,
+    /// The last entry whose records were fetched ahead of its turn.
+    prefetched: Option<LogIndex>,
 }
 
-impl Read for Known {
+impl<K: KeyedStore> Read for Known<'_, K> {
     fn get(&self, key: &[u8]) -> Lookup {
-        self.records.get(key).map_or(Lookup::Missing, |value| Lookup::Known(value.clone()))
+        let mut records = self.records.borrow_mut();
+        if let Some(value) = records.get(key) {
+            return Lookup::Known(value.clone());
+        }
+        let Some(value) = self.machine.store.cached(key) else { return Lookup::Missing };
+        records.insert(Bytes::copy_from_slice(key), value.clone());
+        Lookup::Known(value)
     }
 
     fn maps(&self) -> Option<&MapCache> {
-        Some(&self.maps)
+        Some(&self.machine.maps)
     }
 }
 
@@ -165,14 +174,14 @@ impl<K: KeyedStore> KeyedMachine<K> {
             store,
             gate: tokio::sync::Mutex::default(),
             applied: Mutex::new(applied),
-            recent: Mutex::default(),
+            runs: AtomicU64::new(0),
             view_turn: Arc::default(),
             role: watch::Sender::new(Role::Learner { leader: None }),
             posted: watch::Sender::new(0),
             operations: watch::Sender::new(()),
             undo: Mutex::default(),
             due: DueChannels::default(),
-            maps: Arc::default(),
+            maps: MapCache::default(),
         };
         machine.read_due().await.map(|()| machine)
     }
@@ -219,18 +228,15 @@ impl<K: KeyedStore> KeyedMachine<K> {
         self.applied.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn recent(&self) -> MutexGuard<'_, BTreeMap<Bytes, Option<Bytes>>> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     async fn apply_all(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, MachineFault> {
         let _gate = self.gate.lock().await;
         let mut applied = self.applied();
-        let known_of = |records| Known { records, changed: BTreeSet::new(), maps: self.maps.clone() };
-        let mut known = known_of(std::mem::take(&mut *self.recent()));
+        let mut known =
+            Known { machine: self, records: RefCell::default(), changed: BTreeSet::new(), prefetched: None };
         let mut answers = Vec::with_capacity(entries.len());
         let mut posted = false;
-        for entry in entries {
+        let mut entries = entries.into_iter();
+        while let Some(entry) = entries.next() {
             if applied.position.is_some_and(|last| last.index >= entry.position.index) {
                 return Err(self.fault(format!(
                     "entry {} was delivered again, but {:?} is already applied",
@@ -245,7 +251,8 @@ impl<K: KeyedStore> KeyedMachine<K> {
                     Bytes::new()
                 }
                 Payload::Command(command) => {
-                    let (answer, any) = self.transition(&mut known, entry.position.index, &command).await?;
+                    let (answer, any) =
+                        self.transition(&mut known, (entry.position.index, &command), entries.as_slice()).await?;
                     posted |= any;
                     answer
                 }
@@ -253,49 +260,72 @@ impl<K: KeyedStore> KeyedMachine<K> {
             applied.position = Some(entry.position);
             answers.push(answer);
             if known.changed.len() >= BATCH_WRITES {
-                known = known_of(worth_keeping(self.write(known, &applied).await?));
+                self.write(&mut known, &applied).await?;
+                // A long replay may never wait for the store, and heartbeats run on this thread.
+                tokio::task::yield_now().await;
             }
         }
-        let records = self.write(known, &applied).await?;
-        *self.recent() = worth_keeping(records);
+        self.write(&mut known, &applied).await?;
         if posted {
             self.posted.send_modify(|n| *n = n.wrapping_add(1));
         }
         Ok(answers)
     }
 
+    /// Applies an entry, and returns its answer and whether it has posted messages.
     async fn transition(
         &self,
-        known: &mut Known,
-        index: LogIndex,
-        command: &[u8],
+        known: &mut Known<'_, K>,
+        (index, command): (LogIndex, &[u8]),
+        following: &[Entry],
     ) -> Result<(Bytes, bool), MachineFault> {
         loop {
-            match self.kind.apply(self.group, known, index, command) {
+            let mut keys = match self.run(known, index, command) {
                 Ok(done) => {
-                    self.with_undo(|undo| undo.note(&done, &known.records));
-                    for (key, value) in done.writes {
-                        known.changed.insert(key.clone());
-                        known.records.insert(key, value);
-                    }
+                    self.with_undo(|undo| undo.note(&done, known.records.get_mut()));
+                    known.changed.extend(done.writes.iter().map(|(key, _)| key.clone()));
+                    known.records.get_mut().extend(done.writes);
                     return Ok((done.answer, !done.posted.is_empty()));
                 }
                 Err(NotApplied::Fault(fault)) => return Err(self.fault(fault)),
-                Err(NotApplied::Missing(keys)) => {
-                    for key in keys {
-                        let value = self.store.get(&key).await.map_err(|e| self.fault(e))?;
-                        if known.records.insert(key.clone(), value).is_some() {
-                            return Err(self.fault(format!("entry {index} asks twice for {key:02x?}")));
-                        }
-                    }
-                }
+                Err(NotApplied::Missing(keys)) => keys,
+            };
+            if known.prefetched < Some(index) {
+                self.look_ahead(known, following, &mut keys);
+            }
+            let values = self.store.get_many(&keys).await.map_err(|e| self.fault(e))?;
+            known.records.get_mut().extend(keys.into_iter().zip(values));
+        }
+    }
+
+    /// Adds the keys that later entries lack. They run too early, so their other results are dropped.
+    fn look_ahead(&self, known: &mut Known<'_, K>, entries: &[Entry], keys: &mut Vec<Bytes>) {
+        for entry in entries {
+            if keys.len() >= PREFETCHED_MAX {
+                return;
+            }
+            known.prefetched = Some(entry.position.index);
+            if let Payload::Command(command) = &entry.payload
+                && let Err(NotApplied::Missing(more)) = self.run(known, entry.position.index, command)
+            {
+                keys.extend(more);
             }
         }
     }
 
-    /// Writes what a batch changed; gives back all that it knew.
-    async fn write(&self, known: Known, applied: &Applied) -> Result<BTreeMap<Bytes, Option<Bytes>>, MachineFault> {
-        let Known { records, changed, .. } = known;
+    fn run(&self, known: &Known<'_, K>, index: LogIndex, command: &[u8]) -> Result<Transition<Bytes>, NotApplied> {
+        self.runs.fetch_add(1, Ordering::Relaxed);
+        self.kind.apply(self.group, known, index, command)
+    }
+
+    /// How often a transition was started, including the runs that only found missing records.
+    pub fn runs(&self) -> u64 {
+        self.runs.load(Ordering::Relaxed)
+    }
+
+    /// Stores a batch's changes, and empties it.
+    async fn write(&self, known: &mut Known<'_, K>, applied: &Applied) -> Result<(), MachineFault> {
+        let (records, changed) = (known.records.take(), std::mem::take(&mut known.changed));
         let operates = changed.contains(&Key::Operations.encode());
         let mut writes: Vec<_> = changed
             .into_iter()
@@ -323,7 +353,7 @@ impl<K: KeyedStore> KeyedMachine<K> {
         self.kind.learn(nodes).map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied.clone();
         self.operations.send_if_modified(|()| operates);
-        Ok(records)
+        Ok(())
     }
 
     async fn take_snapshot(&self) -> Result<Snapshot, MachineFault> {
@@ -337,7 +367,6 @@ impl<K: KeyedStore> KeyedMachine<K> {
 
     async fn take_install(&self, snapshot: Snapshot) -> Result<(), MachineFault> {
         let _gate = self.gate.lock().await;
-        self.recent().clear();
         self.due.reset(&[]);
         self.with_undo(|undo| *undo = Undo::Lost("this replica's state was replaced"));
         let source = Incoming::new(self.group, snapshot.body, encode_applied(&snapshot.applied));
@@ -382,18 +411,6 @@ impl<K: KeyedStore> Machine for KeyedMachine<K> {
     fn role(&self, role: Role) {
         self.role.send_replace(role);
     }
-}
-
-/// The records that the next batch starts with. Two of them grow with the number of regions, and nearly every entry
-/// reads them, so they always stay.
-fn worth_keeping(mut records: BTreeMap<Bytes, Option<Bytes>>) -> BTreeMap<Bytes, Option<Bytes>> {
-    let always = [Key::World, Key::Channels].map(|key| records.remove_entry(&key.encode()));
-    let size = |(key, value): (&Bytes, &Option<Bytes>)| key.len() + value.as_ref().map_or(0, Bytes::len);
-    if records.len() > RECENT_MAX || records.iter().map(size).sum::<usize>() > RECENT_MAX_BYTES {
-        records.clear();
-    }
-    records.extend(always.into_iter().flatten());
-    records
 }
 
 fn encode_applied(applied: &Applied) -> Bytes {

@@ -89,6 +89,19 @@ impl<K: KeyedStore> Records<K> {
         }
     }
 
+    /// The keys of a type that match, from `first` on. The store's thread does the searching.
+    pub(crate) async fn find_keys(&self, first: &Key, matches: fn(&[u8]) -> bool) -> Result<Vec<Key>, ReadError> {
+        let (mut keys, mut next, (_, to)) = (Vec::new(), Some(first.encode()), Key::range(first.ordinal()));
+        while let Some(from) = next {
+            let found = self.store.find_keys((&from, &to), 8 * PAGE, matches).await?;
+            for key in found.keys {
+                keys.push(Key::decode(&key).map_err(|_| ReadError::Damaged(first.clone()))?);
+            }
+            next = found.next;
+        }
+        Ok(keys)
+    }
+
     /// The first records of a type, from `first` on.
     pub(crate) async fn page(&self, first: &Key, limit: usize) -> Result<Vec<(Key, Bytes)>, ReadError> {
         let page = self.store.range(&first.encode(), &Key::range(first.ordinal()).1, limit).await?;
@@ -157,6 +170,18 @@ impl<K: KeyedStore> Records<K> {
     pub async fn receivers(&self) -> Result<Vec<GroupId>, ReadError> {
         let waiting = |c: &DirectoryChannel| c.posted_seq > c.acked_seq;
         Ok(self.channels().await?.into_iter().filter(waiting).map(|c| GroupId(c.group)).collect())
+    }
+
+    /// The messages to a group with these numbers, without those that were trimmed. It is usually served from memory.
+    pub(crate) async fn messages(
+        &self,
+        to: GroupId,
+        numbers: impl Iterator<Item = u64>,
+    ) -> Result<Vec<ChannelMessage>, ReadError> {
+        let keys: Vec<_> = numbers.map(|seq| Key::Posted(to, seq).encode()).collect();
+        let found = keys.iter().zip(self.store.get_many(&keys).await?).skip_while(|(_, value)| value.is_none());
+        let damaged = |key| ReadError::Damaged(damaged_key(key, &Key::Posted(to, 0)));
+        found.map_while(|(key, value)| Some(ChannelMessage::decode(value?).map_err(|_| damaged(key)))).collect()
     }
 
     /// The first unacknowledged messages to a group, at most `limit`, in order.

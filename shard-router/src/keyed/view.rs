@@ -64,6 +64,13 @@ impl<K: KeyedStore> DirectoryView<K> {
         Ok(self.records.read(Key::Operations).await?.unwrap_or_default())
     }
 
+    /// [`DirectoryOperations::version`], without decoding the rest, which grows with the number of regions.
+    pub async fn orders_version(&self) -> Result<u32, ReadError> {
+        #[derive(prost::Message)]
+        struct Version(#[prost(uint32, tag = "12")] u32);
+        Ok(self.records.read::<Version>(Key::Operations).await?.map_or(0, |version| version.0))
+    }
+
     /// An operation, as long as it is remembered.
     pub async fn operation(&self, id: u64) -> Result<Option<Operation>, ReadError> {
         self.records.read(Key::Operation(id)).await
@@ -112,6 +119,11 @@ impl<K: KeyedStore> DirectoryView<K> {
     /// A character.
     pub async fn character(&self, character: CharacterId) -> Result<Option<DirectoryCharacter>, ReadError> {
         self.records.read(Key::Character(character)).await
+    }
+
+    /// Whether a character has this folded name.
+    pub async fn has_name(&self, folded: &str) -> Result<bool, ReadError> {
+        Ok(self.records.bytes(&Key::Name(folded.to_owned())).await?.is_some())
     }
 
     /// The character with this folded name.

@@ -2,6 +2,8 @@
 //! One program for all of them: each further one links the whole crate again.
 
 mod cluster;
+mod costs;
+mod delivery;
 mod machine;
 mod pump;
 mod realm;

@@ -1,6 +1,7 @@
 //! The pump between an outbox and a receiver that loses, repeats, forgets to answer and changes its owner.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use crate::support::*;
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::net::Role as PeerRole;
-use marchland_proto::storage::{ChannelAck, ChannelMessage};
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{ChannelAck, ChannelMessage, MapOrder};
 use marchland_raft::{Machine, Role};
 use marchland_router::{
     ChannelPump, Deliver, DeliverError, DirectoryOptions, KeyedOutbox, Outbox, OutboxError, PumpOptions,
@@ -275,7 +277,7 @@ async fn what_is_posted_during_a_delivery_does_not_wait_for_its_answer() {
 }
 
 /// The directory's own channels: admits reach the region, acknowledgements trim the directory.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_directory_delivers_its_admits() {
     let rig =
         Rig::begun(DirectoryOptions { order_ms: 60, busy_ms: 20, retry_ms: 1, ..DirectoryOptions::default() }).await;
@@ -302,4 +304,84 @@ async fn a_directory_delivers_its_admits() {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     panic!("admits are never acknowledged");
+}
+
+#[tokio::test(start_paused = true)]
+async fn deliveries_in_flight_are_limited_by_their_bytes() {
+    let message = ChannelMessage { from_group: region(1).0, seq: 1, ..ChannelMessage::default() };
+    let size_bytes = prost::Message::encoded_len(&DeliverRequest { to_group: region(2).0, messages: vec![message] });
+    let outbox =
+        Arc::new(FakeOutbox { posted: watch::Sender::new(0), channels: Mutex::default(), faults: Mutex::default() });
+    (2..302).for_each(|to| outbox.post(region(to), [1]));
+    let receiver = Arc::new(Withholding { sent: Mutex::default(), answers: tokio::sync::Semaphore::new(0) });
+    let options = PumpOptions { bytes_at_once: 200 * size_bytes, ..PumpOptions::default() };
+    let (pump, (_role, roles)) =
+        (ChannelPump::new(region(1), outbox.clone(), receiver.clone(), options), watch::channel(LEADER));
+    tokio::spawn(async move { pump.run(roles).await });
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    assert_eq!(receiver.sent.lock().unwrap().len(), 200);
+    receiver.answers.add_permits(300);
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    assert_eq!(outbox.left(), 0);
+}
+
+/// A directory with its pump.
+struct Pumped(Rig, Arc<FakeReceiver>);
+
+impl Pumped {
+    async fn start() -> Self {
+        let (rig, receiver) = (Rig::begun(DirectoryOptions::default()).await, Arc::<FakeReceiver>::default());
+        let (outbox, roles) = (Arc::new(KeyedOutbox::new(rig.service.clone(), &rig.machine)), rig.machine.roles());
+        let pump = ChannelPump::new(directory_group(), outbox, receiver.clone(), PumpOptions::default());
+        tokio::spawn(async move { pump.run(roles).await });
+        Self(rig, receiver)
+    }
+
+    /// How many messages to the first region are taken, and how many are trimmed.
+    async fn after_ms(&self, time_ms: u64) -> (usize, u64) {
+        tokio::time::sleep(Duration::from_millis(time_ms)).await;
+        let channel = self.0.machine.records().channel(region(1)).await.unwrap().unwrap();
+        (self.1.taken.lock().unwrap()[&region(1)].len(), channel.acked_seq)
+    }
+
+    async fn after(&self, order: Body) -> (usize, u64) {
+        assert_eq!(self.0.service.order(order).await.unwrap().reason, "");
+        self.after_ms(1).await
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledgements_share_an_entry_unless_the_channel_is_long_or_holds_a_map() {
+    let pumped = Pumped::start().await;
+    for count in 1..=130 {
+        assert_eq!(pumped.after(sign_in_order("anna", "Ann", count)).await, (count as usize, count / 128 * 128));
+    }
+    assert_eq!(pumped.after_ms(1_000).await, (130, 130));
+    assert_eq!(pumped.0.group.proposals.load(Ordering::Relaxed), 1 + 130 + 2);
+    let mut map = genesis(2).map;
+    (map[0].max_x, map[1].min_x) = (210.0, 210.0);
+    assert_eq!(pumped.after(Body::Map(MapOrder { map_epoch: 2, map })).await, (131, 131));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deferred_acknowledgement_survives_a_refusal_and_a_change_of_role() {
+    let pumped = Pumped::start().await;
+    pumped.after(sign_in_order("anna", "Ann", 1)).await;
+    pumped.0.machine.role(FOLLOWER);
+    assert_eq!(pumped.after_ms(5_000).await, (1, 0));
+    pumped.0.group.then([Outcome::NotLeader(None)]);
+    pumped.0.machine.role(LEADER);
+    assert_eq!([pumped.after_ms(750).await, pumped.after_ms(500).await], [(1, 0), (1, 1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stubs_are_dropped_once_a_second_and_delay_no_admission() {
+    let pumped = Pumped::start().await;
+    pumped.after(sign_in_order("anna", "Ann", 1)).await;
+    assert_eq!(pumped.after(location(2, 1, 1, 2)).await.0, 2, "the first one does not wait");
+    for (from, seq, move_number) in [(1, 1, 3), (2, 2, 4), (1, 2, 5)] {
+        assert_eq!(pumped.after(location(from, seq, 1, move_number)).await.0, 2);
+    }
+    assert_eq!(pumped.after(sign_in_order("anna", "Ann", 2)).await.0, 4);
+    assert_eq!([pumped.after(location(2, 3, 1, 6)).await.0, pumped.after_ms(1_000).await.0], [4, 5]);
 }
