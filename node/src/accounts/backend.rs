@@ -180,7 +180,9 @@ impl<S: Seams> Backend for NodeBackend<S> {
         if self.refuses_token_key && token.starts_with(TOKEN_PREFIX) {
             return Err((Code::TokenIssuer, "this world does not accept development tokens".into()));
         }
-        let account = self.operations.directory.account_of(token).await;
+        let (directory, token) = (self.operations.directory.clone(), token.to_owned());
+        let account = self.seams.check_token(async move { directory.account_of(&token).await }).await;
+        let account = account.ok_or_else(|| (Code::Unavailable, "too many tokens are being checked".to_owned()))?;
         account.map_err(|error| (Code::Unavailable, error.to_string()))?
     }
 

@@ -92,6 +92,14 @@ pub trait Seams: Clone + Send + Sync + 'static {
         job();
     }
 
+    /// Checks a sign-in token where it delays no heartbeat. `None` if too many checks are waiting.
+    fn check_token<T: Send + 'static>(
+        &self,
+        check: impl Future<Output = T> + Send + 'static,
+    ) -> impl Future<Output = Option<T>> + Send {
+        async { Some(check.await) }
+    }
+
     /// Opens the keyed store of a node. Called once in a node's life.
     fn open_keyed(
         &self,
@@ -118,7 +126,11 @@ pub struct Production {
     clock: SystemClock,
     executor: ThreadExecutor,
     slow: mpsc::Sender<Box<dyn FnOnce() + Send>>,
+    tokens: mpsc::SyncSender<Box<dyn FnOnce() + Send>>,
 }
+
+/// About half a second of work.
+const TOKENS_WAITING_MAX: usize = 8192;
 
 /// With it, a busy core gives slow work about a tenth of its time, so players can still sign in to a busy node.
 const SLOW_NICENESS: i32 = 10;
@@ -133,7 +145,12 @@ impl Production {
             unsafe { libc::nice(SLOW_NICENESS) };
             jobs.into_iter().for_each(|job| job());
         })?;
-        Ok(Self { clock: SystemClock::start(), executor: ThreadExecutor::start((cores / 2).max(1))?, slow })
+        let (tokens, checks) = mpsc::sync_channel::<Box<dyn FnOnce() + Send>>(TOKENS_WAITING_MAX);
+        std::thread::Builder::new().name("tokens".into()).spawn(move || {
+            // A panic fails only its own sign-in.
+            checks.into_iter().for_each(|check| drop(std::panic::catch_unwind(std::panic::AssertUnwindSafe(check))));
+        })?;
+        Ok(Self { clock: SystemClock::start(), executor: ThreadExecutor::start((cores / 2).max(1))?, slow, tokens })
     }
 }
 
@@ -169,6 +186,12 @@ impl Seams for Production {
     fn run_slowly(&self, job: Box<dyn FnOnce() + Send>) {
         // If the thread has ended, the caller sees that its job was dropped.
         drop(self.slow.send(job));
+    }
+
+    async fn check_token<T: Send + 'static>(&self, check: impl Future<Output = T> + Send + 'static) -> Option<T> {
+        let ((done, result), runtime) = (tokio::sync::oneshot::channel(), tokio::runtime::Handle::current());
+        self.tokens.try_send(Box::new(move || drop(done.send(runtime.block_on(check))))).ok()?;
+        result.await.ok()
     }
 
     async fn open_keyed(&self, dir: &Path, options: KeyedOptions) -> Result<DiskKeyedNode, KeyedError> {
