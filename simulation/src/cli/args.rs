@@ -87,6 +87,8 @@ pub(super) enum Command {
     List,
     /// Search for every planted bug, to check that the simulator detects them.
     Planted(planted::search::Args),
+    /// Measure how many crossings a second the directory completes, with 2 ms and with 30 ms between nodes.
+    Crossings(super::crossings::Args),
 }
 
 /// A seam that can be left open.

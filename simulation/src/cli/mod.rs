@@ -3,6 +3,7 @@
 //! Exit codes: 0 nothing was found, 1 an invariant was violated or something expected never happened, 2 wrong use.
 
 mod args;
+mod crossings;
 mod plans;
 mod progress;
 mod shrinking;
@@ -41,6 +42,7 @@ pub(crate) fn run() -> ExitCode {
             Ok(true)
         }
         Some(Command::Planted(args)) => return planted::search::main(args),
+        Some(Command::Crossings(args)) => crossings::compare(*args),
         None => sweeping::sweep(&args),
     };
     match found_nothing {

@@ -169,3 +169,14 @@ fn a_twin_is_refused_and_reported() {
     let report = sweep("twin", "1");
     assert_eq!(count(&report, "sometimes", "strangers reported"), 1, "{report}");
 }
+
+#[test]
+fn a_long_round_trip_does_not_limit_crossings() {
+    let report = json(&["crossings", "--regions", "200", "--offered", "800", "--seconds", "1"]);
+    let [near, far] = &report["runs"].as_array().expect("a list")[..] else { panic!("{report}") };
+    for run in [near, far] {
+        assert!(run["crossings_per_s"].as_u64() >= Some(760), "{report}");
+        // One for each report, and one acknowledgement a second for each region.
+        assert!(run["entries_per_s"].as_u64().is_some_and(|entries| entries <= 1_050), "{report}");
+    }
+}
