@@ -7,7 +7,6 @@ use anyhow::{Context, ensure};
 use marchland_edge::client::Heard;
 use marchland_jepsen::broken::SLOW_FILE;
 use marchland_jepsen::cluster::{Cluster, REGION};
-use marchland_proto::cluster::TroubleKind;
 use tokio::time::{sleep, timeout};
 
 use crate::attempt::sign_in;
@@ -53,11 +52,6 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(cluster.leader(REGION).await? == owner, "the owner was replaced for being quicker");
     let (slowest, told) = (rate().await?, told(&cluster).await?);
     ensure!(told <= RATE_MAX, "a player is told {told} %");
-    let is_overloaded = async || {
-        let status = cluster.status(others[0]).await?;
-        Ok(status.troubles.iter().any(|trouble| trouble.kind() == TroubleKind::Overloaded))
-    };
-    cluster.until("a slow node reports its overload", is_overloaded).await?;
 
     load.healed();
     others.iter().try_for_each(|node| slow(&cluster, *node, false))?;

@@ -68,10 +68,10 @@ impl<C: Clock> NodeAdmin<C> {
         }
     }
 
-    /// Whether any player is on this node's edge or in one of its replicas.
-    pub(crate) fn has_players(&self) -> bool {
-        let regions = || self.replicas.all().into_iter().filter_map(|(_, hosted)| hosted.region());
-        self.edge.get().is_some_and(|edge| edge.stats().clients > 0) || regions().any(|it| it.facts().sessions > 0)
+    /// The players on this node's edge, or those in its replicas if they are more.
+    pub(crate) fn player_count(&self) -> u32 {
+        let sessions = self.replicas.all().into_iter().filter_map(|(_, it)| Some(it.region()?.facts().sessions));
+        self.edge.get().map_or(0, |edge| edge.stats().clients as u32).max(sessions.sum())
     }
 
     /// The facts of every hosted replica, including those that are being rebuilt.

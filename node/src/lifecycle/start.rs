@@ -310,7 +310,7 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(crate) fn watch_overload(&mut self, edge: Option<Edge>) {
         let (seams, source) = (self.seams, self.source.clone());
         let overload = source.clock.overload.clone();
-        self.watchers.spawn(overload.watch(seams.clock(), seams.executor(), edge, move || source.has_players()));
+        self.watchers.spawn(overload.watch(seams.clock(), seams.executor(), edge, move || source.player_count()));
     }
 
     /// Returns the edge and its end, if this node serves players.

@@ -23,6 +23,9 @@ const WINDOW: u32 = 12;
 const RISES_AT: u32 = 8;
 /// With at most this many, the level falls. The gap to [`RISES_AT`] lets it settle.
 const FALLS_AT: u32 = 3;
+/// A node with so few players tolerates longer delays. Their usual cause is other work on a developer's machine, and a
+/// queue would not shorten them.
+pub(super) const FEW_PLAYERS: u32 = 64;
 /// Peers are asked every two seconds.
 const HEARD_FOR: Duration = Duration::from_secs(6);
 /// A shorter overload needs no operator.
@@ -54,8 +57,8 @@ impl Level {
     }
 
     /// A probe that takes longer is late. It grows with the tick, because longer ticks have room for longer bursts.
-    pub(super) fn delay_max(self) -> Duration {
-        self.tick() / 2
+    pub(super) fn delay_max(self, players: u32) -> Duration {
+        if players > FEW_PLAYERS { self.tick() / 2 } else { self.tick() * 2 }
     }
 }
 
@@ -117,7 +120,7 @@ mod tests {
         let probe = |number| {
             let (now, tick_ms) = (PROBE_EVERY * number, signal.level.tick().as_millis());
             let delay_ms = burst_ms.saturating_sub(now.as_millis() % tick_ms);
-            signal.handle_probe(now, burst_ms > tick_ms || delay_ms > signal.level.delay_max().as_millis());
+            signal.handle_probe(now, burst_ms > tick_ms || delay_ms > signal.level.delay_max(1_000).as_millis());
             signal.level
         };
         (0..500).map(probe).collect()

@@ -68,13 +68,14 @@ impl Overload {
         clock: impl Clock,
         executor: impl Executor,
         edge: Option<Edge>,
-        has_players: impl Fn() -> bool,
+        count_players: impl Fn() -> u32,
     ) {
         let mut due = Instant::now() + FIRST_PROBE_AFTER;
         for thread in (0..=u16::MAX).cycle() {
             sleep_until(due).await;
-            let is_idle = !has_players();
-            let is_late = !is_idle && probe(due, self.level().delay_max(), thread, &executor, edge.as_ref()).await;
+            let players = count_players();
+            let (is_idle, limit) = (players == 0, self.level().delay_max(players));
+            let is_late = !is_idle && probe(due, limit, thread, &executor, edge.as_ref()).await;
             let mut signal = self.signal();
             let was_reported = signal.is_reported;
             signal.handle_probe(clock.monotonic(), is_late);
@@ -127,14 +128,15 @@ mod tests {
     use marchland_region::InlineExecutor;
     use tokio::time::{advance, sleep};
 
+    use super::level::FEW_PLAYERS;
     use super::*;
     use crate::seams::SystemClock;
 
     #[tokio::test(start_paused = true)]
-    async fn a_runtime_that_is_never_idle_is_overloaded_but_not_after_one_pause_or_without_players() {
-        let nodes = [true, false].map(|has_players| {
+    async fn a_runtime_that_is_never_idle_is_overloaded_but_not_after_one_pause_or_with_few_players() {
+        let nodes = [FEW_PLAYERS + 1, FEW_PLAYERS].map(|players| {
             let overload = Overload::default();
-            tokio::spawn(overload.clone().watch(SystemClock::start(), InlineExecutor, None, move || has_players));
+            tokio::spawn(overload.clone().watch(SystemClock::start(), InlineExecutor, None, move || players));
             overload
         });
         let raised = || nodes.each_ref().map(|node| node.level().is_raised());
