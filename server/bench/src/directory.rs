@@ -36,6 +36,8 @@ const SIGN_INS_AT_ONCE: usize = 200;
 /// Lets the messages that follow a sign-in or a sign-out arrive. Some wait a second for a batch.
 const AFTERMATH: Duration = Duration::from_secs(2);
 const WALK_TO_BORDER: Duration = Duration::from_secs(5);
+/// Players who cross more rarely are in a stalled world, and the result would be noise.
+const CROSSES_EVERY_MAX_S: f64 = 20.0;
 const IDLE_S: u64 = 2;
 const POLL: Duration = Duration::from_millis(100);
 
@@ -106,7 +108,8 @@ async fn measure(args: &DirectoryArgs, servers: &mut LocalCluster) -> anyhow::Re
     sleep(WALK_TO_BORDER).await;
     let crossings = during(sets, growth(args.crossing_seconds, || bots.counters().handoffs())).await?;
     dismiss(bots).await?;
-    ensure!(crossings.0 > 0.0, "no player crossed a border: nothing was measured");
+    let is_enough = crossings.0 * CROSSES_EVERY_MAX_S >= f64::from(args.crossers);
+    ensure!(is_enough, "only {:.1} crossings a second: use an idle machine, or fewer --crossers", crossings.0);
     sleep(AFTERMATH).await;
     let sign_ins = during(sets, sign_in(logins)).await?;
 
