@@ -35,7 +35,6 @@ const LEADER: NodeId = NodeId(4);
 const SIGN_INS_AT_ONCE: usize = 200;
 /// Lets the messages that follow a sign-in or a sign-out arrive. Some wait a second for a batch.
 const AFTERMATH: Duration = Duration::from_secs(2);
-const WALK_TO_BORDER: Duration = Duration::from_secs(5);
 /// Players who cross more rarely are in a stalled world, and the result would be noise.
 const CROSSES_EVERY_MAX_S: f64 = 20.0;
 const IDLE_S: u64 = 2;
@@ -105,7 +104,12 @@ async fn measure(args: &DirectoryArgs, servers: &mut LocalCluster) -> anyhow::Re
     let options = BotOptions { count: args.crossers as usize, behaviour: Behaviour::Cross, ..BotOptions::default() };
     let bots = Bots::start(BotOptions { targets: targets.clone(), ..options })?;
     bots.until_here(SETTLED_WITHIN).await?;
-    sleep(WALK_TO_BORDER).await;
+    // The walk to the first border takes about ten seconds.
+    let joined = Instant::now();
+    while bots.counters().handoffs() < u64::from(args.crossers) {
+        ensure!(joined.elapsed() < SETTLED_WITHIN, "the players have not reached the borders");
+        sleep(POLL).await;
+    }
     let crossings = during(sets, growth(args.crossing_seconds, || bots.counters().handoffs())).await?;
     dismiss(bots).await?;
     let is_enough = crossings.0 * CROSSES_EVERY_MAX_S >= f64::from(args.crossers);
