@@ -2701,6 +2701,8 @@ pub enum TroubleKind {
     /// a webhook or task does not run, because the world is a copy
     Muted = 6,
     Overloaded = 7,
+    /// overloaded, but with too few players for them to be the cause
+    Starved = 8,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2717,6 +2719,7 @@ impl TroubleKind {
             Self::QueueStuck => "TROUBLE_KIND_QUEUE_STUCK",
             Self::Muted => "TROUBLE_KIND_MUTED",
             Self::Overloaded => "TROUBLE_KIND_OVERLOADED",
+            Self::Starved => "TROUBLE_KIND_STARVED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2730,6 +2733,7 @@ impl TroubleKind {
             "TROUBLE_KIND_QUEUE_STUCK" => Some(Self::QueueStuck),
             "TROUBLE_KIND_MUTED" => Some(Self::Muted),
             "TROUBLE_KIND_OVERLOADED" => Some(Self::Overloaded),
+            "TROUBLE_KIND_STARVED" => Some(Self::Starved),
             _ => None,
         }
     }

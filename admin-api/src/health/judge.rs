@@ -116,8 +116,8 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::Discovery => Some(Finding::Discovery { reason: trouble.detail }),
         TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),
         TroubleKind::Overloaded => Some(Finding::Overloaded { detail: trouble.detail }),
-        // It is only a notice.
-        TroubleKind::Muted | TroubleKind::Unspecified => None,
+        // These are only notices.
+        TroubleKind::Muted | TroubleKind::Starved | TroubleKind::Unspecified => None,
     }
 }
 

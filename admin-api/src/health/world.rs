@@ -116,6 +116,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         if let Some((behaviour, available)) = oldest.zip(node.behaviour).filter(|(oldest, build)| oldest < build) {
             tell(&mut notices, Some(node.node), Finding::UpgradeDue { behaviour, available });
         }
+        for starved in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Starved) {
+            tell(&mut notices, Some(node.node), Finding::Overloaded { detail: starved.detail.clone() });
+        }
         for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
             tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
         }

@@ -56,7 +56,7 @@ impl<C: Clock> NodeAdmin<C> {
             placement: self.members.registry.placement(),
             lineage: self.members.lineage(),
             refusals: self.members.refusals.all(),
-            troubles: troubles.chain(self.clock.overload.trouble()).collect(),
+            troubles: troubles.chain(self.clock.overload.trouble(|| self.player_count())).collect(),
             behaviour: self.groups.get().map(|groups| groups.behaviour),
             replica: groups.map(|groups| groups.raft.replica()),
             rules: self.groups.get().map(|groups| groups.rules),

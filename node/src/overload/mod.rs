@@ -17,7 +17,7 @@ use marchland_types::{GroupId, NodeId, RegionId, WorldId};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use self::level::{Level, Signal};
+use self::level::{FEW_PLAYERS, Level, Signal};
 
 /// Spreads the probes of a window evenly over a tick of any level: at most seven fall into one half of it.
 const PROBE_EVERY: Duration = Duration::from_millis(82);
@@ -52,14 +52,15 @@ impl Overload {
         self.signal().handle_peer(now, node, level);
     }
 
-    /// For `health`.
-    pub(crate) fn trouble(&self) -> Option<Trouble> {
-        let signal = self.signal();
-        let detail = match signal.is_reported.then(|| signal.level.tick().as_millis() as u64)? {
+    /// For `health`. A small world on a busy machine still works, and scripts that wait for it must not hang.
+    pub(crate) fn trouble(&self, count_players: impl FnOnce() -> u32) -> Option<Trouble> {
+        let level = Some(self.signal()).filter(|signal| signal.is_reported)?.level;
+        let kind = if count_players() > FEW_PLAYERS { TroubleKind::Overloaded } else { TroubleKind::Starved };
+        let detail = match level.tick().as_millis() as u64 {
             TICK_MS => "new players are queued".to_owned(),
             tick_ms => format!("new players are queued, and ticks are {tick_ms} ms apart"),
         };
-        Some(Trouble { kind: TroubleKind::Overloaded.into(), name: String::new(), detail })
+        Some(Trouble { kind: kind.into(), name: String::new(), detail })
     }
 
     /// Probes until it is dropped. A node without players is never overloaded, because it has nobody to protect.
@@ -128,9 +129,17 @@ mod tests {
     use marchland_region::InlineExecutor;
     use tokio::time::{advance, sleep};
 
-    use super::level::FEW_PLAYERS;
     use super::*;
     use crate::seams::SystemClock;
+
+    #[test]
+    fn overload_with_few_players_is_only_a_notice() {
+        let overload = Overload::default();
+        assert_eq!(overload.trouble(|| 1_000), None);
+        (0..20).for_each(|second| overload.signal().handle_probe(Duration::from_secs(second), true));
+        let kinds = [FEW_PLAYERS, FEW_PLAYERS + 1].map(|players| overload.trouble(|| players).unwrap().kind());
+        assert_eq!(kinds, [TroubleKind::Starved, TroubleKind::Overloaded]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_runtime_that_is_never_idle_is_overloaded_but_not_after_one_pause_or_with_few_players() {
