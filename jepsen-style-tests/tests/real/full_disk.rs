@@ -44,13 +44,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let first = cluster.leader(REGION).await?;
     load.fault("the owner's disk is nearly full");
     disk(first).fill(SHORT_BYTES)?;
+    // A new owner does not imply this: leaders are still being spread after the start.
+    let has_noticed = async || Ok(cluster.said(first)?.contains("this node refuses new work until space is freed"));
+    cluster.until("the node reports its full disk", has_noticed).await?;
     let elsewhere = async |group| Ok(cluster.leader(group).await? != first);
     cluster.until("another node owns the region", async || elsewhere(REGION).await).await?;
     cluster.until("another node leads the directory", async || elsewhere(DIRECTORY).await).await?;
-    ensure!(
-        cluster.said(first)?.contains("this node refuses new work until space is freed"),
-        "node {first} does not say why"
-    );
     load.until_acknowledged(8 * PLAYERS).await?;
 
     load.fault("it is full to the last byte");
