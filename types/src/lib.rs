@@ -4,6 +4,7 @@
 //! the relations between them proved at compile time, the two seams that need no library ([`seam::Clock`], [`point!`];
 //! [`planted!`] is for its tests), how text files are read ([`text`]), and how commands print ([`output`]).
 
+pub mod areas;
 pub mod era;
 pub mod ids;
 pub mod limits;

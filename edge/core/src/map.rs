@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use marchland_types::areas::sort_into_areas;
 use marchland_types::limits::CELL_SIZE_M;
 use marchland_types::{CellId, GroupId, RegionId};
 
@@ -133,27 +134,12 @@ impl RegionMap {
     pub fn area_of(&self, group: GroupId, areas: usize) -> Option<usize> {
         let ranks = self.ranks.get_or_init(|| {
             let mut order: Vec<_> = self.regions.iter().map(|region| region.min).zip(0..).collect();
-            bisect(&mut order);
+            sort_into_areas(&mut order);
             let mut ranks = vec![0; order.len()];
             order.iter().enumerate().for_each(|(rank, (_, i))| ranks[*i] = rank);
             ranks
         });
         Some(ranks[*self.by_group.get(&group)?] * areas / ranks.len())
-    }
-}
-
-/// Sorts points like the leaves of a k-d tree: each half is split again across its longer side.
-fn bisect(points: &mut [([f32; 2], usize)]) {
-    if points.len() > 1 {
-        let extent = |axis: usize| {
-            let values = || points.iter().map(|(point, _)| point[axis]);
-            values().fold(f32::MIN, f32::max) - values().fold(f32::MAX, f32::min)
-        };
-        let axis = usize::from(extent(1) > extent(0));
-        points.sort_by(|(a, _), (b, _)| a[axis].total_cmp(&b[axis]).then(a[1 - axis].total_cmp(&b[1 - axis])));
-        let (first, second) = points.split_at_mut(points.len() / 2);
-        bisect(first);
-        bisect(second);
     }
 }
 

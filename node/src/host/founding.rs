@@ -32,8 +32,9 @@ use marchland_router::{DirectoryService, ReadError, RealmClient, RealmError, Rea
 use marchland_router_core::MapRegion;
 use marchland_router_core::placement::planner::first_table;
 use marchland_storage::keyed::KeyedStore;
+use marchland_types::areas::sort_into_areas;
 use marchland_types::seam::Clock;
-use marchland_types::{GroupId, Incarnation, ReplicaId};
+use marchland_types::{GroupId, Incarnation, NodeId, ReplicaId};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -81,7 +82,9 @@ pub(crate) async fn found_world<S: Seams>(
     let Context { settings, first_map: map, raft, members, fatal, .. } = &*context;
     let (id, nodes) = (directory.group().id(), Vec::from_iter(settings.members.keys().copied()));
     let vaults = (1..=settings.vaults).map(|number| GroupId::vault(settings.world, number));
-    let others: Vec<_> = vaults.chain(map.regions().iter().map(|region| region.group)).collect();
+    let mut regions = Vec::from_iter(map.regions().iter().map(|region| (region.min_m, region.group)));
+    sort_into_areas(&mut regions);
+    let others: Vec<_> = vaults.chain(regions.into_iter().map(|(_, group)| group)).collect();
     // Their hosts initialise them when they open them.
     let services = Some(context.service_setup()).filter(|setup| setup.groups > 0);
     let later = (1..=services.map_or(0, |setup| setup.groups)).map(|number| GroupId::service(settings.world, number));
@@ -249,16 +252,19 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
     }
 }
 
-/// Initialises a placed group, or one that a split made, unless another member does. Members take turns, as above.
+/// Initialises a placed group, or one that a split made, unless another member does. Members take turns, as above,
+/// but the preferred `owner` goes first.
 ///
 /// The regions of a placed world's first map are opened together, so they share [`FIRST_REGIONS_AT_ONCE`] `permits`.
 pub(crate) async fn found_later(
     group: Group,
     members: BTreeSet<ReplicaId>,
     own: ReplicaId,
+    owner: Option<NodeId>,
     permits: Option<Arc<Semaphore>>,
 ) {
-    let first = group.id().serial() as usize % members.len().max(1);
+    let preferred = members.iter().position(|member| Some(member.node()) == owner);
+    let first = preferred.unwrap_or(group.id().serial() as usize % members.len().max(1));
     // A replica that is not in the plan replaces a lost one, and is taken in by the leader.
     let Some(turn) = members.iter().cycle().skip(first).take(members.len()).position(|member| *member == own) else {
         return;

@@ -20,7 +20,7 @@ use marchland_raft::{BoxFuture, ProposeError, RaftNode};
 use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionsService};
 use marchland_region_core::{ENTRY_FORMAT, RulesId};
 use marchland_router::Audited;
-use marchland_types::{CutNumber, GroupId, RegionId, ReplicaId, point};
+use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, point};
 use prost::Message;
 
 use crate::error::NodeError;
@@ -115,7 +115,8 @@ impl<S: Seams> Kind for Regions<S> {
             }
             if let Some(founders) = founders {
                 let permits = (!is_from_split).then(|| context.founding.clone());
-                tasks.spawn(found_later(group.clone(), founders, context.raft.replica(), permits));
+                let owner = context.members.registry.placement().and_then(|table| Some(NodeId(table.get(id)?.owner)));
+                tasks.spawn(found_later(group.clone(), founders, context.raft.replica(), owner, permits));
             }
             let keeper = Keeper {
                 raft: context.raft.clone(),

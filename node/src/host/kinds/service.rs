@@ -65,7 +65,7 @@ impl<S: Seams> Kind for Services<S> {
                 })
             }),
         };
-        let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica(), None);
+        let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica(), None, None);
         let (inbox, work) = services.open(group.group());
         let kept = leader.kept.subscribe();
         let (run, pump) = (self.0.until_stop(leader.run(work)), group.clone().pump(delivery.clone()));

@@ -44,9 +44,13 @@ impl<S: Seams> Kind for Vaults<S> {
             opened => opened?,
         };
         let founding = match members.is_placed() {
-            true => {
-                Some(found_later(vault.service().group().clone(), self.0.founders(group).await?, raft.replica(), None))
-            }
+            true => Some(found_later(
+                vault.service().group().clone(),
+                self.0.founders(group).await?,
+                raft.replica(),
+                None,
+                None,
+            )),
             false => None,
         };
         let pump = vault.pump(delivery.clone(), PumpOptions::default());

@@ -85,14 +85,15 @@ pub fn wanted_hosts(replicas: u32, group: GroupId, nodes: usize) -> usize {
 }
 
 /// The table of a new world. Each group takes the next nodes in a circle, so a node shares groups with few others.
-/// Two failed nodes then rarely have a group in common. Consecutive regions get the same nodes, so that the ghosts of
-/// neighbours travel in few messages.
+/// Two failed nodes then rarely have a group in common. Regions that follow each other in `groups` get the same hosts
+/// and the same owner, so that most ghosts and handoffs stay within one node.
 #[must_use]
 pub fn first_table(replicas: u32, nodes: &[NodeId], groups: impl IntoIterator<Item = GroupId>) -> Placement {
     let groups: Vec<_> = groups.into_iter().collect();
-    let [regions, vaults] =
-        [GroupKind::Region, GroupKind::Vault].map(|kind| groups.iter().filter(|it| it.kind() == Some(kind)).count());
-    let mut firsts: Vec<_> = (0..regions).map(|at| at * replicas as usize % nodes.len()).collect();
+    let of_kind = |kind| groups.iter().copied().filter(move |group| group.kind() == Some(kind));
+    let ranks: BTreeMap<GroupId, usize> = of_kind(GroupKind::Region).zip(0..).collect();
+    let vaults = of_kind(GroupKind::Vault).count();
+    let mut firsts: Vec<_> = (0..ranks.len()).map(|at| at * replicas as usize % nodes.len()).collect();
     firsts.sort_unstable();
     let mut table = table_of(replicas, groups, |group| {
         let count = wanted_hosts(replicas, group, nodes.len()).min(nodes.len());
@@ -101,10 +102,17 @@ pub fn first_table(replicas: u32, nodes: &[NodeId], groups: impl IntoIterator<It
             // From the other end, so that vaults go to the nodes with fewer regions.
             Some(GroupKind::Vault) => nodes.len() - group.serial() as usize * count % nodes.len(),
             Some(GroupKind::Service) => nodes.len() - (vaults + group.serial() as usize) * count % nodes.len(),
-            _ => firsts.get(group.serial().saturating_sub(1) as usize).copied().unwrap_or(0),
+            _ => ranks.get(&group).map_or(0, |rank| firsts[*rank]),
         };
         (first..first + count).map(|at| nodes[at % nodes.len()].0).collect()
     });
+    // With fewer regions, most areas would be a single region.
+    if ranks.len() >= 2 * nodes.len() {
+        for (group, rank) in &ranks {
+            let node = nodes[rank * nodes.len() / ranks.len()].0;
+            super::prefer(&mut table, PreferredOwner { group: group.0, node });
+        }
+    }
     for preferred in owners(&table, &nodes.iter().map(|node| (*node, Candidate::default())).collect()) {
         super::prefer(&mut table, preferred);
     }

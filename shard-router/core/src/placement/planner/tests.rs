@@ -153,3 +153,13 @@ proptest! {
         prop_assert_eq!(hosts_of_new(&table, &all, region(99)).len(), replicas as usize);
     }
 }
+
+#[test]
+fn each_node_of_a_new_world_owns_one_run_of_regions() {
+    for count in [3, 4, 6, 9, 12] {
+        let order = || (1..=36).rev().map(region);
+        let table = first_table(3, &Vec::from_iter((1..=count).map(NodeId)), order());
+        let owners = Vec::from_iter(order().map(|group| table.get(group).unwrap().owner));
+        assert_eq!(owners, Vec::from_iter((0..36).map(|rank| 1 + rank * count / 36)), "{count} nodes");
+    }
+}
