@@ -25,15 +25,20 @@ const IDLE_MAX: Duration = Duration::from_secs(60);
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     pub(super) async fn send_uplinks(self: Rc<Self>) {
+        let mut gathered_by = None;
         loop {
-            let leave_by = self.state.borrow().regions.values().filter_map(|region| region.leave_by).min();
+            let leave_by = self.state.borrow().regions.values().filter_map(|it| it.leave_by).chain(gathered_by).min();
             let wait = leave_by.map(|at| at.saturating_sub(self.clock.monotonic()));
             tokio::select! {
-                () = self.uplink_soon.notified() => tokio::time::sleep(GATHER).await,
-                () = self.inputs_soon.notified() => continue,
-                () = tokio::time::sleep(wait.unwrap_or_default()), if wait.is_some() => {}
+                () = self.uplink_soon.notified(), if gathered_by.is_none() => {
+                    gathered_by = Some(self.clock.monotonic() + GATHER);
+                }
+                () = self.inputs_soon.notified() => {}
+                () = tokio::time::sleep(wait.unwrap_or_default()), if wait.is_some() => {
+                    gathered_by = None;
+                    self.flush_uplinks();
+                }
             }
-            self.flush_uplinks();
         }
     }
 
@@ -200,14 +205,15 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             region.subscribed = true;
             let cells = views[region.view].restart();
             region.uplink.restart(cells);
-            region.leave_by = None;
+            // At once: a new owner waits only briefly for edges before its first tick.
+            region.leave_by = Some(self.clock.monotonic());
             region.beat.forget();
             region.sessions.values().cloned().collect()
         };
         for conn in conns {
             self.drive(&conn, |session, now, _, out| session.handle_owner_changed(now, group, out));
         }
-        self.uplink_soon.notify_one();
+        self.inputs_soon.notify_one();
     }
 
     /// Sends what was gathered, one message for each node that is to hear something now.
