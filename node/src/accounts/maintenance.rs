@@ -6,7 +6,7 @@ use futures::{StreamExt, stream};
 use marchland_accounts::Backend;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterOrder, DirectoryCharacter};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::NodeBackend;
 use crate::seams::Seams;
@@ -21,7 +21,7 @@ pub(super) async fn enforce<S: Seams>(backend: &NodeBackend<S>) {
     let directory = &backend.operations.directory;
     let (mut enforced, mut pause, mut due) = (None, CHECK_EVERY, Instant::now());
     loop {
-        sleep(CHECK_EVERY).await;
+        backend.operations.raft.pause(CHECK_EVERY).await;
         let current = if backend.operations.leads() { directory.maintenance().await.unwrap_or_default() } else { None };
         if current != enforced {
             (enforced, pause, due) = (current, CHECK_EVERY, Instant::now());

@@ -90,7 +90,7 @@ impl<S: Seams> Players<S> {
                         tracing::debug!(%why, "cannot erase deleted accounts yet");
                     }
                 }
-                sleep(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
+                backend.operations.raft.pause(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
             }
         };
         tokio::join!(enable, upkeep, self.migrate(), self.follow(), maintenance::enforce(backend));
@@ -126,7 +126,7 @@ impl<S: Seams> Players<S> {
             {
                 continue;
             }
-            sleep(FOLLOW_EVERY).await;
+            operations.raft.pause(FOLLOW_EVERY).await;
         }
     }
 

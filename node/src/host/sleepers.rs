@@ -18,7 +18,7 @@ use marchland_router::{
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::GroupId;
 use marchland_types::seam::Clock;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 /// Maps that wait for one region. Then it is woken, so that its channel stays short.
@@ -33,6 +33,7 @@ pub(crate) struct Sleepers {
     held: Mutex<BTreeMap<GroupId, u64>>,
     /// Something was posted, or one of them woke.
     due: watch::Sender<u64>,
+    began_to_hold: Notify,
 }
 
 struct Sparing<O> {
@@ -43,7 +44,7 @@ struct Sparing<O> {
 
 impl Sleepers {
     pub(crate) fn new(regions: RegionsService) -> Self {
-        Self { regions, held: Mutex::default(), due: watch::Sender::new(0) }
+        Self { regions, held: Mutex::default(), due: watch::Sender::new(0), began_to_hold: Notify::new() }
     }
 
     fn held(&self) -> MutexGuard<'_, BTreeMap<GroupId, u64>> {
@@ -73,11 +74,13 @@ impl Sleepers {
         let pump = ChannelPump::new(group, Arc::new(outbox), delivery, PumpOptions::default());
         let mut pump = std::pin::pin!(pump.run(machine.roles()));
         loop {
+            let holds = !self.held().is_empty();
             let is_due = tokio::select! {
                 biased;
                 () = &mut pump => return,
                 Ok(()) = posted.changed() => true,
-                () = sleep(LOOK_EVERY) => self.release_awake(&machine.due()),
+                () = self.began_to_hold.notified(), if !holds => false,
+                () = sleep(LOOK_EVERY), if holds => self.release_awake(&machine.due()),
             };
             self.due.send_if_modified(|_| is_due);
         }
@@ -130,6 +133,7 @@ impl<O: Outbox> Outbox for Sparing<O> {
             && let Some(last) = self.sleepers.may_wait(to, &messages).await
         {
             self.sleepers.held().insert(to, last.map_epoch);
+            self.sleepers.began_to_hold.notify_one();
             self.channels.hold(to, last.seq);
             return Ok(Vec::new());
         }

@@ -17,7 +17,7 @@ use marchland_proto::storage::{
 use marchland_router_core::operation::{change_of, running_reshapes};
 use marchland_types::{NodeId, point};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::steps::Next;
 use super::{Operations, Unanswered};
@@ -56,7 +56,7 @@ impl<S: Seams> Operations<S> {
             });
             tokio::select! {
                 Ok(()) = changed.changed() => {}
-                () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
+                () = self.raft.pause(pause.unwrap_or_default()), if pause.is_some() => {}
                 else => return,
             }
         }

@@ -56,7 +56,11 @@ impl<S: Seams> Operations<S> {
             if is_moving.unwrap_or(false) && !self.clock.overload.level().is_raised() {
                 sleep(PLAN_WHILE_MOVING_EVERY).await;
             } else {
-                let _ = timeout(PLAN_EVERY, self.members.registry.watch().changed()).await;
+                let mut roster = self.members.registry.watch();
+                tokio::select! {
+                    () = self.raft.pause(PLAN_EVERY) => {}
+                    Ok(()) = roster.changed() => {}
+                }
             }
         }
     }

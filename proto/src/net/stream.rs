@@ -5,7 +5,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use futures::future::select;
+use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
@@ -29,20 +29,24 @@ enum Inner<S> {
 }
 
 enum Trusted {
-    /// Nothing can change that.
-    Always,
-    Until(Distrust),
+    /// This set polls a future only after it was woken, and not with every read.
+    Until(FuturesUnordered<Distrust>),
     NoMore(String),
 }
 
 impl<S> ClusterStream<S> {
     pub(super) fn plain(stream: S, peer: PeerCertificate, introduces: bool) -> Self {
-        Self { inner: Inner::Plain(stream), peer, trusted: Trusted::Always, introduces }
+        Self { inner: Inner::Plain(stream), peer, trusted: Trusted::Until(FuturesUnordered::new()), introduces }
     }
 
     pub(super) fn tls(stream: tokio_rustls::TlsStream<S>, peer: PeerCertificate, until: Distrust) -> Self {
         let introduces = stream.get_ref().1.alpn_protocol() == Some(super::introduction::PROTOCOL);
-        Self { inner: Inner::Tls(Box::new(stream)), peer, trusted: Trusted::Until(until), introduces }
+        Self {
+            inner: Inner::Tls(Box::new(stream)),
+            peer,
+            trusted: Trusted::Until(FuturesUnordered::from_iter([until])),
+            introduces,
+        }
     }
 
     pub(super) fn introduces(&self) -> bool {
@@ -51,11 +55,9 @@ impl<S> ClusterStream<S> {
 
     /// Adds a second reason for the stream to fail.
     pub(super) fn also_until(&mut self, end: Distrust) {
-        self.trusted = match std::mem::replace(&mut self.trusted, Trusted::Always) {
-            Trusted::Always => Trusted::Until(end),
-            Trusted::Until(first) => Trusted::Until(Box::pin(async { select(first, end).await.factor_first().0 })),
-            ended @ Trusted::NoMore(_) => ended,
-        };
+        if let Trusted::Until(until) = &self.trusted {
+            until.push(end);
+        }
     }
 
     /// Who is at the other end.
@@ -63,10 +65,10 @@ impl<S> ClusterStream<S> {
         &self.peer.identity
     }
 
-    /// Whoever waits for bytes is told of the end: a connection is read all the time.
+    /// Only reads poll this, because a connection always has a pending read.
     fn poll_trusted(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         if let Trusted::Until(until) = &mut self.trusted
-            && let Poll::Ready(error) = until.as_mut().poll(cx)
+            && let Poll::Ready(Some(error)) = until.poll_next_unpin(cx)
         {
             self.trusted = Trusted::NoMore(error.to_string());
         }
@@ -76,7 +78,7 @@ impl<S> ClusterStream<S> {
     fn check_trusted(&self) -> io::Result<()> {
         match &self.trusted {
             Trusted::NoMore(reason) => Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason.clone())),
-            Trusted::Always | Trusted::Until(_) => Ok(()),
+            Trusted::Until(_) => Ok(()),
         }
     }
 }
