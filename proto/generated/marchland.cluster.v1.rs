@@ -481,6 +481,9 @@ pub struct GhostAnswer {
     /// groups of the request that this node does not own
     #[prost(message, repeated, tag = "1")]
     pub elsewhere: ::prost::alloc::vec::Vec<GroupOwner>,
+    /// earlier versions ignore all but the first message of a call
+    #[prost(bool, tag = "2")]
+    pub takes_many: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GroupOwner {
@@ -3487,10 +3490,11 @@ pub mod regions_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Regions", "Compare"));
             self.inner.unary(req, path, codec).await
         }
-        /// What regions show their neighbours. Answered at once; a later one stands in for one that is lost.
+        /// What regions show their neighbours. A later message replaces a lost one. The call ends early if a region is owned
+        /// elsewhere. It may have only one message until the node has answered with `takes_many`.
         pub async fn show_ghosts(
             &mut self,
-            request: impl tonic::IntoRequest<super::GhostRequest>,
+            request: impl tonic::IntoStreamingRequest<Message = super::GhostRequest>,
         ) -> std::result::Result<tonic::Response<super::GhostAnswer>, tonic::Status> {
             self.inner
                 .ready()
@@ -3504,10 +3508,10 @@ pub mod regions_client {
             let path = http::uri::PathAndQuery::from_static(
                 "/marchland.cluster.v1.Regions/ShowGhosts",
             );
-            let mut req = request.into_request();
+            let mut req = request.into_streaming_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("marchland.cluster.v1.Regions", "ShowGhosts"));
-            self.inner.unary(req, path, codec).await
+            self.inner.client_streaming(req, path, codec).await
         }
     }
 }
@@ -3545,10 +3549,11 @@ pub mod regions_server {
             &self,
             request: tonic::Request<super::CompareRequest>,
         ) -> std::result::Result<tonic::Response<super::CompareReply>, tonic::Status>;
-        /// What regions show their neighbours. Answered at once; a later one stands in for one that is lost.
+        /// What regions show their neighbours. A later message replaces a lost one. The call ends early if a region is owned
+        /// elsewhere. It may have only one message until the node has answered with `takes_many`.
         async fn show_ghosts(
             &self,
-            request: tonic::Request<super::GhostRequest>,
+            request: tonic::Request<tonic::Streaming<super::GhostRequest>>,
         ) -> std::result::Result<tonic::Response<super::GhostAnswer>, tonic::Status>;
     }
     #[derive(Debug)]
@@ -3760,7 +3765,9 @@ pub mod regions_server {
                 "/marchland.cluster.v1.Regions/ShowGhosts" => {
                     #[allow(non_camel_case_types)]
                     struct ShowGhostsSvc<T: Regions>(pub Arc<T>);
-                    impl<T: Regions> tonic::server::UnaryService<super::GhostRequest>
+                    impl<
+                        T: Regions,
+                    > tonic::server::ClientStreamingService<super::GhostRequest>
                     for ShowGhostsSvc<T> {
                         type Response = super::GhostAnswer;
                         type Future = BoxFuture<
@@ -3769,7 +3776,9 @@ pub mod regions_server {
                         >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<super::GhostRequest>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::GhostRequest>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
                             let fut = async move {
@@ -3795,7 +3804,7 @@ pub mod regions_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc.unary(method, req).await;
+                        let res = grpc.client_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

@@ -14,7 +14,7 @@ use futures::{Stream, StreamExt};
 use marchland_proto::cluster::regions_server::{Regions, RegionsServer};
 use marchland_proto::cluster::{
     CompareCode, CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, EdgeToRegion, GhostAnswer,
-    GhostRequest, GroupOwner, NodeToEdge, RegionBatch, RegionGone,
+    GhostPost, GhostRequest, GroupOwner, NodeToEdge, RegionBatch, RegionGone,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, delivery_server, peer_of};
@@ -181,6 +181,22 @@ impl RegionsService {
         Ok(long)
     }
 
+    /// Hands ghosts to their region, or returns its owner if that is another node.
+    #[allow(clippy::result_large_err)]
+    fn show(&self, peer: &PeerIdentity, post: GhostPost) -> Result<Option<GroupOwner>, Status> {
+        let group = GroupId(post.to_group);
+        let from = post.batch.as_ref().map(|batch| GroupId(batch.from_group));
+        if !peer.may(Role::Shard, group.world()) || from.is_some_and(|from| from.world() != group.world()) {
+            return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
+        }
+        let shown = match (self.region(group), post.batch) {
+            (Some(region), Some(batch)) => region.shown(batch, post.players),
+            (None, _) => Err(self.host_of(group)),
+            (Some(_), None) => return Err(Status::invalid_argument("the post has no ghost batch")),
+        };
+        Ok(shown.err().map(|leader| GroupOwner { group: group.0, leader: leader.map_or(0, |leader| leader.0) }))
+    }
+
     fn host_of(&self, region: GroupId) -> Option<ReplicaId> {
         self.others.as_ref()?.host_of(region)
     }
@@ -291,22 +307,15 @@ impl Regions for RegionsService {
         Ok(Response::new(CompareReply { code: code.into(), hash, replica: 0 }))
     }
 
-    async fn show_ghosts(&self, request: Request<GhostRequest>) -> Result<Response<GhostAnswer>, Status> {
+    async fn show_ghosts(&self, request: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {
         let peer = peer_of(&request)?.clone();
-        let mut answer = GhostAnswer::default();
-        for post in request.into_inner().posts {
-            let group = GroupId(post.to_group);
-            let from = post.batch.as_ref().map(|batch| GroupId(batch.from_group));
-            if !peer.may(Role::Shard, group.world()) || from.is_some_and(|from| from.world() != group.world()) {
-                return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
-            }
-            let shown = match (self.region(group), post.batch) {
-                (Some(region), Some(batch)) => region.shown(batch, post.players),
-                (None, _) => Err(self.host_of(group)),
-                (Some(_), None) => return Err(Status::invalid_argument("the post has no ghost batch")),
-            };
-            if let Err(leader) = shown {
-                answer.elsewhere.push(GroupOwner { group: group.0, leader: leader.map_or(0, |leader| leader.0) });
+        let (mut requests, mut answer) =
+            (request.into_inner(), GhostAnswer { elsewhere: Vec::new(), takes_many: true });
+        while answer.elsewhere.is_empty()
+            && let Some(GhostRequest { posts }) = requests.message().await?
+        {
+            for post in posts {
+                answer.elsewhere.extend(self.show(&peer, post)?);
             }
         }
         Ok(Response::new(answer))

@@ -1,13 +1,14 @@
 //! Sends ghosts (copies of entities near a border) from this node's owners to the owners of neighbouring regions.
 //!
 //! Ghosts bypass the channels: nothing waits for an answer and nothing is resent. The next batch replaces a lost or
-//! late one a tenth of a second later. One message goes to each node at a time, with the ghosts from all regions here
-//! for all regions there.
+//! late one a tenth of a second later. One message has the ghosts from all regions here for all regions on another
+//! node. Several messages share a call, because a call costs more than a message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::{Stream, StreamExt};
 use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{GhostAnswer, GhostPost, GhostRequest};
 use marchland_proto::net::{ClusterClient, Transport};
@@ -15,14 +16,18 @@ use marchland_raft::{AddressBook, RaftNode};
 use marchland_region::{GhostPosts, RegionsService};
 use marchland_router::Peers;
 use marchland_types::{GroupId, NodeId, ReplicaId};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use tokio_stream::wrappers::ReceiverStream;
 
 use crate::members::Members;
 
-/// How long showings are gathered: the regions of a node tick at different moments.
+/// How long posts are gathered, because the ticks of a node's regions commit at different moments.
 const GATHER: Duration = Duration::from_millis(10);
-/// How long a node may take to answer. By then two newer showings wait.
+/// How long a call takes further messages. It ends between two of them, and sooner than an election.
+const OPEN_FOR: Duration = Duration::from_millis(530);
+/// How long a node may take to answer after that.
 const SHOW_WITHIN: Duration = Duration::from_millis(250);
 
 /// Sends what this node's regions show.
@@ -40,16 +45,17 @@ impl<T: Transport> Neighbours<T> {
         let this = Arc::new(self);
         // Who owns a group that has no replica here, as others said.
         let mut told: BTreeMap<GroupId, NodeId> = BTreeMap::new();
-        // By node: a message is under way.
         let mut under_way: JoinSet<(NodeId, Option<GhostAnswer>)> = JoinSet::new();
-        let mut busy: BTreeSet<NodeId> = BTreeSet::new();
+        let mut calls: BTreeMap<NodeId, mpsc::Sender<GhostRequest>> = BTreeMap::new();
+        let mut takes_many = BTreeSet::new();
         loop {
             tokio::select! {
                 () = this.posts.some() => {}
                 Some(ended) = under_way.join_next(), if !under_way.is_empty() => {
                     // One that panicked has said so; its node is shown no more until this one restarts.
                     let Ok((node, answer)) = ended else { continue };
-                    busy.remove(&node);
+                    calls.remove(&node);
+                    takes_many.extend(answer.iter().filter(|answer| answer.takes_many).map(|_| node));
                     if answer.is_none() {
                         told.retain(|_, owner| *owner != node);
                     }
@@ -71,13 +77,16 @@ impl<T: Transport> Neighbours<T> {
             }
             for (node, posts) in by_node {
                 let Some(address) = this.members.address(node) else { continue };
-                // A node that has not answered yet is shown the next ones.
-                if busy.contains(&node) {
+                if let Some(call) = calls.get(&node) {
+                    // A node that is slow to read or to answer gets the next ones.
+                    drop(call.try_send(GhostRequest { posts }));
                     continue;
                 }
-                busy.insert(node);
-                let this = this.clone();
-                under_way.spawn(async move { (node, this.send(node, &address, posts).await) });
+                let ((call, later), this) = (mpsc::channel(1), this.clone());
+                let later = ReceiverStream::new(later).take(if takes_many.remove(&node) { usize::MAX } else { 0 });
+                let requests = tokio_stream::once(GhostRequest { posts }).chain(later.take_until(sleep(OPEN_FOR)));
+                calls.insert(node, call);
+                under_way.spawn(async move { (node, this.send(node, &address, requests).await) });
             }
         }
     }
@@ -98,9 +107,14 @@ impl<T: Transport> Neighbours<T> {
         Some(node)
     }
 
-    async fn send(&self, node: NodeId, address: &str, posts: Vec<GhostPost>) -> Option<GhostAnswer> {
+    async fn send(
+        &self,
+        node: NodeId,
+        address: &str,
+        requests: impl Stream<Item = GhostRequest> + Send + 'static,
+    ) -> Option<GhostAnswer> {
         let mut client = RegionsClient::over(self.peers.channel(node, address));
-        match timeout(SHOW_WITHIN, client.show_ghosts(GhostRequest { posts })).await {
+        match timeout(OPEN_FOR + SHOW_WITHIN, client.show_ghosts(requests)).await {
             Ok(Ok(answer)) => Some(answer.into_inner()),
             Ok(Err(status)) => {
                 tracing::debug!(%address, %status, "ghost delivery failed");

@@ -41,7 +41,7 @@ impl Regions for Node {
         unreachable!()
     }
 
-    async fn show_ghosts(&self, _: Request<GhostRequest>) -> Result<Response<GhostAnswer>, Status> {
+    async fn show_ghosts(&self, _: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {
         unreachable!()
     }
 }

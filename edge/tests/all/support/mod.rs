@@ -750,7 +750,7 @@ impl Regions for Node {
         Err(Status::unimplemented("no replica"))
     }
 
-    async fn show_ghosts(&self, _: Request<GhostRequest>) -> Result<Response<GhostAnswer>, Status> {
+    async fn show_ghosts(&self, _: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {
         Err(Status::unimplemented("no neighbours"))
     }
 

@@ -112,7 +112,7 @@ impl Regions for Host {
         Err(Status::unimplemented("these regions have no replicas"))
     }
 
-    async fn show_ghosts(&self, _: Request<GhostRequest>) -> Result<Response<GhostAnswer>, Status> {
+    async fn show_ghosts(&self, _: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {
         Err(Status::unimplemented("these regions have no entities"))
     }
 }
