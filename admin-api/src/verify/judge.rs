@@ -241,8 +241,10 @@ pub(crate) fn majority(replicas: &[ReplicaAnswer]) -> Option<&InspectReply> {
 
 /// What differs between two answers for the same cut, by name. Empty: nothing.
 fn differences(found: &InspectReply, expected: &InspectReply) -> Vec<String> {
-    let hashes =
-        |reply: &InspectReply| reply.components.iter().map(|c| (c.name.clone(), c.hash)).collect::<BTreeMap<_, _>>();
+    // An empty component has the hash 0. During a rolling update, only the newer build lists the ones that it adds.
+    let hashes = |reply: &InspectReply| {
+        BTreeMap::from_iter(reply.components.iter().filter(|c| c.hash != 0).map(|c| (c.name.clone(), c.hash)))
+    };
     let (ours, theirs) = (hashes(found), hashes(expected));
     let names: BTreeSet<_> = ours.keys().chain(theirs.keys()).collect();
     let mut differing: Vec<String> =
@@ -342,6 +344,15 @@ mod tests {
         for (seq, is_sound) in [(4, false), (5, true), (7, true), (8, false)] {
             let receiver = InspectReply { taken: vec![Taken { from_group: one, seq }], ..state(&[2], &[8]) };
             assert_eq!(judge(&[region(1, three(&sender)), region(2, three(&receiver))]).sound(), is_sound, "{seq}");
+        }
+    }
+
+    #[test]
+    fn a_component_that_only_one_build_knows_may_be_empty() {
+        for (hash, is_sound) in [(0, true), (1, false)] {
+            let mut states = three(&state(&[1, 2], &[9]));
+            states[1].components.push(ComponentHash { name: "newer".into(), hash });
+            assert_eq!(judge(&[region(1, states)]).sound(), is_sound, "{hash}");
         }
     }
 
