@@ -10,13 +10,15 @@ use marchland_types::limits::TICK_MS;
 const LEVELS: [(u64, Option<u64>); 8] = [
     (TICK_MS, None),
     (TICK_MS, Some(200)),
-    (TICK_MS, Some(80)),
-    (60, Some(30)),
-    (75, Some(10)),
-    (100, Some(5)),
+    (TICK_MS, Some(30)),
+    (TICK_MS, Some(10)),
+    (65, Some(5)),
+    (100, Some(3)),
     (140, Some(2)),
     (200, Some(0)),
 ];
+/// The last level with ticks of the regular length.
+const SATURATED: u32 = 3;
 /// The level changes at most once in a window of this many probes.
 const WINDOW: u32 = 12;
 /// This many late probes end a window and raise the level. Bursts that are shorter than a tick delay less than half.
@@ -58,7 +60,12 @@ impl Level {
 
     /// A probe that takes longer is late. It grows with the tick, because longer ticks have room for longer bursts.
     pub(super) fn delay_max(self, players: u32) -> Duration {
-        if players > FEW_PLAYERS { self.tick() / 2 } else { self.tick() * 2 }
+        match (players, self.0) {
+            (..=FEW_PLAYERS, _) => self.tick() * 2,
+            (_, ..SATURATED) => self.tick() / 2,
+            // Inputs cost the same at any tick rate, so a node that still keeps up would only lose frames.
+            (_, SATURATED..) => (self.tick() / 2).max(Self::default().tick()),
+        }
     }
 }
 
@@ -84,8 +91,9 @@ impl Signal {
         }
         if self.probes == WINDOW || self.late == RISES_AT {
             let step = match self.late {
-                0 => -2,
-                1..=FALLS_AT => -1,
+                // Probes are more lenient at that level, so they do not show that there is room for more players.
+                0 if self.own.0 != SATURATED => -2,
+                0..=FALLS_AT => -1,
                 RISES_AT.. => 1,
                 _ => 0,
             };
@@ -143,6 +151,16 @@ mod tests {
         assert!(signal.is_reported);
         assert!(levels(&mut signal, 10)[50..].iter().all(|level| !level.is_raised()));
         assert!(signal.is_calm() && !signal.is_reported);
+    }
+
+    #[test]
+    fn a_busy_node_that_keeps_up_queues_players_at_the_full_tick_rate() {
+        let mut signal = Signal::default();
+        for number in 0..500 {
+            signal.handle_probe(PROBE_EVERY * number, signal.level.delay_max(1_000).as_millis() < 40);
+            assert_eq!(signal.level.tick(), Level::default().tick());
+            assert!(number < 2 * WINDOW || signal.level.sign_ins_per_mille().is_some_and(|rate| rate <= 30));
+        }
     }
 
     #[test]
