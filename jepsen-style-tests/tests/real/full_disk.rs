@@ -1,5 +1,5 @@
-//! Disks fill up, one and then all: new work is refused before they are full, whoever has room takes over, and everything goes on by itself when
-//! there is room again.
+//! Disks fill up, first one and then all. New work is refused before they are full, a node with free space takes over,
+//! and everything resumes when there is space again.
 //!
 //! Mounts file systems, and so is run when `MARCHLAND_ROOT_TESTS` is set; reported as skipped otherwise.
 
@@ -15,6 +15,7 @@ use crate::attempt::sign_in;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 12;
+const PREFERRED_OWNER: u32 = 2;
 /// Between a quarter of the default reserve and half of it: nothing new is taken on.
 const SHORT_BYTES: u64 = 100 << 20;
 /// Less than a checkpoint.
@@ -41,10 +42,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut load = Load::start(&cluster, PLAYERS)?;
     load.until_gathered(3).await?;
 
-    let first = cluster.leader(REGION).await?;
+    // Any other node would hand the region over even with an empty disk.
+    let first = PREFERRED_OWNER;
+    cluster.until("the region has its preferred owner", async || Ok(cluster.leader(REGION).await? == first)).await?;
     load.fault("the owner's disk is nearly full");
     disk(first).fill(SHORT_BYTES)?;
-    // A new owner does not imply this: leaders are still being spread after the start.
     let has_noticed = async || Ok(cluster.said(first)?.contains("this node refuses new work until space is freed"));
     cluster.until("the node reports its full disk", has_noticed).await?;
     let elsewhere = async |group| Ok(cluster.leader(group).await? != first);
