@@ -101,7 +101,10 @@ fn a_lost_folder_comes_back_as_somebody_else() {
 #[test]
 #[ignore = "slow"]
 fn what_lasts_for_minutes_heals_by_itself_and_nodes_say_truly_whether_they_serve() {
-    let report = sweep("mishaps", "4");
+    sweep("mishaps", "4");
+    // A placed node stays ready while a region is down, so only the classic world can check what ready means.
+    let report = json(&["--scenario", "mishaps", "--seeds", "4", "--world", "classic"]);
+    assert_eq!(report["violations"], Value::Array(Vec::new()));
     assert!(count(&report, "sometimes", "nodes that said they were not ready") > 0, "{report}");
 }
 
