@@ -181,7 +181,13 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(refused.contains("planted for a world with rules 1"), "it says {refused}");
     with_rules(&renewed, NEW)?;
     let took = renewed.start().await?;
-    let rules = renewed.replica(1, REGION).await?.rules.context("no rules")?.rules_version;
+    let rules_on =
+        async |node| anyhow::Ok(renewed.replica(node, REGION).await?.rules.context("no rules")?.rules_version);
+    let rules = rules_on(renewed.leader(REGION).await?).await?;
+    // `up` is ready once the owner has upgraded. A follower may apply that entry later.
+    for node in 1..=3 {
+        renewed.until("every replica has the new rules", async || Ok(rules_on(node).await? == NEW)).await?;
+    }
     let (after, region) = (renewed.verify().await?, renewed.region().await?);
     ensure!(rules == NEW && region.tick >= tick, "rules {rules}, tick {} after {tick}", region.tick);
     ensure!(before.items > 0 && after.items == before.items && after.sound(), "{before:?} became {after:?}");
