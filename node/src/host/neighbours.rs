@@ -83,8 +83,7 @@ impl<T: Transport> Neighbours<T> {
                     continue;
                 }
                 let ((call, later), this) = (mpsc::channel(1), this.clone());
-                let later = ReceiverStream::new(later).take(if takes_many.remove(&node) { usize::MAX } else { 0 });
-                let requests = tokio_stream::once(GhostRequest { posts }).chain(later.take_until(sleep(OPEN_FOR)));
+                let requests = requests(GhostRequest { posts }, later, takes_many.remove(&node));
                 calls.insert(node, call);
                 under_way.spawn(async move { (node, this.send(node, &address, requests).await) });
             }
@@ -121,6 +120,33 @@ impl<T: Transport> Neighbours<T> {
                 None
             }
             Err(_) => None,
+        }
+    }
+}
+
+/// The messages of one call. An older node shows ghosts only when the call ends, so it gets one message.
+fn requests(
+    first: GhostRequest,
+    later: mpsc::Receiver<GhostRequest>,
+    takes_many: bool,
+) -> impl Stream<Item = GhostRequest> {
+    let later = ReceiverStream::new(later).take(if takes_many { usize::MAX } else { 0 });
+    tokio_stream::once(first).chain(later.take_until(sleep(OPEN_FOR)))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_stays_open_only_to_a_node_that_takes_many_messages() {
+        for (takes_many, expected) in [(false, (1, Duration::ZERO)), (true, (2, OPEN_FOR))] {
+            let ((call, later), began) = (mpsc::channel(1), Instant::now());
+            call.try_send(GhostRequest::default()).unwrap();
+            let sent = requests(GhostRequest::default(), later, takes_many).count().await;
+            assert_eq!((sent, began.elapsed()), expected);
         }
     }
 }
