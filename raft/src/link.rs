@@ -12,7 +12,7 @@ use std::time::Duration;
 use marchland_proto::cluster::raft_envelope::Body;
 use marchland_proto::cluster::raft_transport_client::RaftTransportClient;
 use marchland_proto::cluster::{RaftBatch, RaftEnvelope, RaftError, RaftRefusal};
-use marchland_proto::net::{CONNECT_TIMEOUT, ClusterClient, ClusterSecurity, Transport, node_channel};
+use marchland_proto::net::{CONNECT_TIMEOUT, ClusterClient, ClusterSecurity, Transport, raft_channel};
 use marchland_types::{GroupId, LogIndex, NodeId, ReplicaId};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
@@ -37,7 +37,7 @@ pub(crate) type Connector = Arc<dyn Fn(NodeId, &str) -> Channel + Send + Sync>;
 
 pub(crate) fn connector<T: Transport>(transport: &T, security: &ClusterSecurity) -> Connector {
     let (transport, security) = (transport.clone(), security.clone());
-    Arc::new(move |node, address| node_channel(&transport, &security, node, address))
+    Arc::new(move |node, address| raft_channel(&transport, &security, node, address))
 }
 
 /// Which of a peer's connections.

@@ -30,26 +30,39 @@ const HANDSHAKES_MAX: usize = 64;
 const ACCEPTED_MAX: usize = 64;
 /// How often an idle connection is probed, and how long a probe may take: a dead peer is noticed within two seconds.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
+/// For connections whose users detect failures themselves. Probes are a large part of an idle node's work.
+const RARE_KEEP_ALIVE: Duration = Duration::from_secs(3);
 
 /// A lazily connected channel to whichever node is at `address` (`host:port`): for operators' tools, which know no
 /// numbers. One TCP connection, made again when it broke.
 pub fn cluster_channel<T: Transport>(transport: &T, security: &ClusterSecurity, address: &str) -> Channel {
-    channel(transport, security, Callee::AnyNode, address)
+    channel(transport, security, Callee::AnyNode, address, KEEP_ALIVE)
 }
 
 /// The same to a node that hosts replicas. Whoever else answers there is not spoken to.
 pub fn node_channel<T: Transport>(transport: &T, security: &ClusterSecurity, node: NodeId, address: &str) -> Channel {
-    channel(transport, security, Callee::Shard(node), address)
+    channel(transport, security, Callee::Shard(node), address, KEEP_ALIVE)
 }
 
-fn channel<T: Transport>(transport: &T, security: &ClusterSecurity, callee: Callee, address: &str) -> Channel {
+/// Like [`node_channel`], but probed less often, because raft has its own heartbeats and deadlines.
+pub fn raft_channel<T: Transport>(transport: &T, security: &ClusterSecurity, node: NodeId, address: &str) -> Channel {
+    channel(transport, security, Callee::Shard(node), address, RARE_KEEP_ALIVE)
+}
+
+fn channel<T: Transport>(
+    transport: &T,
+    security: &ClusterSecurity,
+    callee: Callee,
+    address: &str,
+    probe_every: Duration,
+) -> Channel {
     let (transport, address) = (transport.clone(), Arc::<str>::from(address));
     let to = address.clone();
     let connect: Connect = Arc::new(move || {
         let (transport, to) = (transport.clone(), to.clone());
         Box::pin(async move { Ok(Box::new(transport.connect(&to).await?) as AnyStream) })
     });
-    channel_over(connect, security.clone(), callee, address)
+    channel_over(connect, security.clone(), callee, address, probe_every)
 }
 
 /// A connection of any transport. TLS, HTTP/2 and tonic are compiled once for it, here, and not in each crate that
@@ -62,12 +75,18 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin + Send> Stream for S {}
 
 type Connect = Arc<dyn Fn() -> BoxFuture<'static, io::Result<AnyStream>> + Send + Sync>;
 
-fn channel_over(connect: Connect, security: ClusterSecurity, callee: Callee, address: Arc<str>) -> Channel {
+fn channel_over(
+    connect: Connect,
+    security: ClusterSecurity,
+    callee: Callee,
+    address: Arc<str>,
+    probe_every: Duration,
+) -> Channel {
     let wrong_peer = Arc::new(WrongPeer::default());
     Endpoint::from_static("http://marchland.cluster")
         // A backstop: the lookup, the connection and the handshake each have their own deadline.
         .connect_timeout(super::LOOKUP_TIMEOUT + 2 * CONNECT_TIMEOUT)
-        .http2_keep_alive_interval(KEEP_ALIVE)
+        .http2_keep_alive_interval(probe_every)
         .keep_alive_timeout(KEEP_ALIVE)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(4 << 20)
@@ -232,7 +251,7 @@ async fn serve(
     };
     let serve = Server::builder()
         // Clients probe too, and fail over by themselves. This only frees the streams of dead ones.
-        .http2_keepalive_interval(Some(KEEP_ALIVE * 3))
+        .http2_keepalive_interval(Some(KEEP_ALIVE * 5))
         .http2_keepalive_timeout(Some(KEEP_ALIVE * 2))
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)

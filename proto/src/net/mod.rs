@@ -42,7 +42,9 @@ pub use certificate::{BadSerial, PeerCertificate, Serial, is_operator_name};
 pub use deliveries::{DELIVERY_TIMEOUT, DeliveryStreams, delivery_server};
 pub use denied::{BadDenial, Denial, Denied};
 pub use flaws::{Fault, Flaw, flaws_for_players, flaws_of_node};
-pub use grpc::{CALL_TIMEOUT, ClusterClient, certificate_of, cluster_channel, node_channel, peer_of, serve_cluster};
+pub use grpc::{
+    CALL_TIMEOUT, ClusterClient, certificate_of, cluster_channel, node_channel, peer_of, raft_channel, serve_cluster,
+};
 pub use identity::{BadIdentity, PeerIdentity, Role};
 pub use introduction::{Gate, Meeting};
 pub use leader::{Backoff, GroupMembers, LeaderFinder, LeaderReply, NoAnswer};
