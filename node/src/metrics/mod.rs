@@ -140,7 +140,7 @@ const COUNTERS: &[Counted] = &[
 const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_edge_clients", Unit::Count, "Players connected."),
     ("marchland_edge_queued_sign_ins", Unit::Count, "Players who wait in the sign-in queue."),
-    ("marchland_overload_level", Unit::Count, "0 normally. From 1 sign-ins are slowed, and from 3 to 7 also ticks."),
+    ("marchland_overload_level", Unit::Count, "0 normally. From 1 sign-ins are slowed, and from 4 to 9 also ticks."),
     (
         "marchland_edge_unserved_seconds",
         Unit::Seconds,

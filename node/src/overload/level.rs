@@ -7,14 +7,17 @@ use marchland_types::NodeId;
 use marchland_types::limits::TICK_MS;
 
 /// For each level: the length of a tick in milliseconds, and an edge's sign-ins a second per thousand of its players.
-const LEVELS: [(u64, Option<u64>); 8] = [
+/// The first steps are small: inputs cost the same at any tick rate, so a tick that is too long only loses frames.
+const LEVELS: [(u64, Option<u64>); 10] = [
     (TICK_MS, None),
     (TICK_MS, Some(200)),
     (TICK_MS, Some(30)),
     (TICK_MS, Some(10)),
-    (65, Some(5)),
-    (100, Some(3)),
-    (140, Some(2)),
+    (55, Some(5)),
+    (62, Some(3)),
+    (75, Some(2)),
+    (100, Some(0)),
+    (140, Some(0)),
     (200, Some(0)),
 ];
 /// The last level with ticks of the regular length.
@@ -23,7 +26,7 @@ const SATURATED: u32 = 3;
 const WINDOW: u32 = 12;
 /// This many late probes end a window and raise the level. Bursts that are shorter than a tick delay less than half.
 const RISES_AT: u32 = 8;
-/// With at most this many, the level falls. The gap to [`RISES_AT`] lets it settle.
+/// With at most this many slow ones, the level falls. The gap to [`RISES_AT`] lets it settle.
 const FALLS_AT: u32 = 3;
 /// A node with so few players tolerates longer delays. Their usual cause is other work on a developer's machine, and a
 /// queue would not shorten them.
@@ -58,14 +61,19 @@ impl Level {
         LEVELS[self.0 as usize].1
     }
 
-    /// A probe that takes longer is late. It grows with the tick, because longer ticks have room for longer bursts.
-    pub(super) fn delay_max(self, players: u32) -> Duration {
+    /// A probe that takes longer is slow. It grows with the tick, because longer ticks have room for longer bursts.
+    fn slow_after(self, players: u32) -> Duration {
         match (players, self.0) {
             (..=FEW_PLAYERS, _) => self.tick() * 2,
-            (_, ..SATURATED) => self.tick() / 2,
-            // Inputs cost the same at any tick rate, so a node that still keeps up would only lose frames.
-            (_, SATURATED..) => (self.tick() / 2).max(Self::default().tick()),
+            (_, ..=SATURATED) => self.tick() / 2,
+            _ => (self.tick() / 2).max(Self::default().tick()),
         }
+    }
+
+    /// A probe that takes longer is late as well. Lengthening ticks loses frames, so it needs a long delay.
+    pub(super) fn late_after(self, players: u32) -> Duration {
+        let least = if self.0 < SATURATED { Duration::ZERO } else { Self::default().tick() * 2 };
+        self.slow_after(players).max(least)
     }
 }
 
@@ -79,25 +87,28 @@ pub(super) struct Signal {
     pub(super) is_reported: bool,
     raised_at: Option<Duration>,
     probes: u32,
+    slow: u32,
     late: u32,
     peers: BTreeMap<NodeId, (Duration, Level)>,
 }
 
 impl Signal {
-    pub(super) fn handle_probe(&mut self, now: Duration, is_late: bool) {
-        if is_late || !self.is_calm() {
+    pub(super) fn handle_probe(&mut self, now: Duration, delay: Duration, players: u32) {
+        let is_slow = delay > self.level.slow_after(players);
+        if is_slow || !self.is_calm() {
             self.probes += 1;
-            self.late += u32::from(is_late);
+            self.slow += u32::from(is_slow);
+            self.late += u32::from(delay > self.level.late_after(players));
         }
         if self.probes == WINDOW || self.late == RISES_AT {
-            let step = match self.late {
-                // Probes are more lenient at that level, so they do not show that there is room for more players.
-                0 if self.own.0 != SATURATED => -2,
-                0..=FALLS_AT => -1,
-                RISES_AT.. => 1,
+            let step = match (self.slow, self.late) {
+                (0, _) => -2,
+                (..=FALLS_AT, _) => -1,
+                (_, RISES_AT..) => 1,
                 _ => 0,
             };
-            (self.own, self.probes, self.late) = (Level::new(self.own.0.saturating_add_signed(step)), 0, 0);
+            self.own = Level::new(self.own.0.saturating_add_signed(step));
+            (self.probes, self.slow, self.late) = (0, 0, 0);
         }
         self.peers.retain(|_, (at, _)| now < *at + HEARD_FOR);
         let mut levels: Vec<_> = self.peers.values().map(|(_, level)| *level).collect();
@@ -112,7 +123,7 @@ impl Signal {
         self.peers.insert(node, (now, Level::new(level)));
     }
 
-    /// Whether rare probes are enough. The first late one begins a window.
+    /// Whether rare probes are enough. The first slow one begins a window.
     pub(super) fn is_calm(&self) -> bool {
         self.probes == 0 && !self.own.is_raised()
     }
@@ -128,7 +139,8 @@ mod tests {
         let probe = |number| {
             let (now, tick_ms) = (PROBE_EVERY * number, signal.level.tick().as_millis());
             let delay_ms = burst_ms.saturating_sub(now.as_millis() % tick_ms);
-            signal.handle_probe(now, burst_ms > tick_ms || delay_ms > signal.level.delay_max(1_000).as_millis());
+            let delay = if burst_ms > tick_ms { Duration::MAX } else { Duration::from_millis(delay_ms as u64) };
+            signal.handle_probe(now, delay, 1_000);
             signal.level
         };
         (0..500).map(probe).collect()
@@ -147,9 +159,9 @@ mod tests {
         let rising = levels(&mut signal, 95);
         let first = rising.iter().find(|level| level.is_raised()).unwrap();
         assert!(first.tick() == Level::default().tick() && first.sign_ins_per_mille().is_some());
-        assert!(rising[50..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
+        assert!(rising[66..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
         assert!(signal.is_reported);
-        assert!(levels(&mut signal, 10)[50..].iter().all(|level| !level.is_raised()));
+        assert!(levels(&mut signal, 10)[60..].iter().all(|level| !level.is_raised()));
         assert!(signal.is_calm() && !signal.is_reported);
     }
 
@@ -157,9 +169,9 @@ mod tests {
     fn a_busy_node_that_keeps_up_queues_players_at_the_full_tick_rate() {
         let mut signal = Signal::default();
         for number in 0..500 {
-            signal.handle_probe(PROBE_EVERY * number, signal.level.delay_max(1_000).as_millis() < 40);
+            signal.handle_probe(PROBE_EVERY * number, Duration::from_millis(80), 1_000);
             assert_eq!(signal.level.tick(), Level::default().tick());
-            assert!(number < 2 * WINDOW || signal.level.sign_ins_per_mille().is_some_and(|rate| rate <= 30));
+            assert!(number < 2 * WINDOW || signal.level.sign_ins_per_mille() == Some(10));
         }
     }
 
@@ -168,12 +180,12 @@ mod tests {
         let mut signal = Signal::default();
         let mut level_with = |at, peers: &[u32]| {
             (1..).zip(peers).for_each(|(node, level)| signal.handle_peer(at, NodeId(node), *level));
-            signal.handle_probe(at, false);
+            signal.handle_probe(at, Duration::ZERO, 1_000);
             (signal.own.number(), signal.level.number())
         };
         assert_eq!(level_with(Duration::ZERO, &[7, 0]), (0, 0));
         assert_eq!(level_with(Duration::ZERO, &[7, 0, 3]), (0, 3));
-        assert_eq!(level_with(Duration::ZERO, &[u32::MAX; 3]), (0, 7));
+        assert_eq!(level_with(Duration::ZERO, &[u32::MAX; 3]), (0, 9));
         assert_eq!(level_with(HEARD_FOR, &[]), (0, 0));
     }
 }

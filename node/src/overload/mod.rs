@@ -75,11 +75,12 @@ impl Overload {
         for thread in (0..=u16::MAX).cycle() {
             sleep_until(due).await;
             let players = count_players();
-            let (is_idle, limit) = (players == 0, self.level().delay_max(players));
-            let is_late = !is_idle && probe(due, limit, thread, &executor, edge.as_ref()).await;
+            let (is_idle, limit) = (players == 0, self.level().late_after(players));
+            let delay =
+                if is_idle { Duration::ZERO } else { probe(due, limit, thread, &executor, edge.as_ref()).await };
             let mut signal = self.signal();
             let was_reported = signal.is_reported;
-            signal.handle_probe(clock.monotonic(), is_late);
+            signal.handle_probe(clock.monotonic(), delay, players);
             edge.iter().for_each(|edge| edge.limit_sign_ins(signal.level.sign_ins_per_mille()));
             metrics::gauge!("marchland_overload_level").set(signal.level.number());
             match (was_reported, signal.is_reported) {
@@ -98,30 +99,29 @@ impl Overload {
     }
 }
 
-/// Whether work waits longer than `limit` on this runtime, on one region thread or on one edge thread.
-async fn probe(due: Instant, limit: Duration, thread: u16, executor: &impl Executor, edge: Option<&Edge>) -> bool {
-    let deadline = Instant::now() + limit;
+/// The longest that work waits on this runtime, one region thread and one edge thread. It is exact up to `limit`.
+async fn probe(due: Instant, limit: Duration, thread: u16, executor: &impl Executor, edge: Option<&Edge>) -> Duration {
+    let sent = Instant::now();
     let ((on_region, of_region), (on_edge, of_edge)) = (oneshot::channel(), oneshot::channel());
     let group = GroupId::region(WorldId(0), RegionId(thread.into()));
-    let is_full = executor.submit(group, Box::new(move || _ = on_region.send(Instant::now() > deadline))).is_err();
+    let is_full = executor.submit(group, Box::new(move || _ = on_region.send(sent.elapsed()))).is_err();
     match edge {
-        Some(edge) => edge.run_on(thread.into(), Box::pin(async move { _ = on_edge.send(misses(deadline).await) })),
-        None => _ = on_edge.send(false),
+        Some(edge) => edge.run_on(thread.into(), Box::pin(async move { _ = on_edge.send(turns(sent, limit).await) })),
+        None => _ = on_edge.send(Duration::ZERO),
     }
-    let is_late = misses(due + limit).await;
-    let answers = timeout(ANSWER_WITHIN, async { (of_region.await, of_edge.await) }).await;
-    is_full || is_late || answers != Ok((Ok(false), Ok(false)))
+    let here = turns(due, limit).await;
+    match timeout(ANSWER_WITHIN, async { (of_region.await, of_edge.await) }).await {
+        Ok((Ok(region), Ok(edge))) if !is_full => here.max(region).max(edge),
+        _ => Duration::MAX,
+    }
 }
 
-/// Whether the caller's runtime needs beyond the deadline for [`TURNS`] turns through its queue.
-async fn misses(deadline: Instant) -> bool {
-    for _ in 0..TURNS {
-        if Instant::now() > deadline {
-            return true;
-        }
+/// The time from `start` until the caller has had [`TURNS`] turns on its runtime. Gives up after `limit`.
+async fn turns(start: Instant, limit: Duration) -> Duration {
+    for _ in (0..TURNS).take_while(|_| start.elapsed() <= limit) {
         tokio::task::yield_now().await;
     }
-    Instant::now() > deadline
+    start.elapsed()
 }
 
 #[cfg(test)]
@@ -136,7 +136,7 @@ mod tests {
     fn overload_with_few_players_is_only_a_notice() {
         let overload = Overload::default();
         assert_eq!(overload.trouble(|| 1_000), None);
-        (0..20).for_each(|second| overload.signal().handle_probe(Duration::from_secs(second), true));
+        (0..20).for_each(|second| overload.signal().handle_probe(Duration::from_secs(second), Duration::MAX, 1_000));
         let kinds = [FEW_PLAYERS, FEW_PLAYERS + 1].map(|players| overload.trouble(|| players).unwrap().kind());
         assert_eq!(kinds, [TroubleKind::Starved, TroubleKind::Overloaded]);
     }
