@@ -159,9 +159,9 @@ mod tests {
         let rising = levels(&mut signal, 95);
         let first = rising.iter().find(|level| level.is_raised()).unwrap();
         assert!(first.tick() == Level::default().tick() && first.sign_ins_per_mille().is_some());
-        assert!(rising[66..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
+        assert!(rising[7 * RISES_AT as usize..].iter().all(|level| level.tick().as_millis() == 100), "{rising:?}");
         assert!(signal.is_reported);
-        assert!(levels(&mut signal, 10)[60..].iter().all(|level| !level.is_raised()));
+        assert!(levels(&mut signal, 10)[50..].iter().all(|level| !level.is_raised()));
         assert!(signal.is_calm() && !signal.is_reported);
     }
 
