@@ -285,9 +285,9 @@ impl NodeOptions {
             max_payload_entries: 256,
             max_append_entries: Some(1024),
             api_channel_size: Some(1024),
-            // Planted: what waits to be applied fills these, and then the library's core and its worker wait for each other.
-            notification_channel_size: Some(if planted!("stall-waits-for-itself") { 1024 } else { CHANNEL }),
-            state_machine_channel_size: Some(if planted!("stall-waits-for-itself") { 64 } else { CHANNEL }),
+            // Planted: a stall fills these, and the library's core and its worker then wait for each other.
+            notification_channel_size: Some(if planted!("stall-waits-for-itself") { 256 } else { CHANNEL }),
+            state_machine_channel_size: Some(if planted!("stall-waits-for-itself") { 16 } else { CHANNEL }),
             // A leader that comes back with its own term can hand out log ids twice when its tail was not synced.
             // Planted: it does.
             enable_leader_restore: Some(planted!("leader-restored")),
