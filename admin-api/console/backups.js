@@ -12,11 +12,11 @@ import {
 
 /** The other fields of a report are faults, and are shown unless they are zero. */
 const COUNTS = ['regions', 'replicas', 'characters', 'items', 'accounts'];
-const DETAILS = ['items_in_flight', 'characters_in_flight', 'other_replicas', 'applied_commands'];
+const DETAILS = ['items_in_flight', 'characters_in_flight', 'other_replicas', 'applied_commands', 'assets'];
 
 const verify = () => ask({
   title: 'Verify the world',
-  effect: 'This compares all replicas, and checks that no item or character is missing or duplicated. Players keep '
+  effect: 'This compares all replicas, and checks that no goods or characters are missing or duplicated. Players keep '
     + 'playing. It reads every stored character, so it can take minutes in a large world.',
   verb: 'Verify',
   run: () => call('verify', {}).then(() => 'Verification has started.'),
@@ -31,10 +31,20 @@ function result(verified) {
   const entries = Object.entries(report)
     .filter(([name, it]) => COUNTS.includes(name) || (!DETAILS.includes(name) && (Array.isArray(it) ? it.length : it)))
     .map(([name, it]) => [words(name), Array.isArray(it) ? json(it) : number(it)]);
+  const { assets = [] } = report;
+  const unbalanced = assets.filter((it) => !it.balanced).map((it) => it.asset).join(', ');
   return [
     sound ? banner('good', h('strong', {}, 'Sound. '), 'All replicas agree, and nothing is missing or duplicated.')
       : banner('bad', h('strong', {}, 'Not sound. '), 'Keep all existing backups until you know the cause.'),
-    facts(Object.fromEntries(entries)),
+    facts({ ...Object.fromEntries(entries), 'Unbalanced assets': unbalanced || undefined }),
+    assets.length > 0 && h('div.figures', {}, table(assets, {
+      'Asset': (it) => it.asset,
+      'Minted': (it) => number(it.minted),
+      'Burned': (it) => number(it.burned),
+      'Held': (it) => number(it.held),
+      'In flight': (it) => number(it.in_flight),
+      'State': (it) => (it.balanced ? badge('Balanced', 'good') : badge('Unbalanced', 'bad')),
+    })),
     when,
   ];
 }

@@ -31,8 +31,8 @@ export function notify(content) {
   noticeTimer = setTimeout(() => patch(find('#toast'), []), NOTICE_MS);
 }
 
-export const reason = (help = 'Recorded in the audit log.') =>
-  input('Reason', 'reason', { required: true, maxlength: 256, pattern: '.*\\S.*' }, help);
+export const reason = (help = 'Recorded in the audit log.', maxlength = 256) =>
+  input('Reason', 'reason', { required: true, maxlength, pattern: '.*\\S.*' }, help);
 
 const refusal = (/** @type {unknown} */ error) => banner('bad', prose(error instanceof Error ? error.message : ''));
 

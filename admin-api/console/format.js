@@ -5,9 +5,11 @@ import { now } from './live.js';
 
 const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
+const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 4 });
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
 
-export const number = (/** @type {number} */ value) => NUMBER.format(value);
+export const number = (/** @type {number | bigint} */ value) => NUMBER.format(value);
+export const compact = (/** @type {number} */ value) => COMPACT.format(value);
 export const time = (/** @type {number} */ ms) => TIME.format(ms);
 export const micros = (/** @type {number} */ us) => `${SHORT.format(us / 1000)} ms`;
 export const ago = (/** @type {number} */ ms) => `${duration(now() - ms)} ago`;

@@ -7,7 +7,7 @@ import { h } from './dom.js';
 import { ago, count, duration, time, words } from './format.js';
 import { refresh, watch } from './live.js';
 import { changed, go } from './location.js';
-import { read } from './services.js';
+import { offers, read } from './services.js';
 import {
   badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, link, pager, prose, select, shown,
   table, tabs, written,
@@ -81,8 +81,8 @@ function guildLink(key) {
   return link(`#/game/guilds?${new URLSearchParams({ guild })}`, written(guild));
 }
 
-/** @type {(character: Character) => Child} */
-function character({ id, name, online, region, position, components, items = [], ...rest }) {
+/** @type {(character: Character, hasLedger: boolean) => Child} */
+function character({ id, name, online, region, position, components, items = [], ...rest }, hasLedger) {
   const [target, x, z] = [{ id }, Math.round(position?.[0] ?? 0), Math.round(position?.at(-1) ?? 0)];
   const kick = () => ask({
     title: `Kick ${name}`,
@@ -109,16 +109,20 @@ function character({ id, name, online, region, position, components, items = [],
       'Place': position && link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place),
       'Will move to': rest.moves_to?.join(', '),
       'Guild': components && (guild ? guildLink(guild) : 'None'),
+      'Goods': hasLedger ? link(`#/ledger/statement?find=id:${id}`, 'Statement') : undefined,
     }),
-    h('details', {}, h('summary', {}, count(items.length, 'item')),
-      table(items, { Item: (it) => it.id, Kind: (it) => it.kind, Data: (it) => (it.hex ? code(it.hex) : undefined) })),
+    h('details', {}, h('summary', {}, count(items.length, 'item')), table(items, {
+      Item: (it) => (hasLedger ? link(`#/ledger/item?find=${it.id}`, it.id) : it.id),
+      Kind: (it) => it.kind,
+      Data: (it) => (it.hex ? code(it.hex) : undefined),
+    })),
     h('details', {}, h('summary', {}, count(parts.length, 'component')),
       table(parts, { Component: ([name]) => name, Value: ([, value]) => json(value) })),
   ], button('Move', move, '', `Move ${name}`), online && button('Kick', kick, 'danger', `Kick ${name}`));
 }
 
-/** @type {(target: { account?: string, id?: number }) => Child} */
-function account(target) {
+/** @type {(operator: Operator, target: { account?: string, id?: number }) => Child} */
+function account(operator, target) {
   /** @type {Live<Account>} */
   const live = lookUp({ action: 'show', target });
   const name = live.data?.built_in?.username ?? live.data?.characters[0]?.name ?? `${target.account ?? target.id}`;
@@ -134,7 +138,7 @@ function account(target) {
         'Created': it.built_in ? time(it.built_in.created_ms) : undefined,
         'Characters': `${it.characters.length} of ${it.slots}`,
       }), sanction('mute', it, name), sanction('ban', it, name)),
-      it.characters.map(character),
+      it.characters.map((each) => character(each, offers(operator, 'ledger.statement'))),
       card('Logins', table(it.built_in?.logins ?? [], {
         'Device': (login) => h('span.long', {}, login.label || 'Unnamed'),
         'Signed in': (login) => time(login.created_ms),
@@ -190,7 +194,7 @@ function search(text) {
 export function players({ id: tab = '', query, operator }) {
   if (!operator.moderates) return [heading('Players'), empty('Not for your role', 'This page is for game masters.')];
   const { account: id, character, find = '' } = Object.fromEntries(query);
-  if (id || character) return account(id ? { account: id } : { id: Number(character) });
+  if (id || character) return account(operator, id ? { account: id } : { id: Number(character) });
   return [
     heading('Players', button('Announce', announce)),
     tabs('players', ['search', ...LISTS], tab || 'search'),

@@ -50,10 +50,14 @@ interface Sample {
   handoffs_per_min: number;
 }
 interface NodeEvent { node: number; at_ms: number; kind: string }
+interface AssetReport {
+  asset: string; minted: number; burned: number; held: number; in_flight: number; balanced: boolean;
+}
 interface Backups {
   backups: { taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number }[];
   verified: {
-    at_ms: number; by: string; sound: boolean; error: string; report: Record<string, number | unknown[]> | null;
+    at_ms: number; by: string; sound: boolean; error: string;
+    report: (Record<string, number | unknown[]> & { assets?: AssetReport[] }) | null;
   } | null;
   verifying: boolean;
 }
@@ -114,6 +118,11 @@ interface ChatLine {
 }
 interface ReportSummary { id: number; time: number; reporter: Named; accused: Named; reason: string }
 interface PlayerReport { summary: ReportSummary; channel: string; lines: ChatLine[]; reported?: number | null }
+interface LedgerLine {
+  time: number; asset: string; count: number; change: number; item?: string | null; from: string; to: string;
+  stage: string; cause: string; note: string;
+}
+interface LedgerPage { holder: string; lines: LedgerLine[]; next?: string | null; is_trimmed: boolean }
 
 /** What a page is drawn from. */
 interface View { id: string | undefined; query: URLSearchParams; operator: Operator }

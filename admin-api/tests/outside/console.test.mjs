@@ -102,10 +102,11 @@ async function settleGifts(game) {
     await page.click('.tiles a[href$=messages]');
     await shows('tbody', `${NAME} is worth nothing`);
     await inspect(game);
-    for (const path of ['reports', 'game/guilds', 'game/leaderboards', 'game/webhooks']) {
+    for (const path of ['reports', 'ledger', 'game/guilds', 'game/leaderboards', 'game/webhooks']) {
       await page.goto(`${world.origin}/#/${path}`);
       await shows('.empty', `no ${path.split('/').pop()}`);
     }
+    assert.doesNotMatch(await page.innerText('header nav'), /Ledger/);
 
     process.kill(world.nodes[2].pid, 'SIGKILL');
     await page.goto(`${world.origin}/#/nodes`);
@@ -294,6 +295,35 @@ const steps = {
     await page.locator('tr', { hasText: NAME }).waitFor({ state: 'detached' });
   },
 
+  async 'a game master grants and confiscates goods, and follows them in the ledger'() {
+    const submit = async (verb, asset, count, notice) => {
+      await press(verb);
+      for (const [label, text] of [['Asset', asset], ['Count', count], ['Reason', NAME]]) await fill(label, text);
+      await page.dblclick('dialog .primary');
+      await shows('#toast p', notice);
+    };
+    await open('players?find=<img');
+    for (const name of [NAME, 'Statement']) await page.getByRole('link', { name }).click();
+    await submit('Grant', 'torch', '7', 'Granted 7 torch');
+    await submit('Confiscate', 'torch', '5', 'Confiscated 5 torch');
+    await inspect('statement');
+    await submit('Grant', 'copper', '55', 'Granted 55 copper');
+    await page.click('text=Next page');
+    await shows('tr', /\+7torch.*granted<img/);
+    await page.locator('tr', { hasText: /\+1copper.*granted/ }).first().getByRole('link').click();
+    await shows('.facts', NAME);
+    await press('Confiscate');
+    await confirm('Confiscate', 'stolen');
+    await shows('.facts', 'burned');
+    await open('ledger?asset=torch&period=Minute');
+    for (const total of [/^7 granted/, /^-5 confiscated/]) await shows('.key', total);
+    await inspect('supply');
+
+    await accounts.createCharacter('Sleeper');
+    await open('ledger/statement?find=Sleeper');
+    await submit('Grant', 'torch', '1', 'Queued');
+  },
+
   async 'a game master finds a player and bans them'() {
     await open('players');
     await fill('Character, username or account', '<img');
@@ -338,6 +368,9 @@ const steps = {
       await open(path);
       offered.push(...await buttons());
     }
+    await open('ledger/statement?find=Vera');
+    await shows('h2', 'Character id:');
+    assert.deepEqual(await buttons(), ['Refresh', 'Show']);
     await open('game/messages');
     await shows('main', 'Only admins can read them');
     assert.equal((await api('game/messages', undefined, ticket)).status, 403);
@@ -370,6 +403,7 @@ const steps = {
     await press('Run verify');
     await press('Verify', 'dialog');
     await shows('.banner', 'Sound.');
+    await shows('tr', /^torch.*Balanced/);
     for (let round = 0; round < 3; round++) await admin('backup --out backups --keep 2');
     await shows('[data-name=Number]', '3');
     assert.deepEqual(await page.locator('[data-name=Number]').allInnerTexts(), ['3', '2']);

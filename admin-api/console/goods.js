@@ -1,0 +1,48 @@
+// @ts-check
+// The buttons that grant and confiscate a character's goods.
+
+import { ask, reason } from './dialog.js';
+import { number } from './format.js';
+import { refresh } from './live.js';
+import { offers, runService } from './services.js';
+import { button, input } from './widgets.js';
+
+/** The page is read again once the line has reached the ledger. */
+const LAG_MS = 1200;
+const COUNT = { type: 'number', min: 1, max: Number.MAX_SAFE_INTEGER };
+
+/** @type {(operator: Operator, who: Named, verb: 'Grant' | 'Confiscate', fields: Child, item?: string) => Child} */
+function command(operator, who, verb, fields, item) {
+  const [name, isDestructive] = [`goods.${verb.toLowerCase()}`, verb === 'Confiscate'];
+  return offers(operator, name) && button(verb, () => ask({
+    verb, isDestructive,
+    title: `${verb} ${item ? `item ${item}` : 'goods'} ${isDestructive ? 'from' : 'to'} ${who.name}`,
+    effect: `The goods are ${isDestructive ? 'destroyed' : 'created'} now, or when the character next signs in.`,
+    fields: [fields, reason('Recorded in the ledger and the audit log.', 200)],
+    async run({ asset, count, reason }, key) {
+      const goods = { asset: asset?.trim(), count: count ? Number(count) : undefined, item };
+      /** @type {{ status: string, result: { count?: number, waiting?: number, also_waiting?: boolean } }} */
+      const { status, result } = await runService({
+        name, kind: 'character_command', target: `id:${who.id}`, arguments: { ...goods, reason }, reason, key,
+      });
+      if (status === 'queued') return 'Queued until the character signs in. Do not repeat it.';
+      setTimeout(refresh, LAG_MS);
+      return [
+        `${isDestructive ? 'Confiscated' : 'Granted'} ${number(result.count ?? +count)} ${asset ?? 'item'}.`,
+        result.waiting ? ` Waiting for room: ${number(result.waiting)}.` : '',
+        result.also_waiting && ' The rest is taken from any goods that wait for room.',
+      ];
+    },
+  }), isDestructive ? 'danger' : '');
+}
+
+const asset = () => input('Asset', 'asset', { required: true }, 'Its id in the game’s table of assets.');
+
+/** @type {(operator: Operator, who: Named) => Child} */
+export const grantAndConfiscate = (operator, who) => [
+  command(operator, who, 'Grant', [asset(), input('Count', 'count', { ...COUNT, required: true })]),
+  command(operator, who, 'Confiscate', [asset(), input('Count', 'count', COUNT, 'Leave it empty to take all.')]),
+];
+
+/** @type {(operator: Operator, who: Named, item: string) => Child} */
+export const confiscateItem = (operator, who, item) => command(operator, who, 'Confiscate', [], item);
