@@ -65,7 +65,7 @@ play_in_browser() {
 
 browser_tests() {
   local name
-  for name in accounts social instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
+  for name in accounts social economy instances lobby play; do node "clients/web/test/$name.test.mjs" || return; done
 }
 
 # test_deployments BINARY [PYTEST-ARGUMENT...]

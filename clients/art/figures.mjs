@@ -70,8 +70,10 @@ export function figures() {
   ];
   const items = [
     ...ORES.map((ore, kind) => grid(kind === 3 ? 'crystal' : 'nugget').recoloured(ore)),
-    ...['berries', 'mushroom', 'log', 'sack'].map(grid),
+    ...['berries', 'mushroom', 'log'].map(grid),
   ];
+  const itemsAnd = (/** @type {string[]} */ ...names) =>
+    [...items, ...names.map(grid)].map((item) => new Picture(12, 12).with(item.outlined(), 1));
   return {
     ...numbered('player', PLAYERS.map((colours) => figure('person', colours))),
     ...numbered('villager', VILLAGERS.map((colours) => figure('person', colours, grid('hat')))),
@@ -81,7 +83,9 @@ export function figures() {
     // By item kind: full, then empty.
     ...numbered('source', sources.map((states) => states.map(thing))),
     // By item kind. The last frame stands for any other kind.
-    item: items.map((item) => new Picture(12, 12).with(item.outlined(), 1)),
+    item: itemsAnd('sack', 'pickaxe', 'straw.hat', 'sack'),
+    // The economy's assets. The last frame stands for any other asset.
+    goods: itemsAnd('pickaxe', 'straw.hat', 'coin', 'plank', 'bread', 'torch', 'sack'),
     well: [grid('well').outlined().standing(18, 18)],
   };
 }

@@ -7,7 +7,7 @@ const WALK = {
 };
 const ACTIONS = {
   Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', KeyP: 'people', Enter: 'talk',
-  KeyF: 'strike', Equal: 'nearer', Minus: 'farther',
+  KeyF: 'strike', KeyI: 'economy', Equal: 'nearer', Minus: 'farther',
 };
 
 export class Controls {

@@ -2,6 +2,7 @@
 
 import { Code, frontier } from './codec.js';
 import { KIND } from './draw.js';
+import { frameOf } from './economy-goods.js';
 import { variantOf } from './sprites.js';
 import { unknownEvent } from './text.js';
 
@@ -11,8 +12,11 @@ const CHARACTER_LOOKS = 8n;
 const REASON_MAX_BYTES = 120;
 // Gathering has a cooldown of one second, so a held key need not ask more often.
 const GATHER_EVERY_MS = 1050;
-/** By item kind. The last name stands for any other kind. */
-const ITEM_NAMES = ['Copper', 'Silver', 'Gold', 'Crystal', 'Berries', 'Mushrooms', 'Firewood', 'Something else'];
+/** By item kind. */
+const ITEM_NAMES = [
+  'Copper', 'Silver', 'Gold', 'Crystal', 'Berries', 'Mushrooms', 'Firewood', 'Something else', 'Pickaxe', 'Straw hat',
+];
+const OTHER_KIND = 7;
 /** By `Look.form`. */
 const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
 
@@ -29,7 +33,7 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
  */
 
 /** @param {number} kind */
-const stackOf = (kind) => Math.min(kind, ITEM_NAMES.length - 1);
+const stackOf = (kind) => (kind < ITEM_NAMES.length ? kind : OTHER_KIND);
 
 /**
  * A body of the game: one that cannot be read is shown as nothing rather than ending the session.
@@ -112,8 +116,10 @@ export class DemoWorld {
     return {};
   }
 
-  /** @param {{ kind: number, look: Uint8Array }} entity */
-  sprite({ kind, look }) {
+  /** @param {{ kind: number, look: Uint8Array, components?: import('./demo-types.js').Components }} entity */
+  sprite({ kind, look, components }) {
+    const lots = components?.Pile?.lots;
+    if (lots) return { sprite: 'goods', frame: frameOf(lots.length === 1 ? lots[0].asset : '') };
     const { variant = 0, left = 0, form = 0 } = read(frontier.Look, look) ?? {};
     if (kind === KIND.item) return { sprite: 'item', frame: variant };
     if (kind === KIND.ore) return { sprite: variantOf('source', variant), frame: Number(left === 0) };

@@ -9,6 +9,7 @@ import { schema as demoSchema } from './demo-schema.js';
 import { DemoWorld } from './demo.js';
 import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
+import { Economy } from './economy.js';
 import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
 import { Instances } from './instances.js';
@@ -25,7 +26,7 @@ const STRIDE_MS = 120; // a figure keeps walking for this long after it last mov
 const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fern'];
 const SAY_MAX_BYTES = 200;
 const BUTTONS = {
-  gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people',
+  gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people', 'economy-toggle': 'economy',
   cave: 'cave', duel: 'duel', house: 'house', strike: 'strike', 'instance-leave': 'leaveInstance',
 };
 
@@ -70,6 +71,7 @@ const state = {
   game: undefined, // what the page knows of the game: DemoWorld, AnyGame or DescribedGame
   social: undefined, // the demo's chat and people
   instances: undefined, // the demo's cave, arena and house
+  economy: undefined, // the demo's bag, vendor, trade, mail and market
   says: new Map(),
   enteredAt: new WeakMap(),
   moves: new WeakMap(), // where and when each entity last moved
@@ -146,6 +148,7 @@ function describe(description) {
   state.client.schema = description ? (description.schema ?? undefined) : demoSchema;
   state.social = description ? undefined : new Social(state.client, gamePage);
   state.instances = description ? undefined : new Instances(state.client, gamePage);
+  state.economy = description ? undefined : new Economy(state.client, gamePage);
   if (description?.schema) state.game = new DescribedGame(description, gamePage, state.client);
   else state.game = description ? new AnyGame(description, gamePage) : new DemoWorld(gamePage);
 }
@@ -257,7 +260,7 @@ function act(name) {
   switch (name) {
     case 'gather':
     case 'pickUp':
-      state.game.act(name);
+      if (name === 'gather' || !state.economy?.pickUp()) state.game.act(name);
       break;
     case 'cave':
     case 'duel':
@@ -271,7 +274,11 @@ function act(name) {
       hud.showRegions(state.showsBorders);
       break;
     case 'people':
+      state.economy?.toggle(false);
       state.social?.toggle();
+      break;
+    case 'economy':
+      state.economy?.toggle();
       break;
     case 'talk':
       document.getElementById('say-text').focus();
@@ -395,7 +402,7 @@ for (const [id, action] of Object.entries(BUTTONS)) {
   on(id, 'click', (event) => {
     act(action);
     // After a click, Space and Enter must not press this button again.
-    if (event.detail > 0) canvas.focus();
+    if (event.detail > 0 && action !== 'economy') canvas.focus();
   });
 }
 on('leave', 'click', () => state.client.leave());

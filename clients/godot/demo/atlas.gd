@@ -50,8 +50,9 @@ const SPRITES: Dictionary[String, Array] = {
 	"source4": [72, 468, 18, 18, 2],
 	"source5": [108, 468, 18, 18, 2],
 	"source6": [144, 468, 18, 18, 2],
-	"item": [180, 468, 12, 12, 8],
-	"well": [276, 468, 18, 18, 1],
+	"item": [180, 468, 12, 12, 11],
+	"goods": [312, 468, 12, 12, 14],
+	"well": [480, 468, 18, 18, 1],
 }
 ## Kinds of ground, from the lowest to the highest.
 const MATERIALS: Array[String] = [

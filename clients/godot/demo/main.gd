@@ -8,6 +8,8 @@ const STALL_MS := 2000
 ## A pointer that is this far from the character makes it walk at full speed.
 const FULL_SPEED_PIXELS := 32.0
 
+var economy: DemoEconomy
+
 # Whether the pointer or a finger is held on the ground, and where on the screen.
 var _follows_pointer := false
 var _pointer := Vector2.ZERO
@@ -38,6 +40,11 @@ func _ready() -> void:
 	_instances = DemoInstances.new(client, hud)
 	_instances.fight_changed.connect(_show_health)
 	_instances.fight_ended.connect(_on_fight_ended)
+	var game := FrontierGame.new(client)
+	game.bag_changed.connect(refresh_items.unbind(1))
+	economy = DemoEconomy.new(client, game, hud)
+	hud.add_child(economy)
+	spawner.scenes[FrontierGame.EntityKind.PILE] = preload("ore.tscn")
 	spawner.spawned.connect(_show_health_of)
 	client.instance_changed.connect(_on_instance_changed)
 	client.walls.changed.connect(_on_walls_changed)
@@ -78,6 +85,10 @@ func _unhandled_input(event: InputEvent) -> void:
 		if event.is_pressed():
 			get_viewport().gui_release_focus()
 			_follows_pointer = mouse.button_mask & MOUSE_BUTTON_MASK_LEFT != 0
+	elif event.is_action_pressed("economy"):
+		economy.toggle()
+	elif economy.has_keyboard():
+		return
 	elif event.is_action_pressed("gather"):
 		gather()
 	elif event.is_action_pressed("pick_up"):
@@ -133,6 +144,9 @@ func gather() -> void:
 
 
 func pick_up() -> void:
+	if economy.goods.piles():
+		_tell("", await FrontierGame.bag_pick_up(client, FrontierGame.BagPickUp.new()), null)
+		return
 	var reply := await Frontier.pick_up(client)
 	_tell("You picked up", reply, reply.gathered)
 
@@ -165,7 +179,7 @@ func _tell(how: String, reply: MarchlandReply, came: Frontier.Gathered) -> void:
 
 ## Where the player wants to go: by keys, or to where the pointer or a finger is held.
 func _direction() -> Vector2:
-	if get_viewport().gui_get_focus_owner() is LineEdit:
+	if get_viewport().gui_get_focus_owner() is LineEdit or economy.has_keyboard():
 		return Vector2.ZERO
 	_follows_pointer = _follows_pointer and Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT)
 	if _follows_pointer:

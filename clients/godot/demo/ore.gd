@@ -1,11 +1,21 @@
 class_name DemoOre
 extends Node2D
-## Something to gather from, such as a vein or a bush, or an item on the ground.
+## Something to gather from, such as a vein or a bush, or an item or a pile on the ground.
 
-## By item kind. The last name stands for any other kind.
+## By item kind.
 const NAMES: Array[String] = [
-	"Copper", "Silver", "Gold", "Crystal", "Berries", "Mushrooms", "Firewood", "Something else"
+	"Copper",
+	"Silver",
+	"Gold",
+	"Crystal",
+	"Berries",
+	"Mushrooms",
+	"Firewood",
+	"Something else",
+	"Pickaxe",
+	"Straw hat"
 ]
+const OTHER_KIND := 7
 
 var entity: MarchlandEntity
 
@@ -15,6 +25,11 @@ func _ready() -> void:
 
 
 func _draw() -> void:
+	var pile := FrontierGame.components_of(entity).pile
+	if pile != null:
+		var asset := pile.lots[0].asset if pile.lots.size() == 1 else ""
+		DemoSprites.draw_standing(self, "goods", DemoEconomy.frame_of(asset))
+		return
 	var look := Frontier.Look.decode(entity.look)
 	if look == null:
 		return
@@ -26,4 +41,4 @@ func _draw() -> void:
 
 
 static func name_of(kind: int) -> String:
-	return NAMES[mini(kind, NAMES.size() - 1)]
+	return NAMES[kind if kind < NAMES.size() else OTHER_KIND]

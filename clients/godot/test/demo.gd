@@ -138,7 +138,7 @@ func _fits_screens() -> void:
 	var counts := stacks.map(
 		func(stack: Node) -> String: return stack.get_node("Count").get("text")
 	)
-	_check("items are grouped by kind", " ".join(counts) == "50 50 50 50 50 50 50 650")
+	_check("items are grouped by kind", " ".join(counts) == "50 50 50 50 50 50 50 550 50 50")
 	_hud.toggle_borders()
 	_hud.add_line("A long line. ".repeat(10))
 	_hud.banner("Servers 1, 2 and 3 failed, back after 12.5 s, nothing lost")

@@ -61,7 +61,7 @@ test('forms and item kinds have their own sprites, and unknown ones fall back', 
     [KIND.ore, { variant: 4, left: 1 }, 'source4:0'],
     [KIND.ore, { variant: 4, left: 0 }, 'source4:1'],
     [KIND.item, { variant: 6 }, 'item:6'],
-    [KIND.item, { variant: 99 }, 'item:7'],
+    [KIND.item, { variant: 99 }, 'item:10'],
   ]) assert.deepEqual(drawn([demo(kind, look)]), [expected]);
 });
 

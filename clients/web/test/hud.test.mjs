@@ -18,7 +18,7 @@ try {
   entity.items = Array.from({ length: 256 }, (_, id) => ({ id: 1000 + id, kind: id % 16 }));
   await page.evaluate('window.marchland.drop()');
   await page.getByText('Reconnected after').first().waitFor();
-  await page.getByLabel('Something else: 144').waitFor();
+  await page.getByLabel('Something else: 112').waitFor();
   await page.getByLabel('Berries: 16').tap();
   await page.getByLabel('Berries: 15').waitFor();
 

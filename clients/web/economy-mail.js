@@ -1,0 +1,68 @@
+// @ts-check
+// The mailbox, and the form for a new letter.
+
+import { iconOf, lotOf } from './economy-goods.js';
+import {
+  button, column, fill, heading, hint, keyOf, labelled, line, make, number, pager, picker, row, tabs,
+} from './economy-ui.js';
+
+/** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
+export function mailPanel(goods) {
+  const [to, message, price, pick] = [make('input'), make('input', { maxLength: 500 }), number('0'), picker(goods)];
+  const [views, inbox, attachments] = [line(), column(), column()];
+  /** @type {Map<string, import('./demo-types.js').Lot>} */
+  const attached = new Map();
+  const pages = pager(goods, /** @type {bigint|undefined} */ (undefined), (from) =>
+    goods.ask('mail.list', { from }).then((page) => page && [page.letters, page.next]));
+  const form = column(
+    labelled('To', to),
+    labelled('Message', message),
+    line(...pick.fields, pick.button('Attach', (lot) => attached.set(keyOf(lot), lot) && goods.changed())),
+    attachments,
+    line(labelled('Cash on delivery', price), Object.assign(button('Send', send), { className: 'primary' })),
+  );
+  form.hidden = true;
+  goods.client.onEvent('MailReturned', ({ lots }) => goods.news(`Your mail came back: ${goods.text(lots)}.`));
+  goods.client.onEvent('MailArrived', ({ from }) => {
+    goods.news(`You have mail from ${from}.`);
+    if (inbox.checkVisibility()) pages.load();
+  });
+
+  async function send() {
+    const lots = [...attached.values()];
+    const letter = { to: to.value.trim(), text: message.value, lots, price: BigInt(price.value) };
+    if (!(await goods.act('mail.send', letter, `Sent to ${letter.to}.`))) return;
+    [message.value, price.value] = ['', '0'];
+    attached.clear();
+    goods.changed();
+  }
+
+  /** @param {import('./demo-types.js').MailLetter} letter */
+  function letterCard({ id, from, text, lots, price }) {
+    // With the items' data, the request could be too large.
+    const request = { id, price, lots: lots.map(({ asset, count, item }) => lotOf(asset, count, item)) };
+    /** @type {(label: string, route: 'mail.take'|'mail.send_back'|'mail.delete') => HTMLElement} */
+    const action = (label, route) =>
+      button(label, () => goods.act(route, route === 'mail.take' ? request : { id }).then(() => pages.load()), id);
+    const words = make('p', {}, heading(from || 'Unknown sender'), text);
+    if (lots.length === 0) return make('div', { className: 'line card' }, words, action('Delete', 'mail.delete'));
+    return make('div', { className: 'column card' }, words,
+      row(iconOf(lots[0]), goods.text(lots), price > 0n ? `Costs ${goods.money(price)}` : '',
+        action(price > 0n ? 'Pay and take' : 'Take', 'mail.take'), action('Send back', 'mail.send_back')));
+  }
+
+  function draw() {
+    fill(views, ...tabs(['Inbox', 'Write'], form.hidden ? 'Inbox' : 'Write', (view) => {
+      [form.hidden, inbox.hidden] = [view === 'Inbox', view === 'Write'];
+      goods.changed();
+      if (form.hidden) pages.load();
+    }));
+    const letters = pages.entries?.map(letterCard);
+    fill(inbox, pages.buttons(), letters?.length === 0 && hint('No letters.'), ...(letters ?? []));
+    fill(attachments, ...Array.from(attached, ([key, lot]) =>
+      row(iconOf(lot), goods.text([lot]), '', button('Remove', () => attached.delete(key) && goods.changed(), key))));
+    pick.draw();
+  }
+
+  return { root: column(views, inbox, form), draw, load: () => pages.load([undefined]) };
+}

@@ -1,0 +1,133 @@
+// Two players use the demo's bag, vendor, trade, mail and market in a real browser:
+// `MARCHLAND_PLAY_URL=http://127.0.0.1:7201/play node clients/web/test/economy.test.mjs`.
+//
+// `MARCHLAND_PICTURES` names a folder for screenshots.
+
+import assert from 'node:assert/strict';
+import { launch } from './browser.mjs';
+
+const MARKUP = 'Fresh <b>bread</b> & <img src=x>';
+const browser = await launch();
+const problems = [];
+
+async function player(name, viewport) {
+  const page = await browser.newPage({ viewport });
+  page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
+  // Without a graphics card, two pages that draw at full rate would starve the cluster.
+  await page.addInitScript('window.requestAnimationFrame = (draw) => setTimeout(draw, 1000)');
+  await page.goto(process.env.MARCHLAND_PLAY_URL);
+  await page.fill('#name', name);
+  await page.keyboard.press('Enter');
+  await page.click('#economy-toggle');
+  const root = page.locator('#economy');
+  const field = (label) => root.locator(`[aria-label="${label}"]:visible`);
+  return {
+    name,
+    page,
+    sees: (text) => root.getByText(text).filter({ visible: true }).first().waitFor(),
+    type: (label, text) => field(label).fill(text),
+    choose: (label, option) => field(label).selectOption({ label: option }),
+    press: (label, row) => (row ? root.locator('.card', { hasText: row }) : root)
+      .getByRole('button', { name: label, exact: true, disabled: false }).first().press('Enter'),
+    async picture(file) {
+      const folder = process.env.MARCHLAND_PICTURES;
+      if (folder) await page.screenshot({ path: `${folder}/web-${file}.png` });
+    },
+  };
+}
+
+async function vendorAndBag(ada) {
+  await ada.sees('Coins ×500');
+  await ada.press('Vendor');
+  await ada.press('Sell', 'Crystal');
+  await ada.sees('Not enough');
+  await ada.press('Buy', 'Straw hat');
+  await ada.sees('Coins ×485');
+  await ada.picture('vendor');
+  await ada.press('Bag');
+  await ada.press(/Pickaxe/);
+  await ada.press('Equip');
+  await ada.sees('Equipped: hand');
+  await ada.press(/Planks ×50/);
+  await ada.type('Count', '7');
+  await ada.press('Move');
+  await ada.press('Slot 12: empty');
+  await ada.press('Slot 12: Planks ×7');
+  await ada.press('Drop');
+  await ada.sees('On the ground');
+  await ada.press(/Bread ×5/);
+  await ada.picture('bag');
+  await ada.type('Count', '1');
+  for (const label of ['Destroy', 'Destroy', 'Pick up']) await ada.press(label);
+}
+
+async function trade(ada, bo) {
+  await Promise.all([ada.press('Trade'), bo.press('Trade')]);
+  assert.doesNotMatch(await ada.page.innerText('#economy'), /Miller|Baker/, 'villagers do not trade');
+  await ada.press('Ask', bo.name);
+  await bo.press('Accept', ada.name);
+  await ada.choose('Goods', 'Straw hat');
+  await ada.press('Offer');
+  await bo.choose('Goods', 'Coins ×500');
+  await bo.press('Offer');
+  await bo.press('Retract');
+  await bo.sees('Nothing offered.');
+  await bo.type('Count', '20');
+  await bo.press('Offer');
+  await Promise.all([ada.sees('Coins ×20'), ada.sees('Straw hat')]);
+  await ada.press('Confirm');
+  await bo.sees(`${ada.name} · confirmed`);
+  await Promise.all([ada.picture('trade'), bo.picture('trade-phone')]);
+  await bo.press('Confirm');
+  await ada.sees('Coins ×505');
+}
+
+async function mail(ada, bo) {
+  await Promise.all([ada.press('Mail'), bo.press('Mail')]);
+  await ada.press('Write');
+  await ada.type('To', bo.name);
+  await ada.type('Message', MARKUP);
+  await ada.choose('Goods', 'Bread ×4');
+  await ada.press('Attach');
+  await ada.type('Cash on delivery', '6');
+  await ada.picture('mail-write');
+  await ada.press('Send');
+  await bo.sees(MARKUP);
+  await bo.picture('mail-phone');
+  await bo.press('Pay and take');
+  await bo.press('Delete');
+  await Promise.all([ada.sees('Coins ×511'), bo.sees('No letters.')]);
+}
+
+async function market(ada, bo) {
+  await Promise.all([ada.press('Market'), bo.press('Market')]);
+  await ada.press('My listings');
+  await ada.choose('Goods', 'Planks ×100');
+  await ada.type('Count', '30');
+  await ada.type('Price each', '2');
+  await ada.press('Sell');
+  await ada.sees('You listed');
+  await bo.choose('Asset', 'Planks');
+  await bo.type('Count', '10');
+  await bo.press('Buy 10 for 20', 'Planks ×30');
+  await Promise.all([ada.sees('Coins ×530'), bo.sees('Planks ×20')]);
+  await Promise.all([ada.picture('market'), bo.picture('market-phone')]);
+  await ada.press('Cancel');
+  await ada.sees('No listings.');
+}
+
+try {
+  const [ada, bo] = await Promise.all([
+    player(`Ada${process.pid}`, { width: 1280, height: 720 }),
+    player(`Bo${process.pid}`, { width: 390, height: 844 }),
+  ]);
+  for (const part of [vendorAndBag, trade, mail, market]) await part(ada, bo);
+  await ada.page.keyboard.press('Escape');
+  await ada.page.getByLabel('Pickaxe: 1').waitFor();
+  assert.ok(await ada.page.isHidden('#economy'));
+  await Promise.all([ada, bo].map(({ page }) => page.click('#leave')));
+  assert.deepEqual(problems, []);
+  console.log('economy: ok');
+} finally {
+  await browser.close();
+}
