@@ -9,9 +9,9 @@ use std::pin::Pin;
 use futures::stream::BoxStream;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
-    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply, Journal,
-    MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    StatusReply, TakeCutReply,
+    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, GoodsCount, InspectReply,
+    InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
@@ -26,6 +26,9 @@ pub type Answer<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A group's state at a cut, on its way.
 pub type Pieces = BoxStream<'static, Result<Piece, Status>>;
+
+/// The goods in a group at a cut, in parts.
+pub type Counts = BoxStream<'static, Result<GoodsCount, Status>>;
 
 /// A sign-in token for the browser client, with what it needs to use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -89,6 +92,11 @@ pub trait AdminBackend: Send + Sync + 'static {
 
     /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
     fn read_cut(&self, group: GroupId, cut: CutNumber) -> Pieces;
+
+    /// The goods in that state.
+    fn count_goods(&self, _request: InspectRequest) -> Counts {
+        Box::pin(futures::stream::iter([Err(Status::unimplemented("this node cannot count goods"))]))
+    }
 
     /// Remembers that a backup of this Unix time is complete. Returns the time of the newest one.
     fn note_backup(&self, taken_ms: u64) -> u64;

@@ -350,6 +350,16 @@ impl AdminNode {
         self.within(CALL_TIMEOUT, self.grpc.clone().read_cut(request)).await
     }
 
+    /// The goods in its replica of a group at a cut. It must be asked at the same times as [`Self::read_cut`].
+    pub async fn count_goods(&self, group: GroupId, cut: CutNumber) -> Result<crate::Counts, CallError> {
+        let request = self.request(InspectRequest { group: group.0, cut: cut.0 });
+        Ok(match &self.route {
+            Route::Admin => Box::pin(self.within(CALL_TIMEOUT, self.grpc.clone().count_goods(request)).await?),
+            Route::Peer(peer) => Box::pin(self.within(CALL_TIMEOUT, peer.clone().count_goods(request)).await?),
+            Route::Own(backend) => backend.count_goods(request.into_inner()),
+        })
+    }
+
     /// Gives it a new certificate for its key.
     pub async fn renew_certificate(&self, certificate: String) -> Result<(), CallError> {
         let request = self.request(Renewal { certificate });

@@ -33,7 +33,7 @@ mod webhooks;
 pub mod worlds;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};
-pub use backend::{AdminBackend, Answer, KnownNode, MemberPages, MetricNames, MintedToken, Pieces};
+pub use backend::{AdminBackend, Answer, Counts, KnownNode, MemberPages, MetricNames, MintedToken, Pieces};
 pub use service::AdminService;
 pub use standard::add_standard_services;
 pub use tickets::{MINUTES_MAX, Tickets};

@@ -119,6 +119,12 @@ fn reason_of<M>(request: &Request<M>) -> String {
 impl Admin for AdminService {
     type InspectPagesStream = BoxStream<'static, Result<InspectReply, Status>>;
     type ReadCutStream = BoxStream<'static, Result<CutPiece, Status>>;
+    type CountGoodsStream = crate::Counts;
+
+    async fn count_goods(&self, request: Request<InspectRequest>) -> Result<Response<Self::CountGoodsStream>, Status> {
+        self.viewer(&request)?;
+        Ok(Response::new(self.backend.count_goods(request.into_inner())))
+    }
 
     async fn read_cut(&self, request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
         let operator = self.commander(&request, "creating a backup")?;

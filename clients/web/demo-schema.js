@@ -3,29 +3,50 @@
 /** @type {import('./index.js').Schema} */
 export const schema = {
   "components": [
+    {"code": 160194513, "name": "Bag", "seen_by": "owner", "type": "Bag"},
     {"code": 145337644, "name": "Boss", "seen_by": "server"},
     {"code": 179956514, "name": "Fighter", "seen_by": "server"},
+    {"code": 90826976, "name": "KitClaimed", "seen_by": "server"},
+    {"code": 39619117, "colour": "#b08850", "name": "Pile", "seen_by": "everyone", "type": "Pile"},
     {"code": 63409060, "name": "Prospector", "seen_by": "server"},
     {"code": 71986211, "name": "RateLimits", "seen_by": "server"},
     {"code": 148671088, "name": "Rating", "seen_by": "server"},
     {"code": 229297535, "name": "SocialMemberships", "seen_by": "server"},
     {"code": 47958949, "name": "SocialMuted", "seen_by": "server"},
+    {"code": 3911402, "name": "Trading", "seen_by": "owner", "type": "Trading"},
+    {"code": 245644915, "colour": "#5b8fb9", "name": "Vendor", "seen_by": "everyone", "type": "Vendor"},
+    {"code": 26364108, "name": "Wallet", "seen_by": "owner", "type": "Wallet"},
   ],
   "events": [
+    {"code": 3567861, "name": "BankChanged", "type": "BankChanged"},
     {"code": 258165729, "name": "ChatLine", "type": "ChatLine"},
     {"code": 70030531, "name": "Contact", "type": "Contact"},
     {"code": 93469657, "name": "EntryRefused", "type": "EntryRefused"},
     {"code": 89317706, "name": "FightState", "type": "FightState"},
     {"code": 202648328, "name": "GroupChanged", "type": "GroupChanged"},
     {"code": 195346691, "name": "GroupInvitation", "type": "GroupInvitation"},
+    {"code": 117969567, "name": "MailArrived", "type": "MailArrived"},
+    {"code": 138075017, "name": "MailReturned", "type": "MailReturned"},
+    {"code": 10284659, "name": "MarketSold", "type": "MarketSold"},
     {"code": 114675794, "name": "MatchChanged", "type": "MatchChanged"},
     {"code": 87081373, "name": "SocialGuildRenamed", "type": "SocialGuildRenamed"},
     {"code": 122207578, "name": "SocialGuildRequest", "type": "SocialGuildRequest"},
     {"code": 33902820, "name": "SocialLineRemoved", "type": "SocialLineRemoved"},
+    {"code": 101619359, "name": "TradeAsked", "type": "TradeAsked"},
+    {"code": 210373823, "name": "TradeEnded", "type": "TradeEnded"},
+    {"code": 64142511, "name": "TradeWithdrawn", "type": "TradeWithdrawn"},
   ],
   "format": 1,
   "name": "frontier",
   "routes": [
+    {"code": 201416291, "name": "assets.describe", "notify": false, "reply": "ItemData", "request": "Lot"},
+    {"code": 178635166, "name": "assets.list", "notify": false, "reply": "AssetPage", "request": "AssetSearch"},
+    {"code": 148219741, "name": "bag.destroy", "notify": false, "reply": "Empty", "request": "BagRemove"},
+    {"code": 227559652, "name": "bag.drop", "notify": false, "reply": "Empty", "request": "BagRemove"},
+    {"code": 134656091, "name": "bag.equip", "notify": false, "reply": "Empty", "request": "BagItem"},
+    {"code": 14874236, "name": "bag.move", "notify": false, "reply": "Empty", "request": "BagMove"},
+    {"code": 214450888, "name": "bag.pick_up", "notify": false, "reply": "Empty", "request": "BagPickUp"},
+    {"code": 232843794, "name": "bag.unequip", "notify": false, "reply": "Empty", "request": "BagItem"},
     {"code": 258735572, "name": "cave.enter", "notify": false, "reply": "Empty", "request": "CaveEnter"},
     {"code": 117201153, "name": "chat.history", "notify": false, "reply": "ChatHistory", "request": "ChatRecall"},
     {"code": 175101503, "name": "chat.join", "notify": false, "reply": "Empty", "request": "ByName"},
@@ -51,11 +72,29 @@ export const schema = {
     {"code": 6197404, "name": "guild.requests", "notify": false, "reply": "SocialGuildRequests", "request": "Empty"},
     {"code": 5747938, "name": "guild.search", "notify": false, "reply": "SocialGuildPage", "request": "SocialGuildSearch"},
     {"code": 58392715, "name": "guild.set_motd", "notify": false, "reply": "Empty", "request": "GuildMotd"},
+    {"code": 26859879, "name": "guild_bank.deposit", "notify": false, "reply": "Empty", "request": "Goods"},
+    {"code": 53682787, "name": "guild_bank.log", "notify": false, "reply": "BankLog", "request": "Empty"},
+    {"code": 97238764, "name": "guild_bank.set_rank", "notify": false, "reply": "Empty", "request": "BankRank"},
+    {"code": 40439350, "name": "guild_bank.show", "notify": false, "reply": "BankContents", "request": "Empty"},
+    {"code": 102545465, "name": "guild_bank.withdraw", "notify": false, "reply": "Empty", "request": "Goods"},
     {"code": 80824251, "name": "house.enter", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 55554939, "name": "instance.leave", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 22325731, "name": "instance.ready", "notify": false, "reply": "Empty", "request": "InstanceReady"},
+    {"code": 134752533, "name": "kit.claim", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 155485243, "name": "leaderboard.around", "notify": false, "reply": "LeaderboardPage", "request": "LeaderboardQuery"},
     {"code": 9934929, "name": "leaderboard.top", "notify": false, "reply": "LeaderboardPage", "request": "LeaderboardQuery"},
+    {"code": 240299227, "name": "mail.delete", "notify": false, "reply": "Empty", "request": "MailId"},
+    {"code": 258597192, "name": "mail.list", "notify": false, "reply": "MailPage", "request": "MailBrowse"},
+    {"code": 219522766, "name": "mail.send", "notify": false, "reply": "Empty", "request": "MailSend"},
+    {"code": 51009484, "name": "mail.send_back", "notify": false, "reply": "Empty", "request": "MailId"},
+    {"code": 165990899, "name": "mail.take", "notify": false, "reply": "Empty", "request": "MailTake"},
+    {"code": 24662995, "name": "mail.terms", "notify": false, "reply": "MailTerms", "request": "Empty"},
+    {"code": 17040371, "name": "market.buy", "notify": false, "reply": "Empty", "request": "MarketBuy"},
+    {"code": 55495683, "name": "market.cancel", "notify": false, "reply": "Empty", "request": "MarketCancel"},
+    {"code": 45012174, "name": "market.mine", "notify": false, "reply": "MarketPage", "request": "Empty"},
+    {"code": 177432609, "name": "market.search", "notify": false, "reply": "MarketPage", "request": "MarketSearch"},
+    {"code": 10815917, "name": "market.sell", "notify": false, "reply": "MarketListing", "request": "MarketSell"},
+    {"code": 125022100, "name": "market.terms", "notify": false, "reply": "MarketTerms", "request": "Empty"},
     {"code": 208355170, "name": "match.cancel", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 142610968, "name": "match.join", "notify": false, "reply": "Empty", "request": "MatchJoin"},
     {"code": 176853855, "name": "party.accept", "notify": false, "reply": "Empty", "request": "GroupAccept"},
@@ -65,8 +104,130 @@ export const schema = {
     {"code": 66533758, "name": "party.leave", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 67381529, "name": "party.promote", "notify": false, "reply": "Empty", "request": "GroupPromote"},
     {"code": 258904304, "name": "tally.add", "notify": false, "reply": "Tally", "request": "TallyAdd"},
+    {"code": 32723371, "name": "trade.cancel", "notify": false, "reply": "Empty", "request": "Empty"},
+    {"code": 84212767, "name": "trade.confirm", "notify": false, "reply": "Empty", "request": "TradeConfirm"},
+    {"code": 239515913, "name": "trade.decline", "notify": false, "reply": "Empty", "request": "TradeOpen"},
+    {"code": 233091309, "name": "trade.offer", "notify": false, "reply": "Empty", "request": "Goods"},
+    {"code": 23981753, "name": "trade.open", "notify": false, "reply": "Empty", "request": "TradeOpen"},
+    {"code": 218979238, "name": "trade.retract", "notify": false, "reply": "Empty", "request": "Goods"},
+    {"code": 96423961, "name": "vendor.deal", "notify": false, "reply": "Empty", "request": "VendorDeal"},
+    {"code": 198105168, "name": "vendor.offers", "notify": false, "reply": "VendorOffers", "request": "VendorBrowse"},
   ],
   "types": {
+    "Asset": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "string"},
+        {"name": "form", "number": 2, "type": {"named": "AssetForm"}},
+        {"name": "name", "number": 3, "type": {"optional": "string"}},
+        {"name": "limit", "number": 4, "type": {"optional": "u64"}},
+        {"name": "stack", "number": 5, "type": {"optional": "u64"}},
+        {"name": "kind", "number": 6, "type": {"optional": "u32"}},
+        {"name": "equip", "number": 7, "type": {"optional": "string"}},
+        {"name": "binds", "number": 8, "type": {"optional": {"named": "Binding"}}},
+      ],
+      "kind": "struct",
+    },
+    "AssetForm": {
+      "fields": [
+        {"name": "Currency", "number": 0, "type": "unit"},
+        {"name": "Stack", "number": 1, "type": "unit"},
+        {"name": "Unique", "number": 2, "type": "unit"},
+      ],
+      "kind": "enum",
+    },
+    "AssetPage": {
+      "fields": [
+        {"name": "assets", "number": 1, "type": {"list": {"named": "Asset"}}},
+        {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "AssetSearch": {
+      "fields": [
+        {"name": "text", "number": 1, "type": "string"},
+        {"name": "from", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "Bag": {
+      "fields": [
+        {"name": "size", "number": 1, "type": "u32"},
+        {"name": "slots", "number": 2, "type": {"map": ["u32", {"named": "Lot"}]}},
+        {"name": "worn", "number": 3, "type": {"map": ["string", {"named": "Lot"}]}},
+        {"name": "bound", "number": 4, "type": {"list": "item"}},
+        {"name": "overflow", "number": 5, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "BagItem": {
+      "fields": [
+        {"name": "item", "number": 1, "type": "item"},
+      ],
+      "kind": "struct",
+    },
+    "BagMove": {
+      "fields": [
+        {"name": "from", "number": 1, "type": "u32"},
+        {"name": "to", "number": 2, "type": "u32"},
+        {"name": "count", "number": 3, "type": {"optional": "u64"}},
+      ],
+      "kind": "struct",
+    },
+    "BagPickUp": {
+      "fields": [
+        {"name": "pile", "number": 1, "type": {"optional": "entity"}},
+        {"name": "lots", "number": 2, "type": {"list": {"named": "Lot"}}},
+      ],
+      "kind": "struct",
+    },
+    "BagRemove": {
+      "fields": [
+        {"name": "lot", "number": 1, "type": {"named": "Lot"}},
+        {"name": "slot", "number": 2, "type": {"optional": "u32"}},
+      ],
+      "kind": "struct",
+    },
+    "BankChanged": {
+      "fields": [],
+      "kind": "struct",
+    },
+    "BankContents": {
+      "fields": [
+        {"name": "lots", "number": 1, "type": {"list": {"named": "Lot"}}},
+        {"name": "rank", "number": 2, "type": {"named": "GroupRank"}},
+      ],
+      "kind": "struct",
+    },
+    "BankEntry": {
+      "fields": [
+        {"name": "time", "number": 1, "type": "time"},
+        {"name": "by", "number": 2, "type": "character"},
+        {"name": "name", "number": 3, "type": "string"},
+        {"name": "is_deposit", "number": 4, "type": "bool"},
+        {"name": "lot", "number": 5, "type": {"named": "Lot"}},
+      ],
+      "kind": "struct",
+    },
+    "BankLog": {
+      "fields": [
+        {"name": "entries", "number": 1, "type": {"list": {"named": "BankEntry"}}},
+      ],
+      "kind": "struct",
+    },
+    "BankRank": {
+      "fields": [
+        {"name": "rank", "number": 1, "type": {"named": "GroupRank"}},
+      ],
+      "kind": "struct",
+    },
+    "Binding": {
+      "fields": [
+        {"name": "Never", "number": 0, "type": "unit"},
+        {"name": "Pickup", "number": 1, "type": "unit"},
+        {"name": "Equip", "number": 2, "type": "unit"},
+      ],
+      "kind": "enum",
+    },
     "ByName": {
       "fields": [
         {"name": "name", "number": 1, "type": "string"},
@@ -166,6 +327,12 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "Goods": {
+      "fields": [
+        {"name": "lots", "number": 1, "type": {"list": {"named": "Lot"}}},
+      ],
+      "kind": "struct",
+    },
     "GroupAccept": {
       "fields": [
         {"name": "key", "number": 1, "type": "string"},
@@ -249,6 +416,12 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "ItemData": {
+      "fields": [
+        {"name": "json", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
     "LeaderboardEntry": {
       "fields": [
         {"name": "rank", "number": 1, "type": "u32"},
@@ -275,10 +448,143 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "Lot": {
+      "fields": [
+        {"name": "asset", "number": 1, "type": "string"},
+        {"name": "count", "number": 2, "type": "u64"},
+        {"name": "item", "number": 3, "type": {"optional": "item"}},
+        {"name": "kind", "number": 4, "type": "u32"},
+        {"name": "data", "number": 5, "type": "bytes"},
+      ],
+      "kind": "struct",
+    },
+    "MailArrived": {
+      "fields": [
+        {"name": "from", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MailBrowse": {
+      "fields": [
+        {"name": "from", "number": 1, "type": {"optional": "u64"}},
+      ],
+      "kind": "struct",
+    },
+    "MailId": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MailLetter": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "u64"},
+        {"name": "from", "number": 2, "type": "string"},
+        {"name": "text", "number": 3, "type": "string"},
+        {"name": "lots", "number": 4, "type": {"list": {"named": "Lot"}}},
+        {"name": "price", "number": 5, "type": "u64"},
+        {"name": "expires", "number": 6, "type": "time"},
+      ],
+      "kind": "struct",
+    },
+    "MailPage": {
+      "fields": [
+        {"name": "letters", "number": 1, "type": {"list": {"named": "MailLetter"}}},
+        {"name": "next", "number": 2, "type": {"optional": "u64"}},
+      ],
+      "kind": "struct",
+    },
+    "MailReturned": {
+      "fields": [
+        {"name": "lots", "number": 1, "type": {"list": {"named": "Lot"}}},
+      ],
+      "kind": "struct",
+    },
+    "MailSend": {
+      "fields": [
+        {"name": "to", "number": 1, "type": "string"},
+        {"name": "text", "number": 2, "type": "string"},
+        {"name": "lots", "number": 3, "type": {"list": {"named": "Lot"}}},
+        {"name": "price", "number": 4, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MailTake": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "u64"},
+        {"name": "lots", "number": 2, "type": {"list": {"named": "Lot"}}},
+        {"name": "price", "number": 3, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MailTerms": {
+      "fields": [
+        {"name": "postage", "number": 1, "type": {"named": "Lot"}},
+      ],
+      "kind": "struct",
+    },
     "MarchlandCharacter": {
       "fields": [
         {"name": "id", "number": 1, "type": "character"},
         {"name": "name", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MarketBuy": {
+      "fields": [
+        {"name": "listing", "number": 1, "type": "string"},
+        {"name": "count", "number": 2, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MarketCancel": {
+      "fields": [
+        {"name": "listing", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MarketListing": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "string"},
+        {"name": "lot", "number": 2, "type": {"named": "Lot"}},
+        {"name": "price", "number": 3, "type": "u64"},
+        {"name": "expires", "number": 4, "type": "time"},
+      ],
+      "kind": "struct",
+    },
+    "MarketPage": {
+      "fields": [
+        {"name": "listings", "number": 1, "type": {"list": {"named": "MarketListing"}}},
+        {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MarketSearch": {
+      "fields": [
+        {"name": "asset", "number": 1, "type": "string"},
+        {"name": "price_max", "number": 2, "type": {"optional": "u64"}},
+        {"name": "from", "number": 3, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "MarketSell": {
+      "fields": [
+        {"name": "lot", "number": 1, "type": {"named": "Lot"}},
+        {"name": "price", "number": 2, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MarketSold": {
+      "fields": [
+        {"name": "lot", "number": 1, "type": {"named": "Lot"}},
+        {"name": "proceeds", "number": 2, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "MarketTerms": {
+      "fields": [
+        {"name": "listing_fee", "number": 1, "type": {"named": "Lot"}},
+        {"name": "fee_percent", "number": 2, "type": "u32"},
       ],
       "kind": "struct",
     },
@@ -302,6 +608,12 @@ export const schema = {
         {"name": "Found", "number": 2, "type": "unit"},
       ],
       "kind": "enum",
+    },
+    "Pile": {
+      "fields": [
+        {"name": "lots", "number": 1, "type": {"list": {"named": "Lot"}}},
+      ],
+      "kind": "struct",
     },
     "Relation": {
       "fields": [
@@ -372,6 +684,98 @@ export const schema = {
     "TallyAdd": {
       "fields": [
         {"name": "number", "number": 1, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "TradeAsked": {
+      "fields": [
+        {"name": "partner", "number": 1, "type": "entity"},
+        {"name": "name", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "TradeConfirm": {
+      "fields": [
+        {"name": "revision", "number": 1, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "TradeEnded": {
+      "fields": [
+        {"name": "is_done", "number": 1, "type": "bool"},
+      ],
+      "kind": "struct",
+    },
+    "TradeOpen": {
+      "fields": [
+        {"name": "partner", "number": 1, "type": "entity"},
+      ],
+      "kind": "struct",
+    },
+    "TradeSide": {
+      "fields": [
+        {"name": "has_joined", "number": 1, "type": "bool"},
+        {"name": "lots", "number": 2, "type": {"list": {"named": "Lot"}}},
+        {"name": "has_confirmed", "number": 3, "type": "bool"},
+      ],
+      "kind": "struct",
+    },
+    "TradeWithdrawn": {
+      "fields": [
+        {"name": "partner", "number": 1, "type": "entity"},
+      ],
+      "kind": "struct",
+    },
+    "Trading": {
+      "fields": [
+        {"name": "partner", "number": 1, "type": "character"},
+        {"name": "name", "number": 2, "type": "string"},
+        {"name": "revision", "number": 3, "type": "u64"},
+        {"name": "mine", "number": 4, "type": {"named": "TradeSide"}},
+        {"name": "theirs", "number": 5, "type": {"named": "TradeSide"}},
+      ],
+      "kind": "struct",
+    },
+    "Vendor": {
+      "fields": [
+        {"name": "name", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "VendorBrowse": {
+      "fields": [
+        {"name": "from", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "VendorDeal": {
+      "fields": [
+        {"name": "offer", "number": 1, "type": "string"},
+        {"name": "times", "number": 2, "type": "u64"},
+        {"name": "items", "number": 3, "type": {"list": "item"}},
+      ],
+      "kind": "struct",
+    },
+    "VendorOffer": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "string"},
+        {"name": "vendor", "number": 2, "type": "string"},
+        {"name": "takes", "number": 3, "type": {"list": {"named": "Lot"}}},
+        {"name": "gives", "number": 4, "type": {"list": {"named": "Lot"}}},
+      ],
+      "kind": "struct",
+    },
+    "VendorOffers": {
+      "fields": [
+        {"name": "offers", "number": 1, "type": {"list": {"named": "VendorOffer"}}},
+        {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "Wallet": {
+      "fields": [
+        {"name": "amounts", "number": 1, "type": {"map": ["string", "u64"]}},
+        {"name": "waiting", "number": 2, "type": {"list": {"named": "Lot"}}},
       ],
       "kind": "struct",
     },

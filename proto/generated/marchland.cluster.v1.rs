@@ -1812,6 +1812,9 @@ pub struct StatusReply {
     /// its fingerprint, or 0 without built-in accounts; absent from edges
     #[prost(fixed32, optional, tag = "56")]
     pub accounts_key: ::core::option::Option<u32>,
+    /// its game declares assets; absent if the node cannot count goods
+    #[prost(bool, optional, tag = "57")]
+    pub has_assets: ::core::option::Option<bool>,
 }
 /// The realm, as a node of another world finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2276,6 +2279,56 @@ pub struct Sent {
     pub acked_seq: u64,
     #[prost(uint64, tag = "3")]
     pub posted_seq: u64,
+}
+/// The goods in a part of a group. An asset is named by its id, or by `#` and the kind of its unique items.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GoodsCount {
+    #[prost(message, repeated, tag = "1")]
+    pub entries: ::prost::alloc::vec::Vec<GoodsEntry>,
+    /// the last letter that each character has handled
+    #[prost(message, repeated, tag = "2")]
+    pub applied: ::prost::alloc::vec::Vec<GoodsLetter>,
+    #[prost(message, repeated, tag = "3")]
+    pub names: ::prost::alloc::vec::Vec<AssetName>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GoodsEntry {
+    #[prost(string, tag = "1")]
+    pub asset: ::prost::alloc::string::String,
+    #[prost(enumeration = "GoodsColumn", tag = "2")]
+    pub column: i32,
+    #[prost(string, tag = "3")]
+    pub cause: ::prost::alloc::string::String,
+    /// the lower half of 128 bits
+    #[prost(uint64, tag = "4")]
+    pub count: u64,
+    #[prost(uint64, tag = "5")]
+    pub count_high: u64,
+    /// a unique item in a message or a service; InspectReply lists those of entities
+    #[prost(uint64, tag = "6")]
+    pub item: u64,
+    /// in an outbox: it counts unless the receiver has taken `seq`
+    #[prost(uint64, tag = "7")]
+    pub to_group: u64,
+    #[prost(uint64, tag = "8")]
+    pub seq: u64,
+    /// in a home: it counts unless the character has handled this letter
+    #[prost(message, optional, tag = "9")]
+    pub letter: ::core::option::Option<GoodsLetter>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GoodsLetter {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    #[prost(uint64, tag = "2")]
+    pub number: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AssetName {
+    #[prost(string, tag = "1")]
+    pub asset: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CutPiece {
@@ -2771,6 +2824,42 @@ impl InspectCode {
             "INSPECT_CODE_NO_REPLICA" => Some(Self::NoReplica),
             "INSPECT_CODE_NOT_REACHED" => Some(Self::NotReached),
             "INSPECT_CODE_FORGOTTEN" => Some(Self::Forgotten),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum GoodsColumn {
+    Held = 0,
+    InFlight = 1,
+    Minted = 2,
+    Burned = 3,
+    /// the burned unique items that no region counts as destroyed
+    BurnedOutside = 4,
+}
+impl GoodsColumn {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Held => "GOODS_COLUMN_HELD",
+            Self::InFlight => "GOODS_COLUMN_IN_FLIGHT",
+            Self::Minted => "GOODS_COLUMN_MINTED",
+            Self::Burned => "GOODS_COLUMN_BURNED",
+            Self::BurnedOutside => "GOODS_COLUMN_BURNED_OUTSIDE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "GOODS_COLUMN_HELD" => Some(Self::Held),
+            "GOODS_COLUMN_IN_FLIGHT" => Some(Self::InFlight),
+            "GOODS_COLUMN_MINTED" => Some(Self::Minted),
+            "GOODS_COLUMN_BURNED" => Some(Self::Burned),
+            "GOODS_COLUMN_BURNED_OUTSIDE" => Some(Self::BurnedOutside),
             _ => None,
         }
     }
@@ -6282,6 +6371,31 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "ReadCut"));
             self.inner.server_streaming(req, path, codec).await
         }
+        /// The goods in this node's replica at a cut, for `verify`. It must be asked at the same times as ReadCut.
+        pub async fn count_goods(
+            &mut self,
+            request: impl tonic::IntoRequest<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::GoodsCount>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/CountGoods",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "CountGoods"));
+            self.inner.server_streaming(req, path, codec).await
+        }
         /// Reports a complete backup. Only the tool that wrote it knows that it is on disk.
         pub async fn note_backup(
             &mut self,
@@ -6424,6 +6538,17 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::InspectRequest>,
         ) -> std::result::Result<tonic::Response<Self::ReadCutStream>, tonic::Status>;
+        /// Server streaming response type for the CountGoods method.
+        type CountGoodsStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::GoodsCount, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// The goods in this node's replica at a cut, for `verify`. It must be asked at the same times as ReadCut.
+        async fn count_goods(
+            &self,
+            request: tonic::Request<super::InspectRequest>,
+        ) -> std::result::Result<tonic::Response<Self::CountGoodsStream>, tonic::Status>;
         /// Reports a complete backup. Only the tool that wrote it knows that it is on disk.
         async fn note_backup(
             &self,
@@ -7035,6 +7160,52 @@ pub mod admin_server {
                     };
                     Box::pin(fut)
                 }
+                "/marchland.cluster.v1.Admin/CountGoods" => {
+                    #[allow(non_camel_case_types)]
+                    struct CountGoodsSvc<T: Admin>(pub Arc<T>);
+                    impl<
+                        T: Admin,
+                    > tonic::server::ServerStreamingService<super::InspectRequest>
+                    for CountGoodsSvc<T> {
+                        type Response = super::GoodsCount;
+                        type ResponseStream = T::CountGoodsStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InspectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::count_goods(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CountGoodsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 "/marchland.cluster.v1.Admin/NoteBackup" => {
                     #[allow(non_camel_case_types)]
                     struct NoteBackupSvc<T: Admin>(pub Arc<T>);
@@ -7344,6 +7515,32 @@ pub mod operations_client {
                 );
             self.inner.server_streaming(req, path, codec).await
         }
+        pub async fn count_goods(
+            &mut self,
+            request: impl tonic::IntoRequest<super::InspectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::GoodsCount>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/CountGoods",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Operations", "CountGoods"),
+                );
+            self.inner.server_streaming(req, path, codec).await
+        }
         pub async fn read_journal(
             &mut self,
             request: impl tonic::IntoRequest<super::StatusRequest>,
@@ -7479,6 +7676,16 @@ pub mod operations_server {
             tonic::Response<Self::InspectPagesStream>,
             tonic::Status,
         >;
+        /// Server streaming response type for the CountGoods method.
+        type CountGoodsStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::GoodsCount, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        async fn count_goods(
+            &self,
+            request: tonic::Request<super::InspectRequest>,
+        ) -> std::result::Result<tonic::Response<Self::CountGoodsStream>, tonic::Status>;
         async fn read_journal(
             &self,
             request: tonic::Request<super::StatusRequest>,
@@ -7740,6 +7947,52 @@ pub mod operations_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = InspectPagesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/CountGoods" => {
+                    #[allow(non_camel_case_types)]
+                    struct CountGoodsSvc<T: Operations>(pub Arc<T>);
+                    impl<
+                        T: Operations,
+                    > tonic::server::ServerStreamingService<super::InspectRequest>
+                    for CountGoodsSvc<T> {
+                        type Response = super::GoodsCount;
+                        type ResponseStream = T::CountGoodsStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InspectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::count_goods(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CountGoodsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -30,6 +30,7 @@ pub use generated::cluster::v1 as cluster;
 pub use generated::storage::v1 as storage;
 
 pub mod codes;
+pub mod goods;
 pub mod net;
 mod placement;
 pub mod records;

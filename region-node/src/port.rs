@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectReply, NodeToEdge};
+use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply, NodeToEdge};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
@@ -160,6 +160,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// The encoded state at a cut, or now for cut 0, and the hash that it has when it is decoded again.
     fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>>;
+
+    /// The goods that it had at a cut.
+    fn goods_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<GoodsCount, MachineFault>>;
 
     /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.
     fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>>;

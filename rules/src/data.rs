@@ -4,6 +4,7 @@ use marchland_region_core::{self as engine, CodecError, Reader, Writer};
 use serde::{Deserialize, Serialize};
 
 use crate::delivery::target::{Encoded, Terms};
+use crate::goods::{Goods, Place};
 use crate::schema::{Shape, Type, Types};
 use crate::wire::{self, DecodeError, Input, Key, Source};
 use crate::{App, Ctx, Entity, Outgoing, Result};
@@ -51,12 +52,18 @@ pub trait Message: Sized + Send + Sync + 'static {
     /// entity gets `refund` in its [`on`](App::on) handler, or the sending key in its [`serve`](App::serve) handler.
     /// A refund that is refused waits, and is tried again.
     fn or_undo(self, refund: impl Message) -> Outgoing<Self> {
-        Outgoing { message: self, terms: Terms { refunds: vec![Encoded::of(&refund)], may_drop: false } }
+        Outgoing { message: self, terms: Terms { refunds: vec![Encoded::of(&refund)], ..Terms::default() } }
     }
 
     /// Marks a message that carries nothing of value, such as a hit. If it cannot be handled, it is not kept.
     fn or_drop(self) -> Outgoing<Self> {
-        Outgoing { message: self, terms: Terms { refunds: Vec::new(), may_drop: true } }
+        Outgoing { message: self, terms: Terms { may_drop: true, ..Terms::default() } }
+    }
+
+    /// Takes goods from a place, and sends them along. The receiver finds them [enclosed](crate::goods::Enclosed).
+    /// Whatever it does not keep goes back to that place, also after a failure.
+    fn enclose(self, from: impl Into<Place>, goods: impl Into<Goods>) -> Outgoing<Self> {
+        Outgoing { message: self, terms: Terms::default() }.enclose(from, goods)
     }
 
     #[doc(hidden)]

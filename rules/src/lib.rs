@@ -10,6 +10,7 @@
 //! | `rules` | dispatches the engine's calls to handlers |
 //! | `delivery` | the fate of a message that fails |
 //! | `service` | world-wide services, and what their handlers can do |
+//! | [`goods`] | currencies, stacks and unique items, and their ledger |
 //! | [`instances`] | dungeons, rooms and matches |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`drill`] | a game's own bots and invariants |
@@ -26,6 +27,7 @@ mod delivery;
 pub mod drill;
 mod error;
 pub mod filters;
+pub mod goods;
 pub mod instances;
 pub mod limits;
 mod map;

@@ -103,6 +103,21 @@ pub const INSTANCE_WAIT: Duration = Duration::from_secs(10);
 /// How long an instance keeps the seat of a character that is on its way.
 pub const SEAT_KEPT: Duration = Duration::from_secs(15);
 
+/// An amount of an asset. JavaScript can represent every integer up to it.
+pub const AMOUNT_MAX: u64 = (1 << 53) - 1;
+/// The id of an asset.
+pub const ASSET_ID_MAX_BYTES: usize = 32;
+/// The ledger cuts a longer cause.
+pub const CAUSE_MAX_BYTES: usize = 40;
+/// The different currencies and stacks on one entity.
+pub const HELD_ASSETS_MAX: usize = 128;
+/// The lots that one handler encloses in a message.
+pub const ENCLOSED_LOTS_MAX: usize = 32;
+/// The lots in one slot of a service.
+pub const SLOT_LOTS_MAX: usize = 128;
+/// See [`App::keep_ledger`](crate::App::keep_ledger).
+pub const LEDGER_KEPT_DEFAULT: u64 = 1_000_000;
+
 // A character that reaches every limit must still fit into a vault, and so into the larger handoff.
 const _: () = assert!(
     ENTITY_MAX_BYTES + PUBLIC_MAX_BYTES + ENTITY_TIMERS_MAX * 32 + INVENTORY_MAX_ITEMS * (ITEM_DATA_MAX_BYTES + 16)

@@ -28,6 +28,8 @@ mod simulate;
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 
+/// Bags, vendors, trade, mail, a market and guild banks.
+pub use marchland_economy as economy;
 pub use marchland_rules::*;
 use marchland_server::command;
 use marchland_server::served::Served;
@@ -49,6 +51,7 @@ struct Manual;
 #[doc = include_str!("../../docs/messages.md")]
 #[doc = include_str!("../../docs/services.md")]
 #[doc = include_str!("../../docs/social.md")]
+#[doc = include_str!("../../docs/economy.md")]
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]

@@ -34,9 +34,12 @@ impl AnyServe for Demo {
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
-        let with_instances: Serve<Rules> =
-            |world| serve_social(&WorldConfig { social: true, instances: true, ..world.clone() });
-        match [with_instances, serve_social].into_iter().find(|serve| crate::replay::is_recorded_with(args, *serve)) {
+        fn with<const INSTANCES: bool, const ECONOMY: bool>(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
+            serve_social(&WorldConfig { social: true, instances: INSTANCES, economy: ECONOMY, ..world.clone() })
+        }
+        let variants: [Serve<Rules>; _] =
+            [with::<true, true>, with::<true, false>, with::<false, true>, with::<false, false>];
+        match variants.into_iter().find(|serve| crate::replay::is_recorded_with(args, *serve)) {
             Some(serve) => crate::replay::main(args, serve),
             None => crate::replay::main(args, serve),
         }
@@ -63,7 +66,8 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
 }
 
-/// The same with chat, friends, parties, guilds and a leaderboard, and with instances if the world has them.
+/// The same with chat, friends, parties, guilds and a leaderboard, and with instances and an economy if the world has
+/// them.
 ///
 /// # Errors
 /// See [`serve`].
@@ -73,6 +77,9 @@ pub fn serve_social(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
     let mut app = frontier::social::app(game, parameters.clone());
     if world.instances {
         app.plugin(frontier::instances::plugin);
+    }
+    if world.economy {
+        app.plugin(frontier::economy::plugin);
     }
     let rules = app.build()?;
     Ok(Served { map_json, ..Served::new(rules, parameters) })

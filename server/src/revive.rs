@@ -211,6 +211,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         edition: Some(world.edition),
         social: Some(world.social),
         instances: Some(world.instances),
+        economy: Some(world.economy),
         ..Asked::default()
     };
     Ok(Layout::open(asked, &SystemEntropy)?)

@@ -19,6 +19,7 @@ mod absence;
 mod blocks;
 pub mod chat;
 pub mod contacts;
+pub mod extend;
 pub mod groups;
 pub mod guild_tools;
 mod history;
@@ -65,8 +66,8 @@ fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
     found.or_refuse("there is no character with this name")
 }
 
-/// Like [`find`], for a character that is to receive something.
-fn find_live(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
+/// The character with a name that a player has typed. It is a refusal if there is none, or if it is deleted.
+pub fn find_live(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
     let found = find(cx, name)?;
     cx.standing(found.id)?.is_none_or(|it| !it.is_deleted).or_refuse("there is no character with this name")?;
     Ok(found)

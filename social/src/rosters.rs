@@ -4,6 +4,7 @@ use marchland::CharacterChanged;
 use marchland::prelude::*;
 
 use crate::contacts::unless_blocked;
+use crate::extend::end_guild;
 use crate::groups::{
     GUILD_MAX, GroupChange, GroupChanged, GroupInfo, GroupInvitation, GroupKind, GroupMember, GroupRank, PARTY_MAX,
     Seat,
@@ -156,6 +157,9 @@ impl Roster {
             self.seat(cx, &member, false)?;
         }
         if self.members.is_empty() {
+            if self.is_guild {
+                end_guild(cx, member.character.id)?;
+            }
             return self.disband(cx, false);
         }
         self.find_leader(cx)?;
@@ -178,6 +182,9 @@ impl Roster {
     /// Removes all members, and all that the key has stored.
     pub(crate) fn disband(&mut self, cx: &mut ServiceCtx<'_>, tells_members: bool) -> Result {
         for member in &self.members {
+            if self.is_guild && member.rank == GroupRank::Leader {
+                end_guild(cx, member.character.id)?;
+            }
             let Character { id, name } = member.character.clone();
             cx.push(
                 tells_members.then_some(id),

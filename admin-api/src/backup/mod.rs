@@ -33,7 +33,8 @@ pub use self::source::{Member, Source};
 use crate::client::{AdminCluster, CallError};
 use crate::health::Lineages;
 use crate::verify::{
-    Survey, VerifyError, judge, look_at_all, majority, next_cut, no_new_region, survey, take_everywhere,
+    Counting, Survey, VerifyError, judge_with_goods, look_at_all, majority, next_cut, no_new_region, survey,
+    take_everywhere,
 };
 
 /// Owners change and nodes restart. No attempt begins after this time.
@@ -203,17 +204,19 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
     let (regions, keyed): (Vec<GroupId>, _) =
         found.groups.keys().partition(|group| group.kind() == Some(GroupKind::Region));
     let streams = try_join_all(keyed.iter().map(|group| ask(&found, *group, cut, turn))).await?;
+    let counting = Counting::begin(&found, cut).await?;
     let of_keyed = try_join_all(keyed.iter().zip(streams).map(|(group, stream)| receive(shelf, *group, stream)));
     let of_regions = async {
         take_everywhere(&found, cut).await?;
-        let (answers, mut states) = (look_at_all(&found, cut, Instant::now() + TRY_FOR).await?, Vec::new());
+        let look = look_at_all(&found, cut, Instant::now() + TRY_FOR);
+        let ((answers, goods), mut states) = (counting.finish(&found, cut, look).await?, Vec::new());
         for group in regions {
             states.push(receive(shelf, group, ask(&found, group, cut, turn).await?).await?);
         }
         no_new_region(&there, &found).await?;
-        Ok::<_, BackupError>((answers, states))
+        Ok::<_, BackupError>((answers, goods, states))
     };
-    let (of_keyed, (answers, of_regions)) = tokio::try_join!(of_keyed, of_regions)?;
+    let (of_keyed, (answers, goods, of_regions)) = tokio::try_join!(of_keyed, of_regions)?;
     let (mut groups, world): (Vec<_>, String) = of_keyed.into_iter().chain(of_regions).unzip();
     let agreed: BTreeMap<_, _> =
         answers.iter().filter_map(|answer| Some((answer.group, majority(&answer.replicas)?))).collect();
@@ -222,7 +225,7 @@ async fn attempt(cluster: &AdminCluster, shelf: &Shelf, turn: usize) -> Result<M
         state.index =
             right.ok_or_else(|| BackupError::Group(state.id(), "its hash differs from the majority's".into()))?.index;
     }
-    let report = judge(&answers);
+    let report = judge_with_goods(&answers, &goods);
     let (characters, sound) = (report.characters, report.sound());
     let ((accounts, account_chunks), lacks_accounts) = match accounts(shelf, &found, &said).await {
         Err(BackupError::Group(_, why)) => {

@@ -4,6 +4,7 @@ use marchland_accounts::Action;
 
 use super::AdminCommand;
 use super::instances::InstanceCommand;
+use super::ledger::LedgerCommand;
 use super::messages::MessageCommand;
 use super::nodes::NodeCommand;
 use super::operations::{BalancerCommand, OperationCommand, ShapeCommand};
@@ -22,6 +23,10 @@ impl AdminCommand {
             Self::Service(it) => !matches!(it, ServiceCommand::List | ServiceCommand::Query { .. }),
             Self::Instance(it) => !matches!(it, InstanceCommand::List { .. } | InstanceCommand::Show(_)),
             Self::Message(it) => !matches!(it, MessageCommand::List(_)),
+            Self::Ledger(it) => !matches!(
+                it,
+                LedgerCommand::Statement { .. } | LedgerCommand::Item { .. } | LedgerCommand::Supply { .. }
+            ),
             Self::Webhook(it) => !matches!(it, WebhookCommand::List),
             Self::Player(it) => {
                 !matches!(it, Action::Find { .. } | Action::List { .. } | Action::Show { .. } | Action::Export { .. })

@@ -11,6 +11,7 @@ mod direct;
 mod endpoint;
 mod folders;
 mod instances;
+mod ledger;
 mod messages;
 mod nodes;
 mod operations;
@@ -176,6 +177,9 @@ enum AdminCommand {
     /// Read the world's event log.
     #[command(subcommand)]
     Events(EventsCommand),
+    /// Show where goods came from and went, and grant or confiscate some.
+    #[command(subcommand, after_help = "Example:\n  marchland admin ledger statement Ada")]
+    Ledger(ledger::LedgerCommand),
     /// List the webhooks, and skip or resend an event that a receiver refuses.
     #[command(subcommand, after_help = "Example:\n  marchland admin webhook skip analytics 17 --reason 'a test order'")]
     Webhook(webhooks::WebhookCommand),
@@ -371,6 +375,7 @@ impl AdminArgs {
             | AdminCommand::Instance(_)
             | AdminCommand::Message(_)
             | AdminCommand::Events(_)
+            | AdminCommand::Ledger(_)
             | AdminCommand::Webhook(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
@@ -391,6 +396,7 @@ impl AdminArgs {
             AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
+            AdminCommand::Ledger(command) => terminal.ledger(command).await,
             AdminCommand::Webhook(command) => terminal.webhook(command).await,
             AdminCommand::Backup(args) => terminal.backup(args).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,

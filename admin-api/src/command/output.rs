@@ -128,6 +128,16 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
         report.characters_missing,
     ]);
     let mut text = format!("{rows}\n");
+    if !report.assets.is_empty() {
+        let mut rows = table(&["asset", "minted", "burned", "held", "in flight", "balanced"]);
+        for it in &report.assets {
+            let totals = [&it.minted, &it.burned, &it.held, &it.in_flight].map(ToString::to_string);
+            rows.add_row(
+                [it.asset.clone()].into_iter().chain(totals).chain([if it.balanced { "yes" } else { "NO" }.into()]),
+            );
+        }
+        let _ = writeln!(text, "{rows}");
+    }
     for divergence in &report.divergences {
         let differs = divergence.components.join(", ");
         // Writing to a String cannot fail, here and below.

@@ -22,7 +22,8 @@ use marchland_proto::storage::GroupHosts;
 use marchland_types::{CutNumber, GroupId, GroupKind, NodeId, ReplicaId};
 use tokio::time::{Instant, sleep};
 
-use super::judge::{GroupAnswers, ReplicaAnswer, VerifyReport, judge};
+use super::goods::Counting;
+use super::judge::{GroupAnswers, ReplicaAnswer, VerifyReport, judge_with_goods};
 use crate::client::{AdminCluster, AdminNode, CallError};
 use crate::health::Lineages;
 use crate::health::facts::NodeFacts;
@@ -32,7 +33,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// Longest time that one attempt waits for replicas to reach the cut.
 const REACH_WITHIN: Duration = Duration::from_secs(10);
 /// Groups that are asked at a time: the shorter it takes, the less is on the way between one's cut and another's.
-const ASKED_AT_ONCE: usize = 32;
+pub(super) const ASKED_AT_ONCE: usize = 32;
 /// How often a cut is begun anew because somebody else takes cuts as well.
 const CUT_ATTEMPTS: usize = 4;
 /// How often a loss is looked at again.
@@ -89,11 +90,20 @@ pub(crate) struct Described {
 }
 
 /// What is known of the cluster in one attempt.
+#[derive(Default)]
 pub(crate) struct Survey<'a> {
     pub(crate) nodes: BTreeMap<NodeId, &'a AdminNode>,
     pub(crate) groups: BTreeMap<GroupId, Described>,
     /// Replicas that exist on the nodes, with whether they are reported as diverged and what stopped them.
     present: BTreeMap<(GroupId, ReplicaId), (bool, String)>,
+    /// The nodes that can count goods, and whether their game declares assets.
+    pub(super) has_assets: BTreeMap<NodeId, bool>,
+}
+
+impl Survey<'_> {
+    pub(super) fn is_healthy(&self, group: GroupId, replica: ReplicaId) -> bool {
+        self.present.get(&(group, replica)).is_some_and(|(is_diverged, fault)| !is_diverged && fault.is_empty())
+    }
 }
 
 /// Looks at every replica of every group, at one cut. Gives up after `within`, with the last reason.
@@ -121,8 +131,9 @@ pub async fn verify(cluster: &AdminCluster, within: Duration) -> Result<VerifyRe
 
 async fn attempt(cluster: &AdminCluster, end: Instant) -> Result<VerifyReport, VerifyError> {
     let mut survey = survey_with(cluster, |_| true).await?;
-    let cut = take_one_cut(&mut survey).await?;
-    let report = judge(&look_at_all(&survey, cut, end).await?);
+    let (cut, counting) = take_one_cut(&mut survey).await?;
+    let (answers, goods) = counting.finish(&survey, cut, look_at_all(&survey, cut, end)).await?;
+    let report = judge_with_goods(&answers, &goods);
     if !report.sound() {
         no_new_region(cluster, &survey).await?;
     }
@@ -161,7 +172,7 @@ pub(crate) async fn survey(cluster: &AdminCluster) -> Result<Survey<'_>, VerifyE
 }
 
 async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> Result<Survey<'_>, VerifyError> {
-    let mut survey = Survey { nodes: BTreeMap::new(), groups: BTreeMap::new(), present: BTreeMap::new() };
+    let mut survey = Survey::default();
     let (mut seen, mut realm_hosts) = (BTreeSet::new(), BTreeSet::new());
     let is_directory = |group: &GroupId| group.kind() == Some(GroupKind::Directory);
     let (mut facts, mut standbys, mut silence) = (Vec::new(), Vec::new(), None);
@@ -181,6 +192,7 @@ async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> 
         }
         facts.push((node.address(), NodeFacts::from(&status)));
         survey.nodes.insert(NodeId(status.node), node);
+        survey.has_assets.extend(status.has_assets.map(|has| (NodeId(status.node), has)));
         for replica in status.groups {
             let group = GroupId(replica.group);
             let owned = match group.kind() {
@@ -233,14 +245,15 @@ async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> 
 }
 
 /// One fresh cut with one number in every group: above the highest that any of them has taken.
-async fn take_one_cut(survey: &mut Survey<'_>) -> Result<CutNumber, VerifyError> {
+async fn take_one_cut(survey: &mut Survey<'_>) -> Result<(CutNumber, Counting), VerifyError> {
     survey.groups.retain(|_, described| !described.replicas.is_empty());
     let mut highest = highest_cut(survey).await?;
     for _ in 0..CUT_ATTEMPTS {
         let asked = after(highest)?;
+        let counting = Counting::begin(survey, asked).await?;
         let taken = take_everywhere(survey, asked).await?;
         match taken.iter().find(|(_, cut)| **cut != asked) {
-            None => return Ok(asked),
+            None => return Ok((asked, counting)),
             Some((_, other)) => {
                 tracing::debug!(%asked, %other, "verify: another tool is also taking cuts");
                 highest = taken.into_values().max().unwrap_or(highest);

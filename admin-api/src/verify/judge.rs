@@ -15,9 +15,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_proto::cluster::{InFlight, InspectReply, SessionSummary};
+use marchland_proto::goods::Balances;
 use marchland_types::{GroupId, GroupKind, ReplicaId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use super::goods::{AssetReport, Counted};
 
 /// What the replicas of one group answered for one cut.
 #[derive(Clone, Debug)]
@@ -90,6 +93,9 @@ pub struct VerifyReport {
     /// Names that exist twice, accounts above their slots, and lost accounts: at most [`LISTED_MAX`] of them.
     #[serde(default)]
     pub account_faults: Vec<String>,
+    /// The balance of each asset. It is empty if the game declares none.
+    #[serde(default)]
+    pub assets: Vec<AssetReport>,
 }
 
 /// Ids that a report lists of each kind.
@@ -125,12 +131,17 @@ impl VerifyReport {
             && self.characters_missing == 0
             && self.broken_channels.is_empty()
             && self.account_faults.is_empty()
+            && self.assets.iter().all(|asset| asset.balanced)
     }
 }
 
 /// Judges a whole world, all of its groups at one cut.
 #[must_use]
 pub fn judge(groups: &[GroupAnswers]) -> VerifyReport {
+    judge_with_goods(groups, &Counted::new())
+}
+
+pub(crate) fn judge_with_goods(groups: &[GroupAnswers], goods: &Counted) -> VerifyReport {
     let mut report = VerifyReport::default();
     let mut accepted: BTreeMap<GroupId, &InspectReply> = BTreeMap::new();
     for answers in groups {
@@ -147,28 +158,40 @@ pub fn judge(groups: &[GroupAnswers]) -> VerifyReport {
         }
     }
     let (mut items, mut characters) = (BTreeMap::<u64, u64>::new(), BTreeMap::<u64, u64>::new());
-    let (mut known, mut minted_and_kept) = (BTreeSet::new(), 0_i128);
+    let (mut known, mut minted, mut destroyed) = (BTreeSet::new(), 0, 0);
     for (group, state) in &accepted {
         state.items.iter().for_each(|item| *items.entry(*item).or_default() += 1);
         match group.kind() {
             Some(GroupKind::Directory) => known.extend(&state.characters),
             _ => state.characters.iter().for_each(|character| *characters.entry(*character).or_default() += 1),
         }
-        for message in state.in_flight.iter().filter(|message| is_on_its_way(*group, message, &accepted)) {
+        for message in state
+            .in_flight
+            .iter()
+            .filter(|message| message.seq > last_taken(&accepted, GroupId(message.to_group), *group))
+        {
             report.items_in_flight += message.items.len() as u64;
             report.characters_in_flight += message.characters.len() as u64;
             message.items.iter().for_each(|item| *items.entry(*item).or_default() += 1);
             message.characters.iter().for_each(|character| *characters.entry(*character).or_default() += 1);
         }
-        minted_and_kept += i128::from(state.items_minted) - i128::from(state.items_destroyed);
+        (minted, destroyed) =
+            (state.items_minted.saturating_add(minted), state.items_destroyed.saturating_add(destroyed));
         let applied = state.sessions.iter().map(|session| session.applied_seq);
         report.applied_commands = applied.fold(report.applied_commands, u64::saturating_add);
     }
+    let counts = goods.iter().map(|(group, count)| (*group, count));
+    let goods = Balances::of(counts, |to, from| last_taken(&accepted, to, from), [minted, destroyed]);
+    for (item, is_in_flight) in goods.items {
+        *items.entry(item).or_default() += 1;
+        report.items_in_flight += u64::from(is_in_flight);
+    }
+    report.assets = goods.assets.into_iter().map(AssetReport::new).collect();
     let doubled =
         |counts: &BTreeMap<u64, u64>| counts.iter().filter(|(_, n)| **n > 1).map(|(id, _)| *id).collect::<Vec<_>>();
     let (duplicated_items, doubled_characters) = (doubled(&items), doubled(&characters));
     let missing_characters: Vec<u64> = known.into_iter().filter(|id| !characters.contains_key(id)).collect();
-    let surplus = items.len() as i128 - minted_and_kept;
+    let surplus = items.len() as i128 - goods.items_expected;
     let count = |n: i128| u64::try_from(n.max(0)).unwrap_or(u64::MAX);
     report.items = items.len() as u64;
     report.characters = characters.len() as u64;
@@ -218,12 +241,11 @@ fn agree<'a>(answers: &'a GroupAnswers, report: &mut VerifyReport) -> Option<&'a
     Some(accepted)
 }
 
-/// Whether a message that waits in an outbox was not taken at the cut. Nothing is known of a receiver that was not looked at: what it has
-/// is not counted, so what is for it is.
-fn is_on_its_way(from: GroupId, message: &InFlight, accepted: &BTreeMap<GroupId, &InspectReply>) -> bool {
-    let Some(receiver) = accepted.get(&GroupId(message.to_group)) else { return true };
-    let taken = receiver.taken.iter().filter(|taken| taken.from_group == from.0).map(|taken| taken.seq).max();
-    message.seq > taken.unwrap_or(0)
+/// The last message of a channel that was taken at the cut. It is 0 if the receiver was not inspected: its state is not
+/// counted, so the messages to it are.
+fn last_taken(accepted: &BTreeMap<GroupId, &InspectReply>, to: GroupId, from: GroupId) -> u64 {
+    let taken = accepted.get(&to).into_iter().flat_map(|receiver| &receiver.taken);
+    taken.filter(|taken| taken.from_group == from.0).map(|taken| taken.seq).max().unwrap_or(0)
 }
 
 fn divergence(group: GroupId, replica: &ReplicaAnswer, components: Vec<String>) -> Divergence {

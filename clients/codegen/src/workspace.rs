@@ -57,6 +57,7 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
 fn demo_schema() -> Result<Schema> {
     let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0))
         .plugin(frontier::instances::plugin)
+        .plugin(frontier::economy::plugin)
         .build()?;
     Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
 }

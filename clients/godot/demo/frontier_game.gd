@@ -9,6 +9,8 @@ extends RefCounted
 ##
 ## Routes are static functions. For the signals and [member own], create an instance and keep it.
 
+## The event for a guild's connected members. A client then calls `guild_bank.show`.
+signal bank_changed(event: _BankChanged)
 ## The event for a line. Its speaker gets it too, unless it is a whisper.
 signal chat_line(event: _ChatLine)
 ## An entry of a character's list. It is also the event that is pushed when the entry changes.
@@ -22,6 +24,12 @@ signal fight_state(event: _FightState)
 signal group_changed(event: _GroupChanged)
 ## The event that invites a character. It waits while the character is offline.
 signal group_invitation(event: _GroupInvitation)
+## The event for a connected receiver.
+signal mail_arrived(event: _MailArrived)
+## The event for a sender whose goods have come back.
+signal mail_returned(event: _MailReturned)
+## The event for a connected seller.
+signal market_sold(event: _MarketSold)
 ## The event that tells the members of a ticket what has become of it.
 signal match_changed(event: _MatchChanged)
 ## The event that tells a guild's members that a game master has renamed it.
@@ -30,17 +38,59 @@ signal social_guild_renamed(event: _SocialGuildRenamed)
 signal social_guild_request(event: _SocialGuildRequest)
 ## The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
 signal social_line_removed(event: _SocialLineRemoved)
+## The event that asks a player to trade.
+signal trade_asked(event: _TradeAsked)
+## The event at the end of a trade. The goods have arrived before it.
+signal trade_ended(event: _TradeEnded)
+## The event for an asked player when the request has ended without a trade.
+signal trade_withdrawn(event: _TradeWithdrawn)
+## The player's component was added or changed. [code]null[/code] if it was removed.
+signal bag_changed(component: _Bag)
+## The player's component was added or changed. [code]null[/code] if it was removed.
+signal pile_changed(component: _Pile)
+## The player's component was added or changed. [code]null[/code] if it was removed.
+signal trading_changed(component: _Trading)
+## The player's component was added or changed. [code]null[/code] if it was removed.
+signal vendor_changed(component: _Vendor)
+## The player's component was added or changed. [code]null[/code] if it was removed.
+signal wallet_changed(component: _Wallet)
 
 ## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.
 enum EntityKind {
 	CHARACTER = 1,
+	BAG = 160194513,
 	BOSS = 145337644,
 	FIGHTER = 179956514,
+	KIT_CLAIMED = 90826976,
+	PILE = 39619117,
 	PROSPECTOR = 63409060,
 	RATE_LIMITS = 71986211,
 	RATING = 148671088,
 	SOCIAL_MEMBERSHIPS = 229297535,
 	SOCIAL_MUTED = 47958949,
+	TRADING = 3911402,
+	VENDOR = 245644915,
+	WALLET = 26364108,
+}
+
+## How an asset is counted.
+enum AssetForm {
+	## An amount that takes no room in a bag.
+	CURRENCY = 0,
+	## An amount that takes a slot for each stack.
+	STACK = 1,
+	## Each item has an id, a history and its own data.
+	UNIQUE = 2,
+}
+
+## When the plugins stop a character from passing an asset on.
+enum Binding {
+	## It can always be traded.
+	NEVER = 0,
+	## As soon as a character has it.
+	PICKUP = 1,
+	## Once the unique item has been equipped.
+	EQUIP = 2,
 }
 
 ## Where a line is said.
@@ -116,6 +166,19 @@ enum Relation {
 }
 
 # Unlike an inner class, a constant may have the name of one of the project's classes.
+const Asset := _Asset
+const AssetPage := _AssetPage
+const AssetSearch := _AssetSearch
+const Bag := _Bag
+const BagItem := _BagItem
+const BagMove := _BagMove
+const BagPickUp := _BagPickUp
+const BagRemove := _BagRemove
+const BankChanged := _BankChanged
+const BankContents := _BankContents
+const BankEntry := _BankEntry
+const BankLog := _BankLog
+const BankRank := _BankRank
 const ByName := _ByName
 const CaveEnter := _CaveEnter
 const ChatHistory := _ChatHistory
@@ -128,6 +191,7 @@ const Empty := _Empty
 const EntryRefused := _EntryRefused
 const FightState := _FightState
 const FighterState := _FighterState
+const Goods := _Goods
 const GroupAccept := _GroupAccept
 const GroupChanged := _GroupChanged
 const GroupInfo := _GroupInfo
@@ -136,12 +200,32 @@ const GroupMember := _GroupMember
 const GroupPromote := _GroupPromote
 const GuildMotd := _GuildMotd
 const InstanceReady := _InstanceReady
+const ItemData := _ItemData
 const LeaderboardEntry := _LeaderboardEntry
 const LeaderboardPage := _LeaderboardPage
 const LeaderboardQuery := _LeaderboardQuery
+const Lot := _Lot
+const MailArrived := _MailArrived
+const MailBrowse := _MailBrowse
+const MailId := _MailId
+const MailLetter := _MailLetter
+const MailPage := _MailPage
+const MailReturned := _MailReturned
+const MailSend := _MailSend
+const MailTake := _MailTake
+const MailTerms := _MailTerms
 const MarchlandCharacterMessage := _MarchlandCharacterMessage
+const MarketBuy := _MarketBuy
+const MarketCancel := _MarketCancel
+const MarketListing := _MarketListing
+const MarketPage := _MarketPage
+const MarketSearch := _MarketSearch
+const MarketSell := _MarketSell
+const MarketSold := _MarketSold
+const MarketTerms := _MarketTerms
 const MatchChanged := _MatchChanged
 const MatchJoin := _MatchJoin
+const Pile := _Pile
 const SocialGuildPage := _SocialGuildPage
 const SocialGuildRenamed := _SocialGuildRenamed
 const SocialGuildRequest := _SocialGuildRequest
@@ -151,15 +235,38 @@ const SocialLineRemoved := _SocialLineRemoved
 const SocialReportRequest := _SocialReportRequest
 const Tally := _Tally
 const TallyAdd := _TallyAdd
+const TradeAsked := _TradeAsked
+const TradeConfirm := _TradeConfirm
+const TradeEnded := _TradeEnded
+const TradeOpen := _TradeOpen
+const TradeSide := _TradeSide
+const TradeWithdrawn := _TradeWithdrawn
+const Trading := _Trading
+const Vendor := _Vendor
+const VendorBrowse := _VendorBrowse
+const VendorDeal := _VendorDeal
+const VendorOffer := _VendorOffer
+const VendorOffers := _VendorOffers
+const Wallet := _Wallet
 const Components := _Components
+const AssetPageReply := _AssetPageReply
+const BankContentsReply := _BankContentsReply
+const BankLogReply := _BankLogReply
 const ChatHistoryReply := _ChatHistoryReply
 const ContactListReply := _ContactListReply
 const FightStateReply := _FightStateReply
 const GroupInfoReply := _GroupInfoReply
+const ItemDataReply := _ItemDataReply
 const LeaderboardPageReply := _LeaderboardPageReply
+const MailPageReply := _MailPageReply
+const MailTermsReply := _MailTermsReply
+const MarketListingReply := _MarketListingReply
+const MarketPageReply := _MarketPageReply
+const MarketTermsReply := _MarketTermsReply
 const SocialGuildPageReply := _SocialGuildPageReply
 const SocialGuildRequestsReply := _SocialGuildRequestsReply
 const TallyReply := _TallyReply
+const VendorOffersReply := _VendorOffersReply
 
 ## The player's components. They arrive just after [method MarchlandClient.enter] returns.
 var own: _Components
@@ -180,6 +287,10 @@ func _on_area_event(code: int, _where: Vector2, body: PackedByteArray) -> void:
 
 
 func _on_event(code: int, body: PackedByteArray) -> void:
+	if code == 3567861:
+		var event := _BankChanged.decode(body)
+		if event != null:
+			bank_changed.emit(event)
 	if code == 258165729:
 		var event := _ChatLine.decode(body)
 		if event != null:
@@ -204,6 +315,18 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _GroupInvitation.decode(body)
 		if event != null:
 			group_invitation.emit(event)
+	if code == 117969567:
+		var event := _MailArrived.decode(body)
+		if event != null:
+			mail_arrived.emit(event)
+	if code == 138075017:
+		var event := _MailReturned.decode(body)
+		if event != null:
+			mail_returned.emit(event)
+	if code == 10284659:
+		var event := _MarketSold.decode(body)
+		if event != null:
+			market_sold.emit(event)
 	if code == 114675794:
 		var event := _MatchChanged.decode(body)
 		if event != null:
@@ -220,10 +343,32 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _SocialLineRemoved.decode(body)
 		if event != null:
 			social_line_removed.emit(event)
+	if code == 101619359:
+		var event := _TradeAsked.decode(body)
+		if event != null:
+			trade_asked.emit(event)
+	if code == 210373823:
+		var event := _TradeEnded.decode(body)
+		if event != null:
+			trade_ended.emit(event)
+	if code == 64142511:
+		var event := _TradeWithdrawn.decode(body)
+		if event != null:
+			trade_withdrawn.emit(event)
 
 
-func _on_own_changed(_codes: Array[int]) -> void:
+func _on_own_changed(codes: Array[int]) -> void:
 	own = _decode(_client.own.encode())
+	if 160194513 in codes:
+		bag_changed.emit(own.bag)
+	if 39619117 in codes:
+		pile_changed.emit(own.pile)
+	if 3911402 in codes:
+		trading_changed.emit(own.trading)
+	if 245644915 in codes:
+		vendor_changed.emit(own.vendor)
+	if 26364108 in codes:
+		wallet_changed.emit(own.wallet)
 
 
 static func _decode(body: PackedByteArray) -> _Components:
@@ -236,6 +381,60 @@ static func components_of(entity: MarchlandEntity) -> _Components:
 	if entity.decoded_look == null:
 		entity.decoded_look = _decode(entity.look)
 	return entity.decoded_look as _Components
+
+
+## Calls [code]assets.describe[/code]. An amount of one asset, or one unique item.
+static func assets_describe(client: MarchlandClient, message: _Lot) -> _ItemDataReply:
+	var reply := _ItemDataReply.new()
+	await client.act(201416291, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]assets.list[/code]. The request of `assets.list`.
+static func assets_list(client: MarchlandClient, text: String, from: String) -> _AssetPageReply:
+	var message := _AssetSearch.new()
+	message.text = text
+	message.from = from
+	var reply := _AssetPageReply.new()
+	await client.act(178635166, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]bag.destroy[/code]. The request of `bag.drop` and `bag.destroy`.
+static func bag_destroy(client: MarchlandClient, message: _BagRemove) -> MarchlandReply:
+	return await client.act(148219741, message.encode())
+
+
+## Calls [code]bag.drop[/code]. The request of `bag.drop` and `bag.destroy`.
+static func bag_drop(client: MarchlandClient, message: _BagRemove) -> MarchlandReply:
+	return await client.act(227559652, message.encode())
+
+
+## Calls [code]bag.equip[/code]. The request of `bag.equip` and `bag.unequip`.
+static func bag_equip(client: MarchlandClient, item: int) -> MarchlandReply:
+	var message := _BagItem.new()
+	message.item = item
+	return await client.act(134656091, message.encode())
+
+
+## Calls [code]bag.move[/code]. The request of `bag.move`. A part of a stack splits it, the same
+## asset merges, and anything else swaps.
+static func bag_move(client: MarchlandClient, message: _BagMove) -> MarchlandReply:
+	return await client.act(14874236, message.encode())
+
+
+## Calls [code]bag.pick_up[/code]. The request of `bag.pick_up`.
+static func bag_pick_up(client: MarchlandClient, message: _BagPickUp) -> MarchlandReply:
+	return await client.act(214450888, message.encode())
+
+
+## Calls [code]bag.unequip[/code]. The request of `bag.equip` and `bag.unequip`.
+static func bag_unequip(client: MarchlandClient, item: int) -> MarchlandReply:
+	var message := _BagItem.new()
+	message.item = item
+	return await client.act(232843794, message.encode())
 
 
 ## Calls [code]cave.enter[/code]. The request of `cave.enter`.
@@ -443,6 +642,48 @@ static func guild_set_motd(client: MarchlandClient, text: String) -> MarchlandRe
 	return await client.act(58392715, message.encode())
 
 
+## Calls [code]guild_bank.deposit[/code]. A description of goods. It is not the goods themselves.
+static func guild_bank_deposit(client: MarchlandClient, lots: Array[_Lot]) -> MarchlandReply:
+	var message := _Goods.new()
+	message.lots = lots
+	return await client.act(26859879, message.encode())
+
+
+## Calls [code]guild_bank.log[/code].
+static func guild_bank_log(client: MarchlandClient) -> _BankLogReply:
+	var message := _Empty.new()
+	var reply := _BankLogReply.new()
+	await client.act(53682787, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]guild_bank.set_rank[/code]. The request of `guild_bank.set_rank`, which only the
+## leader may call.
+static func guild_bank_set_rank(
+	client: MarchlandClient, rank: FrontierGame.GroupRank
+) -> MarchlandReply:
+	var message := _BankRank.new()
+	message.rank = rank
+	return await client.act(97238764, message.encode())
+
+
+## Calls [code]guild_bank.show[/code].
+static func guild_bank_show(client: MarchlandClient) -> _BankContentsReply:
+	var message := _Empty.new()
+	var reply := _BankContentsReply.new()
+	await client.act(40439350, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]guild_bank.withdraw[/code]. A description of goods. It is not the goods themselves.
+static func guild_bank_withdraw(client: MarchlandClient, lots: Array[_Lot]) -> MarchlandReply:
+	var message := _Goods.new()
+	message.lots = lots
+	return await client.act(102545465, message.encode())
+
+
 ## Calls [code]house.enter[/code].
 static func house_enter(client: MarchlandClient) -> MarchlandReply:
 	var message := _Empty.new()
@@ -461,6 +702,12 @@ static func instance_ready(client: MarchlandClient, serial: int) -> MarchlandRep
 	var message := _InstanceReady.new()
 	message.serial = serial
 	return await client.act(22325731, message.encode())
+
+
+## Calls [code]kit.claim[/code].
+static func kit_claim(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(134752533, message.encode())
 
 
 ## Calls [code]leaderboard.around[/code]. The request of `leaderboard.top` and
@@ -490,6 +737,113 @@ static func leaderboard_top(
 	message.previous = previous
 	var reply := _LeaderboardPageReply.new()
 	await client.act(9934929, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]mail.delete[/code]. The request of `mail.send_back` and `mail.delete`.
+static func mail_delete(client: MarchlandClient, id: int) -> MarchlandReply:
+	var message := _MailId.new()
+	message.id = id
+	return await client.act(240299227, message.encode())
+
+
+## Calls [code]mail.list[/code]. The request of `mail.list`.
+static func mail_list(client: MarchlandClient, message: _MailBrowse) -> _MailPageReply:
+	var reply := _MailPageReply.new()
+	await client.act(258597192, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]mail.send[/code]. The request of `mail.send`.
+static func mail_send(
+	client: MarchlandClient, to: String, text: String, lots: Array[_Lot], price: int
+) -> MarchlandReply:
+	var message := _MailSend.new()
+	message.to = to
+	message.text = text
+	message.lots = lots
+	message.price = price
+	return await client.act(219522766, message.encode())
+
+
+## Calls [code]mail.send_back[/code]. The request of `mail.send_back` and `mail.delete`.
+static func mail_send_back(client: MarchlandClient, id: int) -> MarchlandReply:
+	var message := _MailId.new()
+	message.id = id
+	return await client.act(51009484, message.encode())
+
+
+## Calls [code]mail.take[/code]. The request of `mail.take`.
+static func mail_take(
+	client: MarchlandClient, id: int, lots: Array[_Lot], price: int
+) -> MarchlandReply:
+	var message := _MailTake.new()
+	message.id = id
+	message.lots = lots
+	message.price = price
+	return await client.act(165990899, message.encode())
+
+
+## Calls [code]mail.terms[/code].
+static func mail_terms(client: MarchlandClient) -> _MailTermsReply:
+	var message := _Empty.new()
+	var reply := _MailTermsReply.new()
+	await client.act(24662995, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]market.buy[/code]. The request of `market.buy`.
+static func market_buy(client: MarchlandClient, listing: String, count: int) -> MarchlandReply:
+	var message := _MarketBuy.new()
+	message.listing = listing
+	message.count = count
+	return await client.act(17040371, message.encode())
+
+
+## Calls [code]market.cancel[/code]. The request of `market.cancel`.
+static func market_cancel(client: MarchlandClient, listing: String) -> MarchlandReply:
+	var message := _MarketCancel.new()
+	message.listing = listing
+	return await client.act(55495683, message.encode())
+
+
+## Calls [code]market.mine[/code].
+static func market_mine(client: MarchlandClient) -> _MarketPageReply:
+	var message := _Empty.new()
+	var reply := _MarketPageReply.new()
+	await client.act(45012174, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]market.search[/code]. The request of `market.search`. `assets.list` finds assets by
+## their names.
+static func market_search(client: MarchlandClient, message: _MarketSearch) -> _MarketPageReply:
+	var reply := _MarketPageReply.new()
+	await client.act(177432609, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]market.sell[/code]. The request of `market.sell`. The reply is the listing.
+static func market_sell(client: MarchlandClient, lot: _Lot, price: int) -> _MarketListingReply:
+	var message := _MarketSell.new()
+	message.lot = lot
+	message.price = price
+	var reply := _MarketListingReply.new()
+	await client.act(10815917, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]market.terms[/code].
+static func market_terms(client: MarchlandClient) -> _MarketTermsReply:
+	var message := _Empty.new()
+	var reply := _MarketTermsReply.new()
+	await client.act(125022100, message.encode(), reply)
 	reply.read_into(reply.message.merge_from)
 	return reply
 
@@ -564,6 +918,103 @@ static func tally_add(client: MarchlandClient, number: int) -> _TallyReply:
 	return reply
 
 
+## Calls [code]trade.cancel[/code].
+static func trade_cancel(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(32723371, message.encode())
+
+
+## Calls [code]trade.confirm[/code]. The request of `trade.confirm`.
+static func trade_confirm(client: MarchlandClient, revision: int) -> MarchlandReply:
+	var message := _TradeConfirm.new()
+	message.revision = revision
+	return await client.act(84212767, message.encode())
+
+
+## Calls [code]trade.decline[/code]. The request of `trade.decline`, and of `trade.open`, with
+## which one player asks and the other accepts.
+static func trade_decline(client: MarchlandClient, partner: int) -> MarchlandReply:
+	var message := _TradeOpen.new()
+	message.partner = partner
+	return await client.act(239515913, message.encode())
+
+
+## Calls [code]trade.offer[/code]. A description of goods. It is not the goods themselves.
+static func trade_offer(client: MarchlandClient, lots: Array[_Lot]) -> MarchlandReply:
+	var message := _Goods.new()
+	message.lots = lots
+	return await client.act(233091309, message.encode())
+
+
+## Calls [code]trade.open[/code]. The request of `trade.decline`, and of `trade.open`, with which
+## one player asks and the other accepts.
+static func trade_open(client: MarchlandClient, partner: int) -> MarchlandReply:
+	var message := _TradeOpen.new()
+	message.partner = partner
+	return await client.act(23981753, message.encode())
+
+
+## Calls [code]trade.retract[/code]. A description of goods. It is not the goods themselves.
+static func trade_retract(client: MarchlandClient, lots: Array[_Lot]) -> MarchlandReply:
+	var message := _Goods.new()
+	message.lots = lots
+	return await client.act(218979238, message.encode())
+
+
+## Calls [code]vendor.deal[/code]. The request of `vendor.deal`.
+static func vendor_deal(
+	client: MarchlandClient, offer: String, times: int, items: Array[int]
+) -> MarchlandReply:
+	var message := _VendorDeal.new()
+	message.offer = offer
+	message.times = times
+	message.items = items
+	return await client.act(96423961, message.encode())
+
+
+## Calls [code]vendor.offers[/code]. The request of `vendor.offers`.
+static func vendor_offers(client: MarchlandClient, from: String) -> _VendorOffersReply:
+	var message := _VendorBrowse.new()
+	message.from = from
+	var reply := _VendorOffersReply.new()
+	await client.act(198105168, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _AssetPageReply:
+	extends MarchlandReply
+	var message := _AssetPage.new()
+	var assets: Array[_Asset]:
+		get:
+			return message.assets
+	var next: String:
+		get:
+			return message.next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _BankContentsReply:
+	extends MarchlandReply
+	var message := _BankContents.new()
+	var lots: Array[_Lot]:
+		get:
+			return message.lots
+	var rank: FrontierGame.GroupRank:
+		get:
+			return message.rank
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _BankLogReply:
+	extends MarchlandReply
+	var message := _BankLog.new()
+	var entries: Array[_BankEntry]:
+		get:
+			return message.entries
+
+
 ## A reply. Its fields are zero unless [method is_ok] is true.
 class _ChatHistoryReply:
 	extends MarchlandReply
@@ -613,6 +1064,15 @@ class _GroupInfoReply:
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
+class _ItemDataReply:
+	extends MarchlandReply
+	var message := _ItemData.new()
+	var json: String:
+		get:
+			return message.json
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
 class _LeaderboardPageReply:
 	extends MarchlandReply
 	var message := _LeaderboardPage.new()
@@ -628,6 +1088,72 @@ class _LeaderboardPageReply:
 	var has_ends: bool:
 		get:
 			return message.has_ends
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _MailPageReply:
+	extends MarchlandReply
+	var message := _MailPage.new()
+	var letters: Array[_MailLetter]:
+		get:
+			return message.letters
+	var next: int:
+		get:
+			return message.next
+	var has_next: bool:
+		get:
+			return message.has_next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _MailTermsReply:
+	extends MarchlandReply
+	var message := _MailTerms.new()
+	var postage: _Lot:
+		get:
+			return message.postage
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _MarketListingReply:
+	extends MarchlandReply
+	var message := _MarketListing.new()
+	var id: String:
+		get:
+			return message.id
+	var lot: _Lot:
+		get:
+			return message.lot
+	var price: int:
+		get:
+			return message.price
+	var expires: int:
+		get:
+			return message.expires
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _MarketPageReply:
+	extends MarchlandReply
+	var message := _MarketPage.new()
+	var listings: Array[_MarketListing]:
+		get:
+			return message.listings
+	var next: String:
+		get:
+			return message.next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _MarketTermsReply:
+	extends MarchlandReply
+	var message := _MarketTerms.new()
+	var listing_fee: _Lot:
+		get:
+			return message.listing_fee
+	var fee_percent: int:
+		get:
+			return message.fee_percent
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
@@ -664,6 +1190,640 @@ class _TallyReply:
 	var previous: int:
 		get:
 			return message.previous
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _VendorOffersReply:
+	extends MarchlandReply
+	var message := _VendorOffers.new()
+	var offers: Array[_VendorOffer]:
+		get:
+			return message.offers
+	var next: String:
+		get:
+			return message.next
+
+
+## A row of the table of assets.
+class _Asset:
+	extends RefCounted
+	## Lower-case letters, digits and underscores. It is stored, so it cannot change.
+	var id := ""
+	## It cannot change between an amount and unique items.
+	var form := FrontierGame.AssetForm.CURRENCY
+	## For players.
+	var name := ""
+	## Whether [member name] is set.
+	var has_name := false
+	## The most that one entity can hold.
+	var limit := 0
+	## Whether [member limit] is set.
+	var has_limit := false
+	## The most that fits one slot of a bag. By default there is no limit.
+	var stack := 0
+	## Whether [member stack] is set.
+	var has_stack := false
+	## The kind that existing unique items of this asset have. By default it is derived from the id.
+	var kind := 0
+	## Whether [member kind] is set.
+	var has_kind := false
+	## Where a character wears a unique item, such as `head`.
+	var equip := ""
+	## Whether [member equip] is set.
+	var has_equip := false
+	## By default it never binds.
+	var binds := FrontierGame.Binding.NEVER
+	## Whether [member binds] is set.
+	var has_binds := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Asset:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Asset.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not id.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(id)
+		if form != 0:
+			writer.write_uint64(16)
+			writer.write_int32(form)
+		if has_name:
+			writer.write_uint64(26)
+			writer.write_string(name)
+		if has_limit:
+			writer.write_uint64(32)
+			writer.write_uint64(limit)
+		if has_stack:
+			writer.write_uint64(40)
+			writer.write_uint64(stack)
+		if has_kind:
+			writer.write_uint64(48)
+			writer.write_uint32(kind)
+		if has_equip:
+			writer.write_uint64(58)
+			writer.write_string(equip)
+		if has_binds:
+			writer.write_uint64(64)
+			writer.write_int32(binds)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				id = reader.read_string()
+			elif key == 16:
+				form = reader.read_int32() as FrontierGame.AssetForm
+			elif key == 26:
+				name = reader.read_string()
+				has_name = true
+			elif key == 32:
+				limit = reader.read_uint64()
+				has_limit = true
+			elif key == 40:
+				stack = reader.read_uint64()
+				has_stack = true
+			elif key == 48:
+				kind = reader.read_uint32()
+				has_kind = true
+			elif key == 58:
+				equip = reader.read_string()
+				has_equip = true
+			elif key == 64:
+				binds = reader.read_int32() as FrontierGame.Binding
+				has_binds = true
+			else:
+				reader.skip(key, key >> 3 <= 8)
+
+
+## Its reply.
+class _AssetPage:
+	extends RefCounted
+	## Ordered by id.
+	var assets: Array[_Asset] = []
+	## Empty on the last page.
+	var next := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _AssetPage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _AssetPage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in assets:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not next.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Asset.new()
+				element.merge_from(reader)
+				assets.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `assets.list`.
+class _AssetSearch:
+	extends RefCounted
+	## A part of the id or the name, in any case.
+	var text := ""
+	## `next` of the previous page.
+	var from := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _AssetSearch:
+		var reader := MarchlandReader.new(bytes)
+		var read := _AssetSearch.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not text.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(text)
+		if not from.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				text = reader.read_string()
+			elif key == 18:
+				from = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## A character's stacks and unique items, without their data. Currencies are only in its wallet.
+class _Bag:
+	extends RefCounted
+	## The number of slots.
+	var size := 0
+	## The slots that are in use, numbered from 0.
+	var slots: Dictionary[int, _Lot] = {}
+	## Equipped items by their place. They take no slot.
+	var worn: Dictionary[String, _Lot] = {}
+	## The items that were bound by equipping them.
+	var bound: Array[int] = []
+	## How many things have no slot yet, for example because an upgrade has made the bag smaller.
+	var overflow := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Bag:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Bag.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if size != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(size)
+		for element in slots:
+			var pair := _U32ToLot.new()
+			pair.key = element
+			pair.value = slots[element]
+			writer.write_uint64(18)
+			writer.write_bytes(pair.encode())
+		for element in worn:
+			var pair := _StringToLot.new()
+			pair.key = element
+			pair.value = worn[element]
+			writer.write_uint64(26)
+			writer.write_bytes(pair.encode())
+		if not bound.is_empty():
+			var packed := MarchlandWriter.new()
+			for element in bound:
+				packed.write_uint64(element)
+			writer.write_uint64(34)
+			writer.write_bytes(packed.bytes)
+		if overflow != 0:
+			writer.write_uint64(40)
+			writer.write_uint64(overflow)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				size = reader.read_uint32()
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _U32ToLot.new()
+				element.merge_from(reader)
+				slots[element.key] = element.value
+				reader.leave(outer)
+			elif key == 26:
+				var outer := reader.enter()
+				var element := _StringToLot.new()
+				element.merge_from(reader)
+				worn[element.key] = element.value
+				reader.leave(outer)
+			elif key == 32:
+				bound.append(reader.read_uint64())
+			elif key == 34:
+				var outer := reader.enter()
+				while reader.position < reader.limit:
+					bound.append(reader.read_uint64())
+				reader.leave(outer)
+			elif key == 40:
+				overflow = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## The request of `bag.equip` and `bag.unequip`.
+class _BagItem:
+	extends RefCounted
+	## One of the character's items.
+	var item := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BagItem:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BagItem.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if item != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(item)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				item = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `bag.move`. A part of a stack splits it, the same asset merges, and anything
+## else swaps.
+class _BagMove:
+	extends RefCounted
+	## A slot in use.
+	var from := 0
+	## Any other slot.
+	var to := 0
+	## By default the whole stack.
+	var count := 0
+	## Whether [member count] is set.
+	var has_count := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BagMove:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BagMove.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if from != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(from)
+		if to != 0:
+			writer.write_uint64(16)
+			writer.write_uint32(to)
+		if has_count:
+			writer.write_uint64(24)
+			writer.write_uint64(count)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				from = reader.read_uint32()
+			elif key == 16:
+				to = reader.read_uint32()
+			elif key == 24:
+				count = reader.read_uint64()
+				has_count = true
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The request of `bag.pick_up`.
+class _BagPickUp:
+	extends RefCounted
+	## By default the nearest.
+	var pile := 0
+	## Whether [member pile] is set.
+	var has_pile := false
+	## By default all that it has.
+	var lots: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BagPickUp:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BagPickUp.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if has_pile:
+			writer.write_uint64(8)
+			writer.write_uint64(pile)
+		for element in lots:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				pile = reader.read_uint64()
+				has_pile = true
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `bag.drop` and `bag.destroy`.
+class _BagRemove:
+	extends RefCounted
+	## It names the goods, because a slot may have got others meanwhile.
+	var lot := _Lot.new()
+	## The stack to take them from. By default the last ones shrink.
+	var slot := 0
+	## Whether [member slot] is set.
+	var has_slot := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BagRemove:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BagRemove.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if lot != null:
+			writer.write_uint64(10)
+			writer.write_bytes(lot.encode())
+		if has_slot:
+			writer.write_uint64(16)
+			writer.write_uint32(slot)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				if lot == null:
+					lot = _Lot.new()
+				lot.merge_from(reader)
+				reader.leave(outer)
+			elif key == 16:
+				slot = reader.read_uint32()
+				has_slot = true
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event for a guild's connected members. A client then calls `guild_bank.show`.
+class _BankChanged:
+	extends RefCounted
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BankChanged:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BankChanged.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		return PackedByteArray()
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			reader.skip(key, false)
+
+
+## The reply of `guild_bank.show`.
+class _BankContents:
+	extends RefCounted
+	## In the order in which they came.
+	var lots: Array[_Lot] = []
+	## The lowest rank that may withdraw.
+	var rank := FrontierGame.GroupRank.MEMBER
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BankContents:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BankContents.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in lots:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if rank != 0:
+			writer.write_uint64(16)
+			writer.write_int32(rank)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 16:
+				rank = reader.read_int32() as FrontierGame.GroupRank
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## A deposit or a withdrawal.
+class _BankEntry:
+	extends RefCounted
+	## When it happened.
+	var time := 0
+	## The member.
+	var by := 0
+	## Its name now. It is empty if the character was erased.
+	var name := ""
+	## Otherwise it is a withdrawal.
+	var is_deposit := false
+	## Without an item's data.
+	var lot := _Lot.new()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BankEntry:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BankEntry.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if time != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(time)
+		if by != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(by)
+		if not name.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(name)
+		if is_deposit:
+			writer.write_uint64(32)
+			writer.write_bool(is_deposit)
+		if lot != null:
+			writer.write_uint64(42)
+			writer.write_bytes(lot.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				time = reader.read_uint64()
+			elif key == 16:
+				by = reader.read_uint64()
+			elif key == 26:
+				name = reader.read_string()
+			elif key == 32:
+				is_deposit = reader.read_bool()
+			elif key == 42:
+				var outer := reader.enter()
+				if lot == null:
+					lot = _Lot.new()
+				lot.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## The reply of `guild_bank.log`.
+class _BankLog:
+	extends RefCounted
+	## Newest first.
+	var entries: Array[_BankEntry] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BankLog:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BankLog.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in entries:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _BankEntry.new()
+				element.merge_from(reader)
+				entries.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `guild_bank.set_rank`, which only the leader may call.
+class _BankRank:
+	extends RefCounted
+	## The lowest rank that may withdraw.
+	var rank := FrontierGame.GroupRank.MEMBER
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _BankRank:
+		var reader := MarchlandReader.new(bytes)
+		var read := _BankRank.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if rank != 0:
+			writer.write_uint64(8)
+			writer.write_int32(rank)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				rank = reader.read_int32() as FrontierGame.GroupRank
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## The request of a route that takes only a name.
@@ -936,6 +2096,16 @@ class _ChatSay:
 ## The components of an entity. Those that it lacks or hides are [code]null[/code].
 class _Components:
 	extends RefCounted
+	## A character's stacks and unique items, without their data. Currencies are only in its wallet.
+	var bag: _Bag
+	## Goods on the ground. For loot, spawn an empty one and mint into it.
+	var pile: _Pile
+	## A character has it while it trades.
+	var trading: _Trading
+	## Makes an entity a merchant, or a place for crafting.
+	var vendor: _Vendor
+	## A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
+	var wallet: _Wallet
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _Components:
@@ -946,13 +2116,60 @@ class _Components:
 
 	## The message as bytes.
 	func encode() -> PackedByteArray:
-		return PackedByteArray()
+		var writer := MarchlandWriter.new()
+		if bag != null:
+			writer.write_uint64(1281556106)
+			writer.write_bytes(bag.encode())
+		if pile != null:
+			writer.write_uint64(316952938)
+			writer.write_bytes(pile.encode())
+		if trading != null:
+			writer.write_uint64(31291218)
+			writer.write_bytes(trading.encode())
+		if vendor != null:
+			writer.write_uint64(1965159322)
+			writer.write_bytes(vendor.encode())
+		if wallet != null:
+			writer.write_uint64(210912866)
+			writer.write_bytes(wallet.encode())
+		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
 	func merge_from(reader: MarchlandReader) -> void:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
-			reader.skip(key, false)
+			if key == 1281556106:
+				var outer := reader.enter()
+				if bag == null:
+					bag = _Bag.new()
+				bag.merge_from(reader)
+				reader.leave(outer)
+			elif key == 316952938:
+				var outer := reader.enter()
+				if pile == null:
+					pile = _Pile.new()
+				pile.merge_from(reader)
+				reader.leave(outer)
+			elif key == 31291218:
+				var outer := reader.enter()
+				if trading == null:
+					trading = _Trading.new()
+				trading.merge_from(reader)
+				reader.leave(outer)
+			elif key == 1965159322:
+				var outer := reader.enter()
+				if vendor == null:
+					vendor = _Vendor.new()
+				vendor.merge_from(reader)
+				reader.leave(outer)
+			elif key == 210912866:
+				var outer := reader.enter()
+				if wallet == null:
+					wallet = _Wallet.new()
+				wallet.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 in [160194513, 39619117, 3911402, 245644915, 26364108])
 
 
 ## An entry of a character's list. It is also the event that is pushed when the entry changes.
@@ -1186,6 +2403,41 @@ class _FighterState:
 				health_max = reader.read_uint32()
 			else:
 				reader.skip(key, key >> 3 <= 4)
+
+
+## A description of goods. It is not the goods themselves.
+class _Goods:
+	extends RefCounted
+	## Held goods have one for each asset with an amount, and one for each unique item.
+	var lots: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Goods:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Goods.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in lots:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## The request of `party.accept` and `guild.accept`.
@@ -1512,6 +2764,37 @@ class _InstanceReady:
 				reader.skip(key, key >> 3 == 1)
 
 
+## The reply of `assets.describe`.
+class _ItemData:
+	extends RefCounted
+	## `null` if the asset has no type of data.
+	var json := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ItemData:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ItemData.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not json.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(json)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				json = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
 ## One character's place.
 class _LeaderboardEntry:
 	extends RefCounted
@@ -1668,6 +2951,455 @@ class _LeaderboardQuery:
 				reader.skip(key, key >> 3 <= 4)
 
 
+## An amount of one asset, or one unique item.
+class _Lot:
+	extends RefCounted
+	## The asset's id in the table.
+	var asset := ""
+	## 1 for a unique item. To ask for a count of a unique asset without naming an item selects the
+	## oldest.
+	var count := 0
+	## The id of a unique item. To ask for one, this field is enough.
+	var item := 0
+	## Whether [member item] is set.
+	var has_item := false
+	## The kind of a unique item.
+	var kind := 0
+	## The encoded data of a unique item.
+	var data := PackedByteArray()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Lot:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Lot.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not asset.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(asset)
+		if count != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(count)
+		if has_item:
+			writer.write_uint64(24)
+			writer.write_uint64(item)
+		if kind != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(kind)
+		if not data.is_empty():
+			writer.write_uint64(42)
+			writer.write_bytes(data)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				asset = reader.read_string()
+			elif key == 16:
+				count = reader.read_uint64()
+			elif key == 24:
+				item = reader.read_uint64()
+				has_item = true
+			elif key == 32:
+				kind = reader.read_uint32()
+			elif key == 42:
+				data = reader.read_bytes()
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## The event for a connected receiver.
+class _MailArrived:
+	extends RefCounted
+	## The sender's name.
+	var from := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailArrived:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailArrived.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not from.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				from = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `mail.list`.
+class _MailBrowse:
+	extends RefCounted
+	## `next` of the previous page.
+	var from := 0
+	## Whether [member from] is set.
+	var has_from := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailBrowse:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailBrowse.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if has_from:
+			writer.write_uint64(8)
+			writer.write_uint64(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				from = reader.read_uint64()
+				has_from = true
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `mail.send_back` and `mail.delete`.
+class _MailId:
+	extends RefCounted
+	## The letter.
+	var id := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailId:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailId.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## A letter in a mailbox.
+class _MailLetter:
+	extends RefCounted
+	## Unique in its mailbox.
+	var id := 0
+	## The sender's name. It is empty if that character was erased.
+	var from := ""
+	## Plain text.
+	var text := ""
+	## What is still attached.
+	var lots: Array[_Lot] = []
+	## What is still to be paid.
+	var price := 0
+	## When it is deleted.
+	var expires := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailLetter:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailLetter.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		if not from.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(from)
+		if not text.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(text)
+		for element in lots:
+			writer.write_uint64(34)
+			writer.write_bytes(element.encode())
+		if price != 0:
+			writer.write_uint64(40)
+			writer.write_uint64(price)
+		if expires != 0:
+			writer.write_uint64(48)
+			writer.write_uint64(expires)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			elif key == 18:
+				from = reader.read_string()
+			elif key == 26:
+				text = reader.read_string()
+			elif key == 34:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 40:
+				price = reader.read_uint64()
+			elif key == 48:
+				expires = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 6)
+
+
+## Its reply.
+class _MailPage:
+	extends RefCounted
+	## Newest first.
+	var letters: Array[_MailLetter] = []
+	## Absent on the last page.
+	var next := 0
+	## Whether [member next] is set.
+	var has_next := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailPage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailPage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in letters:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if has_next:
+			writer.write_uint64(16)
+			writer.write_uint64(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _MailLetter.new()
+				element.merge_from(reader)
+				letters.append(element)
+				reader.leave(outer)
+			elif key == 16:
+				next = reader.read_uint64()
+				has_next = true
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event for a sender whose goods have come back.
+class _MailReturned:
+	extends RefCounted
+	## They are in its bag, or wait for room.
+	var lots: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailReturned:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailReturned.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in lots:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `mail.send`.
+class _MailSend:
+	extends RefCounted
+	## A character's name.
+	var to := ""
+	## Plain text.
+	var text := ""
+	## What to attach.
+	var lots: Array[_Lot] = []
+	## Cash on delivery, or 0.
+	var price := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailSend:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailSend.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not to.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(to)
+		if not text.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(text)
+		for element in lots:
+			writer.write_uint64(26)
+			writer.write_bytes(element.encode())
+		if price != 0:
+			writer.write_uint64(32)
+			writer.write_uint64(price)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				to = reader.read_string()
+			elif key == 18:
+				text = reader.read_string()
+			elif key == 26:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 32:
+				price = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## The request of `mail.take`.
+class _MailTake:
+	extends RefCounted
+	## The letter.
+	var id := 0
+	## All of its lots, or some.
+	var lots: Array[_Lot] = []
+	## The letter's, so that no player pays by accident.
+	var price := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailTake:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailTake.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		for element in lots:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		if price != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(price)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 24:
+				price = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The reply of `mail.terms`, for a client to show.
+class _MailTerms:
+	extends RefCounted
+	## For each letter.
+	var postage := _Lot.new()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MailTerms:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MailTerms.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if postage != null:
+			writer.write_uint64(10)
+			writer.write_bytes(postage.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				if postage == null:
+					postage = _Lot.new()
+				postage.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
 ## A character, as services know it.
 class _MarchlandCharacterMessage:
 	extends RefCounted
@@ -1702,6 +3434,347 @@ class _MarchlandCharacterMessage:
 				id = reader.read_uint64()
 			elif key == 18:
 				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `market.buy`.
+class _MarketBuy:
+	extends RefCounted
+	## Its id.
+	var listing := ""
+	## All of its units, or some.
+	var count := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketBuy:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketBuy.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not listing.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(listing)
+		if count != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(count)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				listing = reader.read_string()
+			elif key == 16:
+				count = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `market.cancel`.
+class _MarketCancel:
+	extends RefCounted
+	## Its id.
+	var listing := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketCancel:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketCancel.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not listing.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(listing)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				listing = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## Goods for sale.
+class _MarketListing:
+	extends RefCounted
+	## It also fixes the price, so a buyer never pays another one.
+	var id := ""
+	## What is left.
+	var lot := _Lot.new()
+	## For each unit.
+	var price := 0
+	## When the rest returns to the seller.
+	var expires := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketListing:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketListing.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not id.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(id)
+		if lot != null:
+			writer.write_uint64(18)
+			writer.write_bytes(lot.encode())
+		if price != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(price)
+		if expires != 0:
+			writer.write_uint64(32)
+			writer.write_uint64(expires)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				id = reader.read_string()
+			elif key == 18:
+				var outer := reader.enter()
+				if lot == null:
+					lot = _Lot.new()
+				lot.merge_from(reader)
+				reader.leave(outer)
+			elif key == 24:
+				price = reader.read_uint64()
+			elif key == 32:
+				expires = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## The reply of `market.search` and `market.mine`.
+class _MarketPage:
+	extends RefCounted
+	## A search has the cheapest first, and of those the oldest.
+	var listings: Array[_MarketListing] = []
+	## Empty on the last page.
+	var next := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketPage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketPage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in listings:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not next.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _MarketListing.new()
+				element.merge_from(reader)
+				listings.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `market.search`. `assets.list` finds assets by their names.
+class _MarketSearch:
+	extends RefCounted
+	## Its id.
+	var asset := ""
+	## The highest price of interest.
+	var price_max := 0
+	## Whether [member price_max] is set.
+	var has_price_max := false
+	## `next` of the previous page.
+	var from := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketSearch:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketSearch.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not asset.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(asset)
+		if has_price_max:
+			writer.write_uint64(16)
+			writer.write_uint64(price_max)
+		if not from.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				asset = reader.read_string()
+			elif key == 16:
+				price_max = reader.read_uint64()
+				has_price_max = true
+			elif key == 26:
+				from = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The request of `market.sell`. The reply is the listing.
+class _MarketSell:
+	extends RefCounted
+	## An amount, or one unique item.
+	var lot := _Lot.new()
+	## For each unit.
+	var price := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketSell:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketSell.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if lot != null:
+			writer.write_uint64(10)
+			writer.write_bytes(lot.encode())
+		if price != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(price)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				if lot == null:
+					lot = _Lot.new()
+				lot.merge_from(reader)
+				reader.leave(outer)
+			elif key == 16:
+				price = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event for a connected seller.
+class _MarketSold:
+	extends RefCounted
+	## What was bought.
+	var lot := _Lot.new()
+	## After the fee.
+	var proceeds := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketSold:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketSold.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if lot != null:
+			writer.write_uint64(10)
+			writer.write_bytes(lot.encode())
+		if proceeds != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(proceeds)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				if lot == null:
+					lot = _Lot.new()
+				lot.merge_from(reader)
+				reader.leave(outer)
+			elif key == 16:
+				proceeds = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The reply of `market.terms`: the settings of [`Market`], for a client to show.
+class _MarketTerms:
+	extends RefCounted
+	## For each new listing.
+	var listing_fee := _Lot.new()
+	## Of the proceeds.
+	var fee_percent := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _MarketTerms:
+		var reader := MarchlandReader.new(bytes)
+		var read := _MarketTerms.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if listing_fee != null:
+			writer.write_uint64(10)
+			writer.write_bytes(listing_fee.encode())
+		if fee_percent != 0:
+			writer.write_uint64(16)
+			writer.write_uint32(fee_percent)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				if listing_fee == null:
+					listing_fee = _Lot.new()
+				listing_fee.merge_from(reader)
+				reader.leave(outer)
+			elif key == 16:
+				fee_percent = reader.read_uint32()
 			else:
 				reader.skip(key, key >> 3 <= 2)
 
@@ -1771,6 +3844,41 @@ class _MatchJoin:
 			var key := reader.read_key()
 			if key == 10:
 				queue = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## Goods on the ground. For loot, spawn an empty one and mint into it.
+class _Pile:
+	extends RefCounted
+	## The first of its goods.
+	var lots: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Pile:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Pile.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in lots:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
 			else:
 				reader.skip(key, key >> 3 == 1)
 
@@ -2046,6 +4154,80 @@ class _SocialReportRequest:
 				reader.skip(key, key >> 3 <= 3)
 
 
+class _StringToLot:
+	extends RefCounted
+	var key := ""
+	var value := _Lot.new()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _StringToLot:
+		var reader := MarchlandReader.new(bytes)
+		var read := _StringToLot.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not key.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(key)
+		if value != null:
+			writer.write_uint64(18)
+			writer.write_bytes(value.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 10:
+				key = reader.read_string()
+			elif key_here == 18:
+				var outer := reader.enter()
+				if value == null:
+					value = _Lot.new()
+				value.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key_here, key_here >> 3 <= 2)
+
+
+class _StringToU64:
+	extends RefCounted
+	var key := ""
+	var value := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _StringToU64:
+		var reader := MarchlandReader.new(bytes)
+		var read := _StringToU64.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not key.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(key)
+		if value != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(value)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 10:
+				key = reader.read_string()
+			elif key_here == 16:
+				value = reader.read_uint64()
+			else:
+				reader.skip(key_here, key_here >> 3 <= 2)
+
+
 ## The state of one character's key, and the reply of `tally.add`.
 class _Tally:
 	extends RefCounted
@@ -2120,3 +4302,587 @@ class _TallyAdd:
 				number = reader.read_uint64()
 			else:
 				reader.skip(key, key >> 3 == 1)
+
+
+## The event that asks a player to trade.
+class _TradeAsked:
+	extends RefCounted
+	## For `trade.open`.
+	var partner := 0
+	## That character's name.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeAsked:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeAsked.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if partner != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(partner)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				partner = reader.read_uint64()
+			elif key == 18:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The request of `trade.confirm`.
+class _TradeConfirm:
+	extends RefCounted
+	## The one that the player sees.
+	var revision := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeConfirm:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeConfirm.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if revision != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(revision)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				revision = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The event at the end of a trade. The goods have arrived before it.
+class _TradeEnded:
+	extends RefCounted
+	## Otherwise each side has its own offer back.
+	var is_done := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeEnded:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeEnded.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if is_done:
+			writer.write_uint64(8)
+			writer.write_bool(is_done)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				is_done = reader.read_bool()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `trade.decline`, and of `trade.open`, with which one player asks and the other
+## accepts.
+class _TradeOpen:
+	extends RefCounted
+	## The other character.
+	var partner := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeOpen:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeOpen.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if partner != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(partner)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				partner = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## One side of a trade.
+class _TradeSide:
+	extends RefCounted
+	## Whether its player has called `trade.open`.
+	var has_joined := false
+	## They have left the character's bag.
+	var lots: Array[_Lot] = []
+	## For the current revision.
+	var has_confirmed := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeSide:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeSide.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if has_joined:
+			writer.write_uint64(8)
+			writer.write_bool(has_joined)
+		for element in lots:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		if has_confirmed:
+			writer.write_uint64(24)
+			writer.write_bool(has_confirmed)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				has_joined = reader.read_bool()
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 24:
+				has_confirmed = reader.read_bool()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The event for an asked player when the request has ended without a trade.
+class _TradeWithdrawn:
+	extends RefCounted
+	## As in [`TradeAsked`].
+	var partner := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _TradeWithdrawn:
+		var reader := MarchlandReader.new(bytes)
+		var read := _TradeWithdrawn.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if partner != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(partner)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				partner = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## A character has it while it trades.
+class _Trading:
+	extends RefCounted
+	## The other character.
+	var partner := 0
+	## Its name.
+	var name := ""
+	## For `trade.confirm`. It changes with either offer.
+	var revision := 0
+	## This character's side.
+	var mine := _TradeSide.new()
+	## The partner's.
+	var theirs := _TradeSide.new()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Trading:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Trading.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if partner != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(partner)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		if revision != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(revision)
+		if mine != null:
+			writer.write_uint64(34)
+			writer.write_bytes(mine.encode())
+		if theirs != null:
+			writer.write_uint64(42)
+			writer.write_bytes(theirs.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				partner = reader.read_uint64()
+			elif key == 18:
+				name = reader.read_string()
+			elif key == 24:
+				revision = reader.read_uint64()
+			elif key == 34:
+				var outer := reader.enter()
+				if mine == null:
+					mine = _TradeSide.new()
+				mine.merge_from(reader)
+				reader.leave(outer)
+			elif key == 42:
+				var outer := reader.enter()
+				if theirs == null:
+					theirs = _TradeSide.new()
+				theirs.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+class _U32ToLot:
+	extends RefCounted
+	var key := 0
+	var value := _Lot.new()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _U32ToLot:
+		var reader := MarchlandReader.new(bytes)
+		var read := _U32ToLot.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if key != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(key)
+		if value != null:
+			writer.write_uint64(18)
+			writer.write_bytes(value.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 8:
+				key = reader.read_uint32()
+			elif key_here == 18:
+				var outer := reader.enter()
+				if value == null:
+					value = _Lot.new()
+				value.merge_from(reader)
+				reader.leave(outer)
+			else:
+				reader.skip(key_here, key_here >> 3 <= 2)
+
+
+## Makes an entity a merchant, or a place for crafting.
+class _Vendor:
+	extends RefCounted
+	## It offers the rows with this value in the column `vendor`.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Vendor:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Vendor.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not name.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `vendor.offers`.
+class _VendorBrowse:
+	extends RefCounted
+	## `next` of the previous page.
+	var from := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _VendorBrowse:
+		var reader := MarchlandReader.new(bytes)
+		var read := _VendorBrowse.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not from.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				from = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `vendor.deal`.
+class _VendorDeal:
+	extends RefCounted
+	## The offer's id.
+	var offer := ""
+	## At least 1.
+	var times := 0
+	## The unique items to give up. By default the oldest that are not equipped.
+	var items: Array[int] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _VendorDeal:
+		var reader := MarchlandReader.new(bytes)
+		var read := _VendorDeal.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not offer.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(offer)
+		if times != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(times)
+		if not items.is_empty():
+			var packed := MarchlandWriter.new()
+			for element in items:
+				packed.write_uint64(element)
+			writer.write_uint64(26)
+			writer.write_bytes(packed.bytes)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				offer = reader.read_string()
+			elif key == 16:
+				times = reader.read_uint64()
+			elif key == 24:
+				items.append(reader.read_uint64())
+			elif key == 26:
+				var outer := reader.enter()
+				while reader.position < reader.limit:
+					items.append(reader.read_uint64())
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## One row of the table.
+class _VendorOffer:
+	extends RefCounted
+	## For `vendor.deal`.
+	var id := ""
+	## Empty if it is open everywhere.
+	var vendor := ""
+	## From the character.
+	var takes: Array[_Lot] = []
+	## To the character.
+	var gives: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _VendorOffer:
+		var reader := MarchlandReader.new(bytes)
+		var read := _VendorOffer.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not id.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(id)
+		if not vendor.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(vendor)
+		for element in takes:
+			writer.write_uint64(26)
+			writer.write_bytes(element.encode())
+		for element in gives:
+			writer.write_uint64(34)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				id = reader.read_string()
+			elif key == 18:
+				vendor = reader.read_string()
+			elif key == 26:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				takes.append(element)
+				reader.leave(outer)
+			elif key == 34:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				gives.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## Its reply: the deals that are open where the character stands.
+class _VendorOffers:
+	extends RefCounted
+	## In the order of the table.
+	var offers: Array[_VendorOffer] = []
+	## Empty on the last page.
+	var next := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _VendorOffers:
+		var reader := MarchlandReader.new(bytes)
+		var read := _VendorOffers.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in offers:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not next.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _VendorOffer.new()
+				element.merge_from(reader)
+				offers.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
+class _Wallet:
+	extends RefCounted
+	## By the asset's id. An amount of zero is left out.
+	var amounts: Dictionary[String, int] = {}
+	## The first of the goods that arrive as soon as the character has room.
+	var waiting: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Wallet:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Wallet.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in amounts:
+			var pair := _StringToU64.new()
+			pair.key = element
+			pair.value = amounts[element]
+			writer.write_uint64(10)
+			writer.write_bytes(pair.encode())
+		for element in waiting:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _StringToU64.new()
+				element.merge_from(reader)
+				amounts[element.key] = element.value
+				reader.leave(outer)
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				waiting.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 2)

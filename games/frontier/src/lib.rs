@@ -9,6 +9,7 @@
 //! - `village.rs`: the edition that new worlds get, with a starting village;
 //! - [`social`]: plugins and services on top of these rules, with the typed API;
 //! - [`instances`]: a cave, an arena and a house, also with the typed API;
+//! - [`economy`]: a bag, a vendor, trade, mail, a market and guild banks;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
 //! - `edition.rs`: later versions of the rules, and their migrations;
@@ -27,6 +28,7 @@ mod actions;
 mod animals;
 mod characters;
 pub mod components;
+pub mod economy;
 mod edition;
 pub mod gatherer;
 mod ground;

@@ -13,6 +13,8 @@ signal said(event: _Said)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
 signal purse_changed(component: _Purse)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
+signal wallet_changed(component: _Wallet)
+## The player's component was added or changed. [code]null[/code] if it was removed.
 signal well_changed(component: _Well)
 
 ## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.
@@ -20,15 +22,18 @@ enum EntityKind {
 	CHARACTER = 1,
 	PURSE = 160537952,
 	RATE_LIMITS = 71986211,
+	WALLET = 26364108,
 	WELL = 90294825,
 }
 
 # Unlike an inner class, a constant may have the name of one of the project's classes.
 const Drawn := _Drawn
 const Empty := _Empty
+const Lot := _Lot
 const Purse := _Purse
 const Said := _Said
 const Say := _Say
+const Wallet := _Wallet
 const Well := _Well
 const Components := _Components
 const DrawnReply := _DrawnReply
@@ -62,6 +67,8 @@ func _on_own_changed(codes: Array[int]) -> void:
 	own = _decode(_client.own.encode())
 	if 160537952 in codes:
 		purse_changed.emit(own.purse)
+	if 26364108 in codes:
+		wallet_changed.emit(own.wallet)
 	if 90294825 in codes:
 		well_changed.emit(own.well)
 
@@ -106,8 +113,10 @@ class _DrawnReply:
 ## The components of an entity. Those that it lacks or hides are [code]null[/code].
 class _Components:
 	extends RefCounted
-	## A character keeps its components across borders and while it is offline.
+	## Shows a character's gold to its player, and to rules across a border.
 	var purse: _Purse
+	## A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
+	var wallet: _Wallet
 	var well: _Well
 
 	## Reads a message; [code]null[/code] if the bytes are none.
@@ -123,6 +132,9 @@ class _Components:
 		if purse != null:
 			writer.write_uint64(1284303618)
 			writer.write_bytes(purse.encode())
+		if wallet != null:
+			writer.write_uint64(210912866)
+			writer.write_bytes(wallet.encode())
 		if well != null:
 			writer.write_uint64(722358602)
 			writer.write_bytes(well.encode())
@@ -138,6 +150,12 @@ class _Components:
 					purse = _Purse.new()
 				purse.merge_from(reader)
 				reader.leave(outer)
+			elif key == 210912866:
+				var outer := reader.enter()
+				if wallet == null:
+					wallet = _Wallet.new()
+				wallet.merge_from(reader)
+				reader.leave(outer)
 			elif key == 722358602:
 				var outer := reader.enter()
 				if well == null:
@@ -145,7 +163,7 @@ class _Components:
 				well.merge_from(reader)
 				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 in [160537952, 90294825])
+				reader.skip(key, key >> 3 in [160537952, 26364108, 90294825])
 
 
 ## The gold that the caller now has.
@@ -199,7 +217,70 @@ class _Empty:
 			reader.skip(key, false)
 
 
-## A character keeps its components across borders and while it is offline.
+## An amount of one asset, or one unique item.
+class _Lot:
+	extends RefCounted
+	## The asset's id in the table.
+	var asset := ""
+	## 1 for a unique item. To ask for a count of a unique asset without naming an item selects the
+	## oldest.
+	var count := 0
+	## The id of a unique item. To ask for one, this field is enough.
+	var item := 0
+	## Whether [member item] is set.
+	var has_item := false
+	## The kind of a unique item.
+	var kind := 0
+	## The encoded data of a unique item.
+	var data := PackedByteArray()
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Lot:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Lot.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not asset.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(asset)
+		if count != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(count)
+		if has_item:
+			writer.write_uint64(24)
+			writer.write_uint64(item)
+		if kind != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(kind)
+		if not data.is_empty():
+			writer.write_uint64(42)
+			writer.write_bytes(data)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				asset = reader.read_string()
+			elif key == 16:
+				count = reader.read_uint64()
+			elif key == 24:
+				item = reader.read_uint64()
+				has_item = true
+			elif key == 32:
+				kind = reader.read_uint32()
+			elif key == 42:
+				data = reader.read_bytes()
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## Shows a character's gold to its player, and to rules across a border.
 class _Purse:
 	extends RefCounted
 	var gold := 0
@@ -291,6 +372,90 @@ class _Say:
 				words = reader.read_string()
 			else:
 				reader.skip(key, key >> 3 == 1)
+
+
+class _StringToU64:
+	extends RefCounted
+	var key := ""
+	var value := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _StringToU64:
+		var reader := MarchlandReader.new(bytes)
+		var read := _StringToU64.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not key.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(key)
+		if value != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(value)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 10:
+				key = reader.read_string()
+			elif key_here == 16:
+				value = reader.read_uint64()
+			else:
+				reader.skip(key_here, key_here >> 3 <= 2)
+
+
+## A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
+class _Wallet:
+	extends RefCounted
+	## By the asset's id. An amount of zero is left out.
+	var amounts: Dictionary[String, int] = {}
+	## The first of the goods that arrive as soon as the character has room.
+	var waiting: Array[_Lot] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Wallet:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Wallet.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in amounts:
+			var pair := _StringToU64.new()
+			pair.key = element
+			pair.value = amounts[element]
+			writer.write_uint64(10)
+			writer.write_bytes(pair.encode())
+		for element in waiting:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _StringToU64.new()
+				element.merge_from(reader)
+				amounts[element.key] = element.value
+				reader.leave(outer)
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				waiting.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 2)
 
 
 class _Well:

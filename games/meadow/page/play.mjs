@@ -59,7 +59,7 @@ try {
   await until('gold from a well', async () => (await draw()) > 0, 60);
   if (rules) {
     const text = await readFile(rules, 'utf8');
-    const generous = text.replace('const YIELD: u32 = 1;', 'const YIELD: u32 = 100;');
+    const generous = text.replace('const YIELD: u64 = 1;', 'const YIELD: u64 = 100;');
     assert.notEqual(generous, text, 'the rule is not there');
     const saved = Date.now();
     await writeFile(rules, generous);

@@ -1,14 +1,24 @@
-//! Players' gold.
+//! Players' gold. It is a currency, so rules change it with `ctx.mint`, `ctx.burn` and `ctx.transfer`.
 
 use marchland::prelude::*;
 
-/// A character keeps its components across borders and while it is offline.
-#[derive(Component, Default)]
+/// Shows a character's gold to its player, and to rules across a border.
+#[derive(Component)]
 #[component(seen_by = owner)]
 pub struct Purse {
-    pub gold: u32,
+    gold: u32,
+}
+
+impl Purse {
+    pub fn gold(&self) -> u32 {
+        self.gold
+    }
 }
 
 pub fn plugin(app: &mut App) {
-    app.every_character::<Purse>();
+    app.assets(content!("content/assets.csv")).component::<Purse>().on_goods_changed(show);
+}
+
+fn show(ctx: &mut Ctx, who: Entity) -> Result {
+    ctx.insert(who, Purse { gold: ctx.balance(who, "gold")?.try_into().unwrap_or(u32::MAX) })
 }

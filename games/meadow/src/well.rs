@@ -3,11 +3,10 @@
 use marchland::prelude::*;
 
 use crate::REACH;
-use crate::drill::Minted;
 use crate::purse::Purse;
 
 pub const FULL: u32 = 5;
-const YIELD: u32 = 1;
+const YIELD: u64 = 1;
 
 #[derive(Component)]
 #[component(seen_by = everyone, colour = "#c9a227")]
@@ -32,10 +31,8 @@ fn draw(ctx: &mut Ctx, who: Entity, _: ()) -> Result<Drawn> {
     let well = ctx.nearest_where(who, REACH, |well: &Well| well.gold > 0).or_refuse("there is no gold within reach")?;
     ctx.get_mut::<Well>(well)?.gold -= 1;
     ctx.after(Duration::from_secs(5), well, Refill)?;
-    ctx.resource_mut::<Minted>()?.gold += u64::from(YIELD);
-    let purse = ctx.get_mut::<Purse>(who)?;
-    purse.gold += YIELD;
-    Ok(Drawn { gold: purse.gold })
+    ctx.mint(who, ("gold", YIELD), "well")?;
+    Ok(Drawn { gold: ctx.get::<Purse>(who)?.gold() })
 }
 
 fn refill(ctx: &mut Ctx, well: Entity, _: Refill) -> Result {

@@ -3,7 +3,6 @@
 use marchland::prelude::*;
 use meadow::chat::{Said, Say};
 use meadow::game;
-use meadow::purse::Purse;
 use meadow::well::{self, Drawn, Well};
 
 #[test]
@@ -14,7 +13,7 @@ fn a_well_gives_gold_and_refills() {
 
     world.place(ada, world.position(well));
     let drawn: Drawn = world.call(ada, "well.draw", ()).unwrap();
-    assert_eq!(world.get::<Purse>(ada).gold, drawn.gold);
+    assert_eq!(world.balance(ada, "gold"), u64::from(drawn.gold));
     assert_eq!(world.get::<Well>(well).gold, well::FULL - 1);
 
     world.advance(Duration::from_secs(5));

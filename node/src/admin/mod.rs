@@ -3,6 +3,7 @@
 mod console;
 mod edge;
 mod facts;
+mod goods;
 pub(crate) mod peers;
 mod realm;
 mod rules;
@@ -19,12 +20,12 @@ use marchland_accounts::Api;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
 use marchland_admin::health::{Finding, judge_node};
 use marchland_admin::{
-    AdminBackend, Answer, ApiKey, KnownNode, MemberPages, MetricNames, MintedToken, Pieces, Tickets,
+    AdminBackend, Answer, ApiKey, Counts, KnownNode, MemberPages, MetricNames, MintedToken, Pieces, Tickets,
 };
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode, InspectReply,
-    Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus, RulesId, SeedCharactersReply,
+    InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus, RulesId, SeedCharactersReply,
     SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
@@ -95,6 +96,7 @@ pub(crate) struct Groups {
     pub(crate) services: ServiceSetup,
     /// The newest that this build has.
     pub(crate) behaviour: u32,
+    pub(crate) game: Option<Arc<dyn crate::game::served::WithServices>>,
     pub(crate) stalls: marchland_router::Stalls,
 }
 
@@ -309,6 +311,11 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             let status = Status::not_found(format!("node {} has no replica of {group}", self.node));
             futures::stream::iter([Err(status)]).boxed()
         })
+    }
+
+    fn count_goods(&self, InspectRequest { group, cut }: InspectRequest) -> Counts {
+        let count = || goods::count(&*self.hosted(GroupId(group))?.1, self.groups.get()?.game.clone()?, CutNumber(cut));
+        count().unwrap_or_else(|| futures::stream::iter([Err(Status::unavailable("the replica is not open"))]).boxed())
     }
 
     fn note_backup(&self, taken_ms: u64) -> u64 {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures::stream::BoxStream;
 use marchland_admin::verify::inspect_pages;
+use marchland_admin::{AdminBackend, Counts};
 use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::{
@@ -41,6 +42,7 @@ impl<C> FromPeers<C> {
 
 #[tonic::async_trait]
 impl<C: Clock> operations_server::Operations for FromPeers<C> {
+    type CountGoodsStream = Counts;
     type InspectPagesStream = BoxStream<'static, Result<InspectReply, Status>>;
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
@@ -79,6 +81,10 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
     async fn take_cut(&self, request: Request<TakeCutRequest>) -> Result<Response<TakeCutReply>, Status> {
         let (admin, TakeCutRequest { group, number }) = (self.for_shard(&request)?, *request.get_ref());
         Ok(Response::new(admin.cut(GroupId(group), CutNumber(number)).await))
+    }
+
+    async fn count_goods(&self, request: Request<InspectRequest>) -> Result<Response<Counts>, Status> {
+        Ok(Response::new(self.for_shard(&request)?.count_goods(request.into_inner())))
     }
 
     async fn inspect_pages(

@@ -34,6 +34,7 @@ impl<C: Clock> NodeAdmin<C> {
             behaviour: facts.behaviour.unwrap_or(0),
             service_groups: Some(self.services.setup.borrow().groups),
             built_in_accounts: Some(self.has_built_in_accounts),
+            has_assets: self.groups.get().and_then(|groups| Some(groups.game.as_ref()?.services()?.has_assets())),
             accounts_key: facts.accounts_key,
             world_name: self.world_name.clone(),
             cpu_percent: self.host.facts().cpu_percent,

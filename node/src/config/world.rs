@@ -61,6 +61,9 @@ pub struct WorldConfig {
     /// The demo has a cave, an arena and houses. It needs `social`, and also changes by an upgrade.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub instances: bool,
+    /// The demo has a bag, a vendor, trade, mail, a market and guild banks. The same conditions apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub economy: bool,
     /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
     #[serde(default)]
     pub exists: bool,
@@ -88,6 +91,7 @@ impl WorldConfig {
             edition: DemoEdition::default(),
             social: false,
             instances: false,
+            economy: false,
             exists: false,
         }
     }

@@ -244,11 +244,12 @@ impl<'a, S: Seams> Start<'a, S> {
             is_open: watch::Sender::new(false),
         });
         self.tasks.spawn(host::start(context.clone()).await?);
+        let game = context.served.game.with_services();
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
         let (rules, services) = (context.rules(), context.service_setup());
         let (log, behaviour, stalls) =
             (storage.log.clone(), context.served.game.behaviour(), context.delivery.stalls());
-        source.set_groups(Groups { raft: raft.clone(), log, template, rules, services, behaviour, stalls });
+        source.set_groups(Groups { raft: raft.clone(), log, template, rules, services, behaviour, game, stalls });
         Ok(())
     }
 

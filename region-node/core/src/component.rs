@@ -271,6 +271,8 @@ pub struct Registry {
     pub(crate) on_ghosts: BTreeMap<u32, OnGhosts>,
     /// See [`Registry::add_lasting_resource`].
     pub(crate) lasting: Vec<u32>,
+    /// See [`Registry::add_goods`].
+    pub(crate) goods: Option<u32>,
 }
 
 impl Registry {
@@ -290,6 +292,14 @@ impl Registry {
     pub fn add_resource<R: Component>(&mut self) {
         let before = self.resources.insert(R::TAG, Box::new(Typed::<Cell<R>>::new(R::TAG, R::NAME)));
         assert!(before.is_none(), "two resources have the tag {}", R::TAG);
+    }
+
+    /// Registers the component that holds an entity's goods, and turns [`Game::goods_changed`] on.
+    ///
+    /// [`Game::goods_changed`]: crate::Game::goods_changed
+    pub fn add_goods<C: Component>(&mut self) {
+        self.add::<C>();
+        self.goods = Some(C::TAG);
     }
 
     /// Registers a resource that a pooled region keeps from one instance to the next.
@@ -330,6 +340,6 @@ impl Registry {
             columns.iter().map(|(tag, column)| (*tag, column.share())).collect()
         };
         let (on_ghosts, lasting) = (self.on_ghosts.clone(), self.lasting.clone());
-        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts, lasting }
+        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts, lasting, goods: self.goods }
     }
 }

@@ -182,6 +182,10 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// From behaviour 2 on, gets each message of an entry that an operator has skipped. It must not run the rules.
     fn skipped(&self, _ctx: &mut Context<'_, Self>, _code: u32, _body: &[u8]) {}
 
+    /// Runs at the end of a handler that has left [changes of goods](Context::next_goods_change) unread. Only a game
+    /// that calls [`Registry::add_goods`] has any.
+    fn goods_changed(&self, _ctx: &mut Context<'_, Self>) {}
+
     /// Counts the undelivered messages that a region keeps for operators.
     fn kept(&self, _world: &World) -> crate::service::KeptCounts {
         crate::service::KeptCounts::default()

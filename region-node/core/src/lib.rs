@@ -25,6 +25,7 @@ mod effects;
 mod entity;
 mod game;
 mod ghost;
+mod goods;
 mod ground;
 mod guide;
 mod hash;
@@ -67,6 +68,7 @@ pub use crate::effects::{
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
 pub use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, NEIGHBOUR_SILENT_MS};
+pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
 pub use crate::ground::{Ground, OpenGround, TileGround, WALKER_RADIUS_M};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};
 pub use crate::hash::{hash, mix};

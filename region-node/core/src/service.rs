@@ -219,6 +219,16 @@ pub trait Services: Send + Sync + 'static {
     /// The game's background tasks, by name.
     fn tasks(&self) -> Vec<(String, TaskBody)>;
 
+    /// Whether the game declares assets, so that `verify` must count goods.
+    fn has_assets(&self) -> bool {
+        false
+    }
+
+    /// A new counter of goods.
+    fn goods_counter(&self) -> Option<Box<dyn crate::GoodsCounter + '_>> {
+        None
+    }
+
     /// The key of the record that counts kept messages, if the game keeps any. At most one group has the record.
     fn kept_key(&self) -> Option<Bytes> {
         None

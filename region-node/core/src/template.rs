@@ -49,6 +49,9 @@ pub fn character_template<G: Game>(game: &Arc<G>, genesis: &Genesis) -> Result<B
     if !record.inventory.items.is_empty() {
         return Err(NoTemplate::Unfit("it holds an item"));
     }
+    if record.components.iter().any(|(tag, _)| Some(*tag) == region.world.state.components.goods) {
+        return Err(NoTemplate::Unfit("it holds goods"));
+    }
     record.identity.entity = EntityId(0);
     record.identity.character = None;
     record.identity.name = "".into();

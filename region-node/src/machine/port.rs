@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, InspectCode, InspectReply, NodeToEdge};
+use marchland_proto::cluster::{
+    CallAnswer, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode, InspectReply, NodeToEdge,
+};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region};
@@ -124,15 +126,11 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     }
 
     fn state_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<(Bytes, u64), MachineFault>> {
-        Box::pin(async move {
-            let view = self.run(move |replica| replica.view_at(cut)).await?;
-            let view = view.ok_or_else(|| self.fault(format!("cut {cut} is not kept on this node")))?;
-            let encoded = self.in_background(move || {
-                let bytes = Bytes::from(view.encode());
-                Region::decode(view.game().clone(), &bytes).map(|region| (bytes, region.state_hash()))
-            });
-            encoded.await?.map_err(|error| self.fault(error))
-        })
+        Box::pin(self.read_at(cut, |region, bytes| (bytes, region.state_hash())))
+    }
+
+    fn goods_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<GoodsCount, MachineFault>> {
+        Box::pin(self.read_at(cut, |region, _| region.count_goods().unwrap_or_default()))
     }
 
     fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>> {
@@ -164,5 +162,22 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
             let bytes = self.collect(state.body).await.map_err(|fault| fault.reason)?;
             self.tries(bytes).await
         })
+    }
+}
+
+impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
+    /// Reads a copy of the state at a cut, and its encoding, off the region's worker.
+    async fn read_at<T: Send + 'static>(
+        self: Arc<Self>,
+        cut: CutNumber,
+        read: fn(&Region<G>, Bytes) -> T,
+    ) -> Result<T, MachineFault> {
+        let view = self.run(move |replica| replica.view_at(cut)).await?;
+        let view = view.ok_or_else(|| self.fault(format!("cut {cut} is not kept on this node")))?;
+        let result = self.in_background(move || {
+            let bytes = Bytes::from(view.encode());
+            Region::decode(view.game().clone(), &bytes).map(|region| read(&region, bytes))
+        });
+        result.await?.map_err(|error| self.fault(error))
     }
 }

@@ -75,7 +75,14 @@ impl App {
         if !app.errors.is_empty() {
             return Err(SetupErrors(app.errors));
         }
-        Ok(Rules::new(app, land, map_entities, schema, content_hash))
+        let rules = Rules::new(app, land, map_entities, schema, content_hash);
+        let failed = rules
+            .app
+            .checks
+            .iter()
+            .filter_map(|(plugin, check)| Some(SetupError::Check { plugin, error: check(&rules).err()? }));
+        let errors = Vec::from_iter(failed);
+        if errors.is_empty() { Ok(rules) } else { Err(SetupErrors(errors)) }
     }
 
     fn check_routes(&mut self, own_filters: usize) {

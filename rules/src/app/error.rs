@@ -55,6 +55,8 @@ pub enum SetupError {
     SameTemplate { first: &'static str, second: &'static str },
     #[error("`players_max` of template `{template}` must be between 1 and 1000, not {found}")]
     TemplatePlayers { template: &'static str, found: u32 },
+    #[error("{plugin}: {error}")]
+    Check { plugin: &'static str, error: Error },
 }
 
 /// All mistakes in a game's setup, one per line.

@@ -49,6 +49,9 @@ pub struct App {
     pub(crate) creation: Option<characters::Creation>,
     pub(crate) summary: Option<characters::Summarise>,
     pub(crate) services: Catalogue,
+    pub(crate) goods: crate::goods::setup::Setup,
+    /// Each with its plugin.
+    checks: Vec<(&'static str, Check)>,
     pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
@@ -76,6 +79,7 @@ pub struct App {
     pub(crate) errors: Vec<SetupError>,
 }
 
+type Check = Box<dyn Fn(&crate::Rules) -> Result + Send + Sync>;
 /// Spawns the entity of one map object.
 pub(crate) type Spawn = Box<dyn Fn(&mut Ctx<'_>) -> Result<Entity> + Send + Sync>;
 pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>;
@@ -234,6 +238,12 @@ impl App {
     #[must_use]
     pub fn has_setting<T: Any>(&self) -> bool {
         self.settings.iter().any(|setting| setting.is::<T>())
+    }
+
+    /// Adds a check that runs at startup, for example that a table names only known assets. A refusal stops the start.
+    pub fn check(&mut self, check: impl Fn(&crate::Rules) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.checks.push((self.plugins.current(), Box::new(check)));
+        self
     }
 
     /// Registers a component. The methods that name a component's type register it too.

@@ -23,7 +23,7 @@ impl Ctx<'_> {
         })
     }
 
-    /// Removes an entity with its components, timers and items.
+    /// Removes an entity with its components and timers. Its items and other goods are burned.
     pub fn despawn(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
         self.removals += 1;

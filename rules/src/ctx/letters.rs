@@ -86,13 +86,17 @@ impl Ctx<'_> {
     }
 
     /// Runs the part of a letter that happens only once.
-    pub(crate) fn apply_letter(&mut self, who: Entity, Letter { content, code, body, .. }: &Letter) -> Result {
+    pub(crate) fn apply_letter(
+        &mut self,
+        who: Entity,
+        Letter { content, code, body, fallback, .. }: &Letter,
+    ) -> Result {
         match content {
             Content::Expired => return Err(OFFLINE),
             Content::Reply { epoch, .. } if self.is_in_session(who, *epoch) => self.end_call(who),
             Content::Reply { .. } | Content::Event | Content::Envelope => {}
             Content::Instance => self.take_lead(who, body),
-            Content::Message => self.handle(who, *code, body, false)?,
+            Content::Message => self.opening(fallback.as_ref(), |ctx| ctx.handle(who, *code, body, false))?,
             Content::Returned => self.handle(who, *code, body, true)?,
             Content::Query { name, caller } => {
                 let result = self.run_query(who, name);

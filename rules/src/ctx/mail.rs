@@ -129,7 +129,9 @@ impl Ctx<'_> {
         let Outgoing { message, terms } = message.into_outgoing();
         match to.into().draft(&message) {
             Ok(draft) => self.send_draft(draft, terms),
-            Err(entity) => self.post(entity, Kind::Message, M::CODE, self.encode_message(&message)?, terms),
+            Err(entity) => self.enclosing((self.party(entity), M::NAME), terms, |ctx, terms| {
+                ctx.post(entity, Kind::Message, M::CODE, ctx.encode_message(&message)?, terms)
+            }),
         }
     }
 
@@ -143,7 +145,7 @@ impl Ctx<'_> {
         Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {}", M::NAME)).map(|()| body)
     }
 
-    pub(super) fn address(&self, entity: Entity) -> Option<Address> {
+    pub(crate) fn address(&self, entity: Entity) -> Option<Address> {
         let character = self.raw.entity(entity)?.identity.character;
         let is_character = character.is_some();
         Some(Address { entity, is_character, character: character.filter(|_| self.keeps_messages()) })
@@ -200,8 +202,9 @@ impl Ctx<'_> {
         if kind == Kind::Event {
             return drop(self.tell_encoded(entity, code, body.clone()));
         }
+        let handle = |ctx: &mut Self| ctx.handle(entity, code, body, kind == Kind::Returned);
         // Planted: a message whose handler fails is dropped.
-        if let Err(error) = self.handle(entity, code, body, kind == Kind::Returned)
+        if let Err(error) = self.opening(envelope.fallback.as_ref(), handle)
             && !planted!("envelope-not-returned")
         {
             self.fail(envelope, &error);

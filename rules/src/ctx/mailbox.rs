@@ -16,6 +16,7 @@ use super::transaction::settle_component;
 use crate::data::Stored;
 use crate::delivery::Carrier;
 use crate::delivery::target::Terms;
+use crate::goods::line::Party;
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
 use crate::service::home::{Home, Report, Snapshot, WINDOW};
 use crate::service::mail::{Address, Draft, Mail, ReplyTo};
@@ -52,7 +53,7 @@ pub(crate) struct Mailbox {
 #[derive(Message, Default)]
 #[message(name = "MarchlandDepartures")]
 pub(crate) struct Departures {
-    reports: BTreeMap<CharacterId, Report>,
+    pub(crate) reports: BTreeMap<CharacterId, Report>,
 }
 
 impl Departures {
@@ -96,13 +97,14 @@ impl Ctx<'_> {
     /// Lets a service reply to the running route.
     pub(crate) fn forward(&mut self, who: Entity, draft: Draft, terms: Terms) -> Result {
         self.is_forwarded = true;
-        self.call_service(who, draft, terms, self.raw.command_seq(who).map_or(0, |seq| seq.0))
+        let seq = self.raw.command_seq(who).map_or(0, |seq| seq.0);
+        self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| ctx.call_service(who, draft, terms, seq))
     }
 
     /// Attaches a refund to the call of the running route, like [`Forward::or_undo`](crate::Forward::or_undo). It is
     /// for a filter that takes a fee for a route which another plugin forwards, such as `guild.create`.
     pub fn or_undo(&mut self, refund: impl Message) -> Result {
-        if !self.is_in_route {
+        if self.route.is_none() {
             return Err(Error::Misused("`ctx.or_undo` is for routes and filters; use `message.or_undo` elsewhere"));
         }
         let fallback = self.fallback(self.subject, None, ().or_undo(refund).terms)?;

@@ -52,7 +52,8 @@ pub struct Ctx<'a> {
     pub(crate) kept: Vec<Kept>,
     /// See [`Ctx::or_undo`].
     refunds: Vec<Refund>,
-    pub(crate) is_in_route: bool,
+    /// The name of the route that is running.
+    pub(crate) route: Option<&'static str>,
     /// An operator has skipped this entry, so the handlers of messages fail without running.
     pub(crate) is_skipping: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
@@ -63,12 +64,13 @@ pub struct Ctx<'a> {
     pub(crate) needed: Cell<Option<Entity>>,
     /// The running route has passed its call on to a service.
     pub(crate) is_forwarded: bool,
+    pub(crate) moves: crate::goods::region::Moves,
     scratch: Writer,
 }
 
 impl<'a> Ctx<'a> {
     pub(crate) fn new(raw: Context<'a, Rules>, rules: &'a Rules) -> Self {
-        let (touched, unsent, outbox, untold, kept, refunds, needed, scratch) = Default::default();
+        let (touched, unsent, outbox, untold, kept, refunds, needed, moves, scratch) = Default::default();
         Self {
             raw,
             rules,
@@ -80,12 +82,13 @@ impl<'a> Ctx<'a> {
             untold,
             kept,
             refunds,
-            is_in_route: false,
+            route: None,
             is_skipping: false,
             sent: 0,
             removals: 0,
             needed,
             is_forwarded: false,
+            moves,
             scratch,
         }
     }

@@ -8,6 +8,7 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::target::Terms;
+use crate::goods::line::Party;
 use crate::limits::PINNED_MAX;
 use crate::service::home::Home;
 use crate::service::mail::{Address, Draft, Mail};
@@ -79,8 +80,9 @@ impl Ctx<'_> {
     }
 
     pub(super) fn send_draft(&mut self, draft: Draft, terms: Terms) -> Result {
-        let mail = self.seal(self.subject, draft, terms)?;
-        self.post_mail(&mail, Room::Game)
+        self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| {
+            ctx.post_mail(&ctx.seal(ctx.subject, draft, terms)?, Room::Game)
+        })
     }
 
     /// Checks a message, and names `sender` as its caller if that is a character.

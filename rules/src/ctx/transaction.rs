@@ -49,7 +49,7 @@ impl Ctx<'_> {
     pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (savepoint, touched, unsent, outbox) =
             (self.raw.savepoint(), self.touched.len(), self.unsent.len(), self.outbox.len());
-        let (untold, refunds) = (self.untold.len(), self.refunds.len());
+        let (untold, refunds, moves) = (self.untold.len(), self.refunds.len(), self.moves.savepoint());
         let mut result = work(self);
         if self.touched.len() > touched && result.is_ok() {
             result = self.commit(touched).and(result);
@@ -61,6 +61,7 @@ impl Ctx<'_> {
             self.outbox.truncate(outbox);
             self.untold.truncate(untold);
             self.refunds.truncate(refunds);
+            self.moves.roll_back_to(moves);
             self.removals += 1;
         }
         result
@@ -137,6 +138,11 @@ impl Ctx<'_> {
     /// Delivers the messages that committed handlers sent within this region, and sends owners their changes.
     pub(crate) fn finish(mut self) {
         self.deliver_all();
+        while self.raw.has_goods_changes() {
+            self.record_engine_changes();
+            self.deliver_all();
+        }
+        self.store_lines();
         self.store_kept();
         self.store_untold();
         self.send_to_owners();

@@ -139,9 +139,11 @@ impl Kept {
         described
     }
 
-    pub(super) fn discard(self, carrier: &mut impl Carrier) -> KeptMessage {
+    pub(super) fn discard(self, carrier: &mut impl Carrier) -> Result<KeptMessage> {
+        (self.code != crate::goods::line::Append::CODE).or_refuse("lines of the ledger can only be retried")?;
+        self.parcel.write_off(carrier, "discarded");
         carrier.reply(&self.parcel.caller(), crate::refuse(format!("an operator discarded it: {}", self.reason)));
-        self.describe(carrier.rules_and_time().0)
+        Ok(self.describe(carrier.rules_and_time().0))
     }
 }
 

@@ -50,11 +50,11 @@ pub(crate) enum Sender {
 /// A message for a sender whose own message has failed.
 #[derive(Message, Clone)]
 pub(crate) struct Refund {
-    to: Sender,
-    code: u32,
-    body: Bytes,
+    pub(crate) to: Sender,
+    pub(crate) code: u32,
+    pub(crate) body: Bytes,
     /// It is the sender's own message, for its `on_returned` or `serve_returned` handler.
-    is_by_type: bool,
+    pub(crate) is_by_type: bool,
 }
 
 /// What happens to a message if it fails. Messages of behaviour 1 and the framework's own have none.
@@ -73,9 +73,9 @@ pub(crate) struct Fallback {
 }
 
 impl Refund {
-    fn parcel(self, hops: u32) -> Parcel {
+    pub(crate) fn parcel(self, hops: u32) -> Parcel {
         let Self { to, code, body, is_by_type } = self;
-        let fallback = Some(Fallback { is_refund: true, ..Fallback::default() });
+        let fallback = Some(Fallback::of_refund());
         match to {
             Sender::Key { address } => {
                 let mail = if is_by_type { returned(address, code, body) } else { Mail::encoded(address, code, body) };
@@ -91,6 +91,10 @@ impl Refund {
 }
 
 impl Fallback {
+    pub(crate) fn of_refund() -> Self {
+        Self { is_refund: true, ..Self::default() }
+    }
+
     pub(crate) fn unattended() -> Self {
         Self { is_unattended: true, ..Self::default() }
     }
@@ -161,6 +165,7 @@ impl Rules {
         {
             refunds.push(Refund { to: sender.clone(), code, body, is_by_type: true });
         }
+        refunds.extend(terms.enclosed.refunds());
         let mut fallback = Fallback { from, may_drop: terms.may_drop, ..Fallback::default() };
         fallback.add(refunds).map(|()| fallback)
     }
@@ -217,7 +222,7 @@ fn fate(parcel: &Parcel, fallback: &Fallback, caller: &ReplyTo, error: &Error) -
 }
 
 /// A region or a service's key, while it holds a message.
-pub(crate) trait Carrier {
+pub(crate) trait Carrier: Sized {
     /// Whether the rule of this module is in force, rather than behaviour 1.
     fn keeps_messages(&self) -> bool;
 
@@ -231,6 +236,9 @@ pub(crate) trait Carrier {
     /// Ends a message that was not handled.
     fn fail(&mut self, parcel: impl Into<Parcel>, error: &Error) {
         let (mut parcel, (rules, now)) = (parcel.into(), self.rules_and_time());
+        if parcel.is_orphaned(rules, error) {
+            return parcel.write_off(self, "owner gone");
+        }
         let caller = parcel.caller();
         let back = if self.keeps_messages() {
             let fallback = parcel.fallback_mut(rules).clone();

@@ -64,10 +64,14 @@ impl Parcel {
         }
     }
 
+    pub(crate) fn fallback(&self) -> Option<&Fallback> {
+        let (Self::Envelope(Envelope { fallback, .. }) | Self::Mail(Mail { fallback, .. })) = self;
+        fallback.as_ref()
+    }
+
     /// A message that has none gets one, which preserves what behaviour 1 promised its sender.
     pub(crate) fn fallback_mut(&mut self, rules: &Rules) -> &mut Fallback {
-        let (Self::Envelope(Envelope { fallback, .. }) | Self::Mail(Mail { fallback, .. })) = &*self;
-        let implied = fallback.is_none().then(|| version_1::fallback(rules, self));
+        let implied = self.fallback().is_none().then(|| version_1::fallback(rules, self));
         let (Self::Envelope(Envelope { fallback, .. }) | Self::Mail(Mail { fallback, .. })) = self;
         fallback.get_or_insert(implied.unwrap_or_default())
     }
@@ -149,7 +153,7 @@ impl Parcel {
 }
 
 impl Sender {
-    pub(super) fn describe(&self, rules: &Rules) -> String {
+    pub(crate) fn describe(&self, rules: &Rules) -> String {
         match self {
             Self::Key { address: Address { service: Home::CODE, key } } => format!("character id:{key}"),
             Self::Key { address: Address { service: Names::CODE, key } } => format!("character {key:?}"),

@@ -71,7 +71,7 @@ pub(crate) fn register(app: &mut App) {
         store.index.list(&store.slots, ctx.rules, list)
     });
     app.command(kept::RETRY, |ctx, Retry { id }| Ok(ctx.take_kept(&id)?.retry(ctx)));
-    app.command(kept::DISCARD, |ctx, Discard { id }| Ok(ctx.take_kept(&id)?.discard(ctx)));
+    app.command(kept::DISCARD, |ctx, Discard { id }| ctx.take_kept(&id)?.discard(ctx));
 }
 
 impl Carrier for Ctx<'_> {
@@ -159,6 +159,7 @@ impl Ctx<'_> {
             self.tend_kept();
         }
         self.retry_held();
+        self.send_lines();
     }
 
     /// Sends waiting refunds after their receiver. A search would not find a character that signs out there.

@@ -70,7 +70,7 @@ fn retry(cx: &mut ServiceCtx<'_>, index: &mut Index, Retry { id }: Retry) -> Res
 }
 
 fn discard(cx: &mut ServiceCtx<'_>, index: &mut Index, Discard { id }: Discard) -> Result<KeptMessage> {
-    Ok(index.take(cx, &id)?.discard(cx))
+    index.take(cx, &id)?.discard(cx)
 }
 
 impl Slots for ServiceCtx<'_> {

@@ -5,6 +5,8 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 
+use crate::goods::enclosure::Enclosures;
+use crate::goods::{self, Goods};
 use crate::instances::registry::{Name, Relay};
 use crate::service::mail::{Address, Draft, Mail};
 use crate::service::topics::Listeners;
@@ -141,6 +143,9 @@ impl Encoded {
 pub(crate) struct Terms {
     pub(crate) refunds: Vec<Encoded>,
     pub(crate) may_drop: bool,
+    pub(crate) goods: Vec<(goods::Place, Goods)>,
+    /// Those goods, once they have left their places.
+    pub(crate) enclosed: Enclosures,
 }
 
 /// A message with what should happen if it fails. See [`Message::or_undo`].
@@ -148,6 +153,20 @@ pub(crate) struct Terms {
 pub struct Outgoing<M> {
     pub(crate) message: M,
     pub(crate) terms: Terms,
+}
+
+impl<M> Outgoing<M> {
+    /// See [`Message::enclose`].
+    pub fn enclose(mut self, from: impl Into<goods::Place>, goods: impl Into<Goods>) -> Self {
+        self.terms.goods.push((from.into(), goods.into()));
+        self
+    }
+
+    /// See [`Message::or_undo`].
+    pub fn or_undo(mut self, refund: impl Message) -> Self {
+        self.terms.refunds.push(Encoded::of(&refund));
+        self
+    }
 }
 
 /// A message `M`, alone or as an [`Outgoing`].

@@ -19,7 +19,7 @@ impl Terms {
     /// Behaviour 1 has no fallbacks, so it refuses a refund that it would not pay.
     pub(crate) fn without_fallback(&self) -> Result<Option<Fallback>> {
         let error = Error::Misused("`or_undo` needs behaviour 2: run `admin world upgrade` or `up --upgrade`");
-        if self.refunds.is_empty() { Ok(None) } else { Err(error) }
+        if self.refunds.is_empty() && self.enclosed.is_empty() { Ok(None) } else { Err(error) }
     }
 }
 

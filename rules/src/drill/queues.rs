@@ -2,23 +2,122 @@
 
 use std::collections::BTreeMap;
 
-use marchland_region_core::WholeWorld;
+use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::{MESSAGE_CODE, Space};
+use marchland_region_core::{GroupId, Record, WholeWorld, World};
 use marchland_types::GroupKind;
 
-use super::snapshot::records;
 use crate::ctx::mail::{Envelope, Held};
-use crate::ctx::mailbox::Mailbox;
+use crate::ctx::mailbox::{Departures, Mailbox};
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Parcel;
 use crate::delivery::kept::Kept;
 use crate::delivery::region::Store;
+use crate::goods::journal::Journal;
 use crate::instances::host::{Hosted, Order};
-use crate::instances::registry::{Entry, Request};
-use crate::service::home::Numbered;
-use crate::service::mail::{Content, Letter, Mail};
+use crate::instances::registry::{Entry, Relay, Request};
+use crate::service::home::{Numbered, Report};
+use crate::service::mail::{Address, Content, Letter, Mail};
 use crate::{Bytes, CharacterId, KeptState, Message, Rules};
+
+/// Where a message is.
+#[derive(Clone, Copy)]
+pub(crate) enum Found {
+    Waiting,
+    Kept,
+    /// Stored under this number. Its character may have handled it, because the home hears of that later.
+    Home(CharacterId, u64),
+}
+
+/// Is shown the messages in the parts of a world, in any order.
+pub(crate) trait Visitor {
+    fn found(&mut self, parcel: Parcel, place: Found);
+
+    /// A character has handled at least the letters up to this one.
+    fn applied(&mut self, character: CharacterId, number: u64);
+
+    fn waiting(&mut self, parcels: impl IntoIterator<Item = impl Into<Parcel>>) {
+        for parcel in parcels {
+            match parcel.into() {
+                Parcel::Mail(Mail { code: Kept::CODE, body, .. }) => self.kept(Kept::decode(&body)),
+                // It may be all that is left of an erased character.
+                Parcel::Mail(Mail { code: Report::CODE, body, to, .. }) => {
+                    let applied = Report::decode(&body).ok().and_then(|report| report.applied);
+                    self.applied(CharacterId(to.key.parse().unwrap_or_default()), applied.unwrap_or(0));
+                }
+                parcel => self.found(parcel, Found::Waiting),
+            }
+        }
+    }
+
+    fn kept(&mut self, all: impl IntoIterator<Item = Kept>) {
+        all.into_iter().for_each(|kept| self.found(kept.parcel, Found::Kept));
+    }
+
+    fn requests(&mut self, requests: &[Request]) {
+        self.waiting(requests.iter().map(Request::mail));
+    }
+
+    fn visit_region(&mut self, region: &World) {
+        self.waiting(region.resource::<Stored<Held>>().into_iter().flat_map(|held| held.0.envelopes.clone()));
+        self.requests(region.resource::<Stored<Hosted>>().map_or(&[], |hosted| &hosted.0.requests));
+        self.kept(Store::of(region).into_iter().flat_map(|store| store.iter(KeptState::Failed)));
+        self.waiting(Journal::unsent(region));
+        for (character, report) in region.resource::<Stored<Departures>>().iter().flat_map(|it| &it.0.reports) {
+            self.applied(*character, report.applied.unwrap_or(0));
+        }
+    }
+
+    fn visit_entity(&mut self, entity: &Record) {
+        if let Some((character, Stored(mailbox))) = entity.identity.character.zip(entity.get::<Stored<Mailbox>>()) {
+            self.applied(character, mailbox.applied);
+            self.waiting(mailbox.waiting);
+        }
+    }
+
+    fn visit_message(&mut self, to: GroupId, message: &GameMessage) {
+        match (message.code, to.kind()) {
+            (FRAMEWORK_CODE, _) => self.waiting(Envelope::decode(&message.body)),
+            (MESSAGE_CODE, Some(GroupKind::Service)) => self.waiting(Mail::decode(&message.body)),
+            // A character's letter is a copy of one in its home.
+            (MESSAGE_CODE, _)
+                if let Ok(Numbered { character: CharacterId(0), letter, .. }) = Numbered::decode(&message.body) =>
+            {
+                self.visit_region_letter(&letter);
+            }
+            _ => {}
+        }
+    }
+
+    fn visit_region_letter(&mut self, letter: &Letter) {
+        if let Content::Envelope = letter.content {
+            return self.waiting(Envelope::decode(&letter.body));
+        }
+        match Order::decode(&letter.body) {
+            Ok(Order::Open { requests, .. }) => self.requests(&requests),
+            Ok(Order::Enter { request, .. }) => self.requests(&[request]),
+            Ok(Order::Deliver { code, body, name, fallback, .. }) => {
+                self.waiting([Mail { fallback, ..Relay { name, code, body }.mail() }])
+            }
+            Ok(Order::Close { .. }) | Err(_) => {}
+        }
+    }
+
+    fn visit_record(&mut self, key: &[u8], value: &[u8]) {
+        match Address::split_row(key) {
+            None if key.starts_with(&[Space::Timer as u8]) => self.waiting(Mail::decode(value)),
+            Some((_, Kept::CODE, _)) => self.kept(Kept::decode(value)),
+            Some((_, Entry::CODE, _)) => self.requests(&Entry::decode(value).map(|it| it.requests).unwrap_or_default()),
+            Some((home, Letter::CODE, number)) if let Ok(letter) = Letter::decode(value) => {
+                let character = CharacterId(home.key.parse().unwrap_or_default());
+                let number = number.last_chunk().map_or(0, |number| u64::from_be_bytes(*number));
+                self.found(letter.resent(character).into(), Found::Home(character, number));
+            }
+            Some(_) | None => {}
+        }
+    }
+}
 
 /// The codes and bodies of messages.
 #[derive(Default)]
@@ -30,99 +129,37 @@ pub(super) struct Queues {
 struct Collector<'a> {
     rules: &'a Rules,
     found: Queues,
-    /// The last letter that each character has handled. Its home hears of that later.
     applied: BTreeMap<CharacterId, u64>,
+}
+
+impl Visitor for Collector<'_> {
+    fn found(&mut self, parcel: Parcel, place: Found) {
+        match place {
+            Found::Home(character, number) if self.applied.get(&character) >= Some(&number) => {}
+            Found::Home(..) | Found::Waiting => self.found.waiting.extend(parcel.payload(self.rules)),
+            Found::Kept => self.found.kept.extend(parcel.payload(self.rules)),
+        }
+    }
+
+    fn applied(&mut self, character: CharacterId, number: u64) {
+        self.applied.entry(character).and_modify(|last| *last = number.max(*last)).or_insert(number);
+    }
 }
 
 impl Queues {
     pub(super) fn of(rules: &Rules, world: &WholeWorld<'_>) -> Self {
         let mut collector = Collector { rules, found: Self::default(), applied: BTreeMap::new() };
-        collector.regions(world);
-        collector.channels(world);
-        collector.services(world);
-        collector.found
-    }
-}
-
-impl Collector<'_> {
-    fn waiting(&mut self, parcels: impl IntoIterator<Item = impl Into<Parcel>>) {
-        for parcel in parcels {
-            match parcel.into() {
-                Parcel::Mail(Mail { code: Kept::CODE, body, .. }) => self.kept(Kept::decode(&body)),
-                parcel => self.found.waiting.extend(parcel.payload(self.rules)),
-            }
-        }
-    }
-
-    fn kept(&mut self, all: impl IntoIterator<Item = Kept>) {
-        self.found.kept.extend(all.into_iter().filter_map(|kept| kept.parcel.payload(self.rules)));
-    }
-
-    fn requests(&mut self, requests: &[Request]) {
-        self.waiting(requests.iter().map(Request::mail));
-    }
-
-    fn regions(&mut self, world: &WholeWorld<'_>) {
-        for region in &world.regions {
-            self.waiting(region.resource::<Stored<Held>>().into_iter().flat_map(|held| held.0.envelopes.clone()));
-            self.requests(region.resource::<Stored<Hosted>>().map_or(&[], |hosted| &hosted.0.requests));
-            self.kept(Store::of(region).into_iter().flat_map(|store| store.iter(KeptState::Failed)));
-        }
+        world.regions.iter().for_each(|region| collector.visit_region(region));
         for entity in &world.entities {
             let pending = entity.get::<Stored<Pending>>().map(|pending| pending.0);
             let timers =
                 entity.timers.iter().filter_map(|(_, it)| Some((it.code, Pending::body(pending.as_ref(), it)?)));
-            self.found.waiting.extend(timers);
-            if let Some((character, Stored(mailbox))) = entity.identity.character.zip(entity.get::<Stored<Mailbox>>()) {
-                self.applied.insert(character, mailbox.applied);
-                self.waiting(mailbox.waiting);
-            }
+            collector.found.waiting.extend(timers);
+            collector.visit_entity(entity);
         }
-    }
-
-    fn channels(&mut self, world: &WholeWorld<'_>) {
-        for (to, message) in &world.messages {
-            match (message.code, to.kind()) {
-                (FRAMEWORK_CODE, _) => self.waiting(Envelope::decode(&message.body)),
-                (MESSAGE_CODE, Some(GroupKind::Service)) => self.waiting(Mail::decode(&message.body)),
-                // A character's letter is a copy of one in its home.
-                (MESSAGE_CODE, _)
-                    if let Ok(Numbered { character: CharacterId(0), letter, .. }) = Numbered::decode(&message.body) =>
-                {
-                    self.region_letter(&letter);
-                }
-                _ => {}
-            }
-        }
-    }
-
-    fn region_letter(&mut self, letter: &Letter) {
-        if let Content::Envelope = letter.content {
-            return self.waiting(Envelope::decode(&letter.body));
-        }
-        match Order::decode(&letter.body) {
-            Ok(Order::Open { requests, .. }) => self.requests(&requests),
-            Ok(Order::Enter { request, .. }) => self.requests(&[request]),
-            Ok(Order::Deliver { code, body, .. }) => self.found.waiting.push((code, body)),
-            Ok(Order::Close { .. }) | Err(_) => {}
-        }
-    }
-
-    fn services(&mut self, world: &WholeWorld<'_>) {
-        let timers = world.records.iter().filter(|(key, _)| key.starts_with(&[Space::Timer as u8]));
-        self.waiting(timers.filter_map(|(_, mail)| Mail::decode(mail).ok()));
-        for (address, key, row) in records(world, Space::Row) {
-            match key.first_chunk().map(|code| u32::from_be_bytes(*code)) {
-                Some(Kept::CODE) => self.kept(Kept::decode(row)),
-                Some(Entry::CODE) => self.requests(&Entry::decode(row).map(|entry| entry.requests).unwrap_or_default()),
-                Some(Letter::CODE) => {
-                    let character = CharacterId(address.key.parse().unwrap_or_default());
-                    if key.last_chunk().map(|it| u64::from_be_bytes(*it)) > self.applied.get(&character).copied() {
-                        self.waiting(Letter::decode(row).map(|letter| letter.resent(character)));
-                    }
-                }
-                _ => {}
-            }
-        }
+        world.messages.iter().for_each(|(to, message)| collector.visit_message(*to, message));
+        // Last, when it is known which letters were handled.
+        world.records.iter().for_each(|(key, value)| collector.visit_record(key, value));
+        collector.found
     }
 }

@@ -15,6 +15,7 @@ use crate::{Bytes, Component, Entity, Item, Message, Resource, Rules};
 
 /// All regions, services and messages at one moment. See [`App::invariant`](crate::App::invariant).
 pub struct Snapshot<'a> {
+    rules: &'a Rules,
     world: &'a WholeWorld<'a>,
     archived: Vec<Box<dyn Any + Send + Sync>>,
     queues: Queues,
@@ -23,10 +24,7 @@ pub struct Snapshot<'a> {
 }
 
 /// The keys and values of the records in a space, each with the rest of its record's key.
-pub(super) fn records<'a>(
-    world: &'a WholeWorld<'_>,
-    space: Space,
-) -> impl Iterator<Item = (Address, &'a [u8], &'a Bytes)> {
+fn records<'a>(world: &'a WholeWorld<'_>, space: Space) -> impl Iterator<Item = (Address, &'a [u8], &'a Bytes)> {
     world.records.iter().filter_map(move |(key, value)| {
         let (address, rest) = Address::split(key.strip_prefix(&[space as u8])?)?;
         Some((address, rest, value))
@@ -38,10 +36,10 @@ fn of_type<M: Message>(messages: &[(u32, Bytes)]) -> impl Iterator<Item = M> {
 }
 
 impl<'a> Snapshot<'a> {
-    pub(super) fn new(rules: &Rules, world: &'a WholeWorld<'a>) -> Self {
+    pub(super) fn new(rules: &'a Rules, world: &'a WholeWorld<'a>) -> Self {
         let values = world.regions.iter().filter_map(|region| Archive::of(region)).flat_map(|archive| &archive.values);
         let archived = values.filter_map(|it| (rules.app.resources.get(&it.code)?.decode)(&it.body)).collect();
-        Self { world, archived, queues: Queues::of(rules, world), incomplete: OnceLock::new() }
+        Self { rules, world, archived, queues: Queues::of(rules, world), incomplete: OnceLock::new() }
     }
 }
 
@@ -64,6 +62,12 @@ impl Snapshot<'_> {
     /// Every item, with its holder.
     pub fn items(&self) -> impl Iterator<Item = (Entity, &Item)> {
         self.world.entities.iter().flat_map(|record| record.inventory.items.iter().map(|item| (record.entity(), item)))
+    }
+
+    /// The goods on each entity that has any. That all goods balance is checked without an invariant.
+    pub fn goods(&self) -> impl Iterator<Item = (Entity, crate::goods::Goods)> {
+        let all = self.world.entities.iter().map(|it| (it.entity(), self.rules.app.goods.assets.in_record(it)));
+        all.filter(|(_, goods)| !goods.is_empty())
     }
 
     /// Each key of a service whose state is not the default, with that state.

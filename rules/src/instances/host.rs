@@ -172,7 +172,8 @@ impl<'a> Ctx<'a> {
             Order::Deliver { serial, code, body, reply_to, name, fallback } => {
                 let handler = self.plan().and_then(|plan| plan.messages.get(&code));
                 let result = (self.is_open(serial).or_refuse("the instance has closed"))
-                    .and_then(|()| self.receive_guarded(handler.ok_or(Error::NoHandler)?, &body));
+                    .and(handler.ok_or(Error::NoHandler))
+                    .and_then(|handler| self.opening(fallback.as_ref(), |ctx| ctx.receive_guarded(handler, &body)));
                 match result {
                     Ok(()) => self.reply(&reply_to, Ok(Bytes::new())),
                     // Planted: a message that the instance does not handle is dropped.

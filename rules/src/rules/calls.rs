@@ -76,7 +76,7 @@ impl Rules {
         route: &Route,
         request: &[u8],
     ) -> Result<Bytes, Refusal> {
-        ctx.is_in_route = true;
+        ctx.route = Some(route.name);
         let result = ctx.attempt_as(Some(who), |ctx| {
             let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>, is_before: bool| {
                 let filters = route.filters.iter().map(|at| &self.app.filters[*at]);
@@ -93,7 +93,7 @@ impl Rules {
             }
             checked_reply(call.reply.unwrap_or_default())
         });
-        ctx.is_in_route = false;
+        ctx.route = None;
         let error = match result {
             Ok(reply) => {
                 if ctx.is_forwarded {

@@ -19,6 +19,8 @@ use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::region::{ALARM, Store};
+use crate::goods::holdings::Holdings;
+use crate::goods::journal::Journal;
 use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
 use crate::instances::visit::Visit;
@@ -75,6 +77,10 @@ impl Game for Rules {
             registry.add::<Stored<Mailbox>>();
             registry.add::<Stored<Pinned>>();
             registry.add_resource::<Stored<Departures>>();
+        }
+        if self.app.goods.is_on {
+            registry.add_goods::<Stored<Holdings>>();
+            registry.add_lasting_resource::<Stored<Journal>>();
         }
         if !self.app.templates.plans.is_empty() {
             registry.add::<Stored<Visit>>();
@@ -210,6 +216,7 @@ impl Game for Rules {
         let json = match self.app.components.get(&tag) {
             Some(component) => (component.ty.to_json)(bytes),
             None if tag == <Account as crate::Message>::CODE => to_json::<Account>(bytes),
+            None if tag == <Holdings as crate::Message>::CODE => to_json::<Holdings>(bytes),
             None => return self.wrapped()?.component_json(tag, bytes),
         };
         json.ok().map(|json| json.to_string())
@@ -252,7 +259,13 @@ impl Game for Rules {
                 let (body, muting) = self.with_ctx(raw, |ctx| ctx.attempt_as(Some(who), filter))?;
                 raw.hiding_from(&muting, |raw| game.command(raw, who, Action { code: action.code, body: &body }))
             }
-            (None, Some(game)) => game.command(raw, who, action),
+            (None, Some(game)) => {
+                let reply = game.command(raw, who, action)?;
+                if raw.has_goods_changes() {
+                    Journal::check_room(raw)?;
+                }
+                Ok(reply)
+            }
             (None, None) => Err(Refusal::unknown_action()),
         }
     }
@@ -328,6 +341,10 @@ impl Game for Rules {
             MESSAGE_CODE => self.with_ctx(raw, |ctx| ctx.take_letter(letter.body)),
             _ => _ = self.wrapped().inspect(|game| game.letter(raw, letter)),
         }
+    }
+
+    fn goods_changed(&self, raw: &mut Context<'_, Self>) {
+        self.with_ctx(raw, |ctx| ctx.record_engine_changes());
     }
 
     fn skipped(&self, raw: &mut Context<'_, Self>, code: u32, body: &[u8]) {

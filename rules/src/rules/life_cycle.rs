@@ -70,6 +70,7 @@ impl Rules {
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
             self.equip(ctx, entity);
+            ctx.catch_up_goods(entity);
         }
         for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
@@ -103,6 +104,7 @@ impl Rules {
             run_hooks(ctx, &self.app.hooks.equip, entity);
             ctx.tend_mailbox(entity);
         }
+        ctx.catch_up_goods(entity);
     }
 
     fn equip(&self, ctx: &mut Ctx<'_>, entity: Entity) {

@@ -116,7 +116,8 @@ impl Rules {
         self.app.parameters.clone()
     }
 
-    pub(crate) fn table<R: Message>(&self) -> Result<&Table<R>> {
+    /// See [`Ctx::table`].
+    pub fn table<R: Message>(&self) -> Result<&Table<R>> {
         let table = self.app.tables.iter().find_map(|(table, _)| table.downcast_ref());
         table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
     }

@@ -25,6 +25,8 @@ pub(super) struct Record {
     pub(super) map_objects: BTreeSet<u64>,
     /// The JSON of [`Detail`]. In behaviour 1 it is empty, and therefore not encoded.
     detail: String,
+    /// The signature of every asset, including retired ones.
+    assets: BTreeMap<String, String>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -79,13 +81,15 @@ impl Rules {
         let stored = types.iter().filter_map(|old| old.check(notes(old), &self.app.stored, &is_retired));
         let new = self.queued_types();
         let queued = detail.queued.iter().filter_map(|old| old.check(&new, &is_retired));
-        let refused: Vec<_> = stored.chain(queued).map(|refused| refused.to_string()).collect();
+        let mut refused = self.check_assets(&record.assets, &is_retired);
+        refused.extend(stored.chain(queued).map(|refused| refused.to_string()));
         if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
     }
 
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
         let has_detail = ctx.behaviour() >= 2;
         let record = record(ctx);
+        record.assets.extend(self.app.goods.assets.signatures());
         let (mut types, mut detail) = record.parse().expect("it was checked before the upgrade");
         let stored = || self.app.stored.iter().filter(|ty| has_detail || self.app.is_hashed(&ty.name));
         types.retain(|old| !stored().any(|new| new.is(old)));

@@ -13,6 +13,8 @@ use super::topics::Listeners;
 use super::{Character, Forward, To, decode, encode};
 use crate::delivery::target::{Players, Terms};
 use crate::delivery::{Carrier, Fallback, Parcel, Sender};
+use crate::goods::line::Shipment;
+use crate::goods::slots::Moves;
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
@@ -28,7 +30,8 @@ use crate::{
 pub struct ServiceCtx<'a> {
     pub(crate) rules: &'a Rules,
     pub(crate) conditions: &'a Conditions,
-    pub(super) mail: &'a Mail,
+    pub(crate) mail: &'a Mail,
+    pub(crate) moves: Moves,
     pub(crate) out: Output,
     /// See [`ServiceCtx::speak_for`].
     pub(super) speaker: Option<CharacterId>,
@@ -46,6 +49,7 @@ impl<'a> ServiceCtx<'a> {
             rules,
             conditions,
             mail,
+            moves: Moves::of(mail),
             out: Output::default(),
             speaker: None,
             is_deferred: false,
@@ -99,6 +103,11 @@ impl<'a> ServiceCtx<'a> {
         self.rules.setting()
     }
 
+    /// All settings of this type that were added, newest first.
+    pub fn settings<T: Any>(&self) -> impl Iterator<Item = &'a T> + use<'a, T> {
+        self.rules.app.settings.iter().filter_map(|setting| setting.downcast_ref())
+    }
+
     /// The character with this name, in any case or spelling that sign-in treats as the same.
     pub fn find(&self, name: &str) -> Result<Option<Character>> {
         self.look_up(Query::Named(name.to_owned()))
@@ -124,7 +133,7 @@ impl<'a> ServiceCtx<'a> {
             Ok(draft) => draft,
             Err(entity) => Draft::message(self.character_of(entity)?.into(), &message),
         };
-        self.post(self.seal(draft, terms)?)
+        self.enclosing(draft, terms, Self::post)
     }
 
     /// Sends an event to players. See [`Ctx::tell`](crate::Ctx::tell).
@@ -151,22 +160,30 @@ impl<'a> ServiceCtx<'a> {
 
     /// Starts a call without waiting for its reply. See [`Ctx::dispatch`](crate::Ctx::dispatch).
     pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
-        call.into_draft().map_or(Ok(()), |(draft, terms)| self.post(self.seal(draft, terms)?))
+        call.into_draft().map_or(Ok(()), |(draft, terms)| self.enclosing(draft, terms, Self::post))
     }
 
     /// Takes over the duty to reply to the current message, or to fail it.
     pub(crate) fn defer_reply(&mut self) -> (ReplyTo, Option<Fallback>) {
         self.is_deferred = true;
-        (self.mail.reply_to.clone(), self.fallback())
+        (self.mail.reply_to.clone(), self.take_fallback())
     }
 
-    /// That of the current message.
+    /// That of the current message, with the goods that are still enclosed. The caller must pass it on.
+    pub(super) fn take_fallback(&mut self) -> Option<Fallback> {
+        let mut fallback = self.fallback()?;
+        fallback.refunds.retain(|refund| refund.code != Shipment::CODE);
+        fallback.refunds.extend(std::mem::take(&mut self.moves.enclosed).refunds());
+        Some(fallback)
+    }
+
+    /// That of the current message, as it arrived.
     pub(super) fn fallback(&self) -> Option<Fallback> {
         let implied = || Parcel::from(self.mail.clone()).fallback_mut(self.rules).clone();
         self.mail.fallback.clone().or_else(|| self.keeps_messages().then(implied))
     }
 
-    pub(super) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
+    pub(crate) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
         let mut mail = self.rules.seal(draft, Some(self.mail.to.clone()), self.behaviour)?;
         let from = Sender::Key { address: self.mail.to.clone() };
         mail.fallback = match self.keeps_messages() {
@@ -182,7 +199,7 @@ impl<'a> ServiceCtx<'a> {
         self.out.posts.push((GroupId::region(self.conditions.world, RegionId(region)), numbered.encode().into()));
     }
 
-    pub(super) fn post(&mut self, mail: Mail) -> Result {
+    pub(crate) fn post(&mut self, mail: Mail) -> Result {
         let hops = self.mail.hops + 1;
         Error::check_limit(hops as usize, HOPS_MAX, || "the handlers in one chain of messages".into())?;
         Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || "the messages of one handler".into())?;

@@ -20,6 +20,7 @@ use super::erasure::erase;
 use super::mail::{Address, Content, Draft, Letter, Mail};
 use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
 use crate::delivery::{Fallback, Sender};
+use crate::goods::line::Shipment;
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
 use crate::{CharacterId, Error, Message, Result, code_of};
 
@@ -126,6 +127,14 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
     }
     let (character, mut fallback) = (cx.key_character()?, cx.fallback());
     let is_refund = fallback.as_ref().is_some_and(|fallback| fallback.is_refund);
+    if letter.code == Shipment::CODE && home.report == 0 {
+        cx.character(character)?.ok_or(UNKNOWN)?;
+    }
+    // The depot adds amounts up, so the sales of an absent seller take no more room.
+    if letter.code == Shipment::CODE && home.region.is_none() && home.last - home.confirmed >= WINDOW {
+        cx.post_always(&Shipment::for_depot(character, letter.body));
+        return Ok(());
+    }
     // These end something that the character began, so they are never refused.
     if !is_refund && !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
         if home.report == 0 {
@@ -153,6 +162,10 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
     }
     // A call that ends with an event has succeeded once that is stored.
     letter.fallback = fallback.filter(|_| !letter.is_for_client());
+    if letter.fallback.is_some() {
+        // The letter has them now.
+        cx.moves.enclosed = Default::default();
+    }
     if cx.behaviour() >= 3 && matches!(letter.content, Content::Event) && !letter.is_transient {
         letter.author = cx.caller().ok().map(|caller| caller.id).filter(|id| *id != character);
         letter.author.map_or(Ok(()), |author| cx.track(author))?;

@@ -13,6 +13,7 @@ use super::home::{Home, Names};
 use super::{Handler, HandlerId, Selector, encode, outside};
 use crate::delivery::Fallback;
 use crate::delivery::target::{Encoded, Terms};
+use crate::goods::{Goods, Place};
 use crate::limits::{KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schedule::Running;
 use crate::{CharacterId, Entity, Error, Message, Result, Rules};
@@ -32,7 +33,7 @@ pub struct Character {
 /// Its functions also name the other receivers of `send` and `tell`.
 #[derive(Clone, Debug)]
 pub struct To {
-    home: Address,
+    pub(crate) home: Address,
     is_transient: bool,
 }
 
@@ -83,6 +84,12 @@ impl Address {
 
     pub(crate) fn state_key(&self) -> Bytes {
         Space::State.key(&[&self.bytes()])
+    }
+
+    /// The owner of a row, the code of its type, and its own key.
+    pub(crate) fn split_row(record: &[u8]) -> Option<(Self, u32, &[u8])> {
+        let (address, rest) = Self::split(record.strip_prefix(&[Space::Row as u8])?)?;
+        rest.split_first_chunk().map(|(code, key)| (address, u32::from_be_bytes(*code), key))
     }
 
     /// The inverse of [`Address::bytes`]. It also returns what follows.
@@ -271,6 +278,15 @@ impl<R> Forward<R> {
     pub fn or_undo(mut self, refund: impl Message) -> Self {
         if let Outcome::Forward(_, terms) = &mut self.outcome {
             terms.refunds.push(Encoded::of(&refund));
+        }
+        self
+    }
+
+    /// Sends goods along. See [`Message::enclose`]. Goods that a service's handler has left in its own message travel
+    /// on with the call anyway.
+    pub fn enclose(mut self, from: impl Into<Place>, goods: impl Into<Goods>) -> Self {
+        if let Outcome::Forward(_, terms) = &mut self.outcome {
+            terms.goods.push((from.into(), goods.into()));
         }
         self
     }

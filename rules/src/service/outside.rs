@@ -200,7 +200,7 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
         (Some(Target::Character(_)), true) => return unknown("character query"),
         (Some(Target::Character(character)), false) => {
             let Some(command) = command else { return unknown("character command") };
-            request(&command.request)?;
+            crate::goods::orders::check_early(cx.rules, &name, &request(&command.request)?)?;
             (Letter::new(Content::Command { name, caller }, 0, arguments.to_string().into()), character)
         }
         (Some(Target::Key(_)) | None, _) => return Err(Error::Malformed("it names no character".into())),

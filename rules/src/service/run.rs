@@ -10,7 +10,7 @@ use marchland_proto::cluster::{ServiceOutcome, ServiceReply, ServiceRequest};
 use marchland_region_core::service::{
     Conditions, Job, KeptCounts, Output, Plan, Query, Reads, Services, TaskBody, call_key,
 };
-use marchland_region_core::{Code, Refusal};
+use marchland_region_core::{Code, GoodsCounter, Refusal};
 use marchland_types::planted;
 
 use super::events::Log;
@@ -19,6 +19,8 @@ use super::outside::Outside;
 use super::{ServiceCtx, behaviour, events, export, outside, webhooks};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
+use crate::goods::count::Counter;
+use crate::goods::line::Shipment;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::{Error, Message, Result, Rules};
 
@@ -75,6 +77,14 @@ impl Services for Rules {
         self.app.services.tasks.clone()
     }
 
+    fn has_assets(&self) -> bool {
+        self.app.goods.is_on
+    }
+
+    fn goods_counter(&self) -> Option<Box<dyn GoodsCounter + '_>> {
+        Some(Box::new(Counter::new(self)))
+    }
+
     fn kept_key(&self) -> Option<Bytes> {
         Some(Address::of::<Index>("").state_key())
     }
@@ -89,6 +99,7 @@ impl ServiceCtx<'_> {
         let handler = self.rules.app.services.handlers.get(&self.mail.selector());
         let repeats = timer.is_some_and(|timer| self.consume_timer(timer));
         let result = match handler {
+            None if self.mail.code == Shipment::CODE => self.guarded(Self::restock),
             None if self.keeps_messages() => Err(self.rules.unhandled(self.mail.code)),
             None => Err(Error::NoHandler),
             Some(_) if self.conditions.is_abandoned => Err(Error::Hung),
@@ -116,7 +127,7 @@ impl ServiceCtx<'_> {
 
     fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let result = catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or(Err(Error::Panicked));
-        result.and_then(|value| self.check_totals().map(|()| value))
+        result.and_then(|value| self.check_totals().map(|()| value)).inspect(|_| self.post_lines())
     }
 
     fn conclude(&mut self, outcome: Outcome) -> Result {
@@ -124,19 +135,19 @@ impl ServiceCtx<'_> {
             Outcome::Reply(_) if self.is_deferred => Ok(()),
             Outcome::Reply(reply) => {
                 Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into())?;
+                std::mem::take(&mut self.moves.enclosed).send_back(self);
                 self.reply(&self.mail.reply_to, Ok(reply.into()));
                 Ok(())
             }
-            Outcome::Forward(draft, terms) => {
-                let Mail { caller, caller_entity, reply_to, .. } = self.mail.clone();
-                let mut mail = self.seal(*draft, terms)?;
+            Outcome::Forward(draft, terms) => self.enclosing(*draft, terms, |cx, mut mail| {
+                let Mail { caller, caller_entity, reply_to, .. } = cx.mail.clone();
                 // Planted: a forwarded call loses the refunds of its earlier hops.
-                if let Some(mut fallback) = self.fallback().filter(|_| !planted!("refunds-not-forwarded")) {
+                if let Some(mut fallback) = cx.take_fallback().filter(|_| !planted!("refunds-not-forwarded")) {
                     fallback.add(mail.fallback.unwrap_or_default().refunds)?;
                     mail.fallback = Some(fallback);
                 }
-                self.post(Mail { caller, caller_entity, reply_to, ..mail })
-            }
+                cx.post(Mail { caller, caller_entity, reply_to, ..mail })
+            }),
         }
     }
 

@@ -23,6 +23,7 @@
 //! ```
 
 mod client;
+mod goods;
 mod instances;
 mod kept;
 mod players;
@@ -45,6 +46,7 @@ pub use self::players::Pending;
 use self::services::ServiceGroups;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::{App, Bundle, Component, Ctx, Entity, Plugin, Result, Rules, Time};
+pub use marchland_proto::goods::Balance;
 
 /// How long regions stay awake without players, as on a server.
 const IDLE_MS: u64 = 3_000;
@@ -73,7 +75,7 @@ impl PartialEq<&str> for Refused {
 ///
 /// Every region has a second replica that is often restored from a checkpoint. A method panics if the two differ, if a
 /// handler panics, or if a system, timer or message handler fails with anything but a refusal. The clock starts on
-/// 14 November 2023 at 22:13:20 UTC.
+/// 14 November 2023 at 22:13:20 UTC. Dropping the world panics unless all its goods balance.
 pub struct TestWorld {
     country: Country<Rules>,
     rules: Arc<Rules>,
@@ -168,6 +170,13 @@ impl TestWorld {
         if let Some((handler, text)) = self.country.take_last_panic() {
             panic!("{handler} panicked: {text}");
         }
+        if self.restarts {
+            self.assert_balanced();
+        }
+    }
+
+    fn assert_balanced(&self) {
+        self.check_goods().unwrap_or_else(|error| panic!("{error}"));
     }
 
     /// Lets time pass. Without players the regions sleep between their timers, so even days pass quickly.
@@ -386,6 +395,15 @@ impl TestWorld {
             }
         }
         Err(Refused(format!("character {character:?} is not online")))
+    }
+}
+
+/// A loss or a duplication never heals, so one count at the end finds any.
+impl Drop for TestWorld {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.assert_balanced();
+        }
     }
 }
 

@@ -12,8 +12,9 @@ use crate::{Entity, Pcg};
 const PLAYERS: usize = 6;
 
 impl TestWorld {
-    /// Checks the game's [invariants](crate::App::invariant) on the world as it is now.
+    /// Checks the game's [invariants](crate::App::invariant) and its goods on the world as it is now.
     pub fn check_invariants(&self) -> Result<(), Refused> {
+        self.check_goods()?;
         let results = self.rules.check_invariants(&self.whole());
         results.into_iter().try_for_each(|(name, result)| result.map_err(|why| Refused(format!("{name}: {why}"))))
     }

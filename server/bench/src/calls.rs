@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use clap::Args;
 use frontier::action::INVENTORY;
 use frontier::social::TallyAdd;
@@ -20,15 +20,14 @@ use marchland_up::cluster::Cluster;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::process::{rss_bytes, server_cpu_us};
-use super::social::{Client, call_service, join, send, world};
+use super::social::{Client, call, call_service, idle, join, world};
 use super::{Outcome, SETTLED_WITHIN, on_cluster};
 use crate::site::Site;
 
 const WARM_UP: Duration = Duration::from_secs(4);
-const REPLY_WITHIN: Duration = Duration::from_secs(10);
 /// Time for nodes to make durable what was written, and to give back what they do not need.
 const SETTLE: Duration = Duration::from_secs(10);
 const KEYS_AT_ONCE: u32 = 250;
@@ -103,20 +102,11 @@ async fn play(
 ) -> anyhow::Result<[Histogram<u64>; 2]> {
     let (mut random, mut times) = (SmallRng::seed_from_u64(number as u64), [histogram(), histogram()]);
     for turn in (0..).take_while(|_| Instant::now() < timed.end) {
-        let pause = Instant::now() + Duration::from_micros(random.random_range(0..800_000));
-        while timeout_at(pause, client.next()).await.ok().transpose()?.is_some() {}
+        idle(&mut client, Instant::now() + Duration::from_micros(random.random_range(0..800_000))).await?;
         let (sent, kind) = (Instant::now(), turn as usize % 2);
         let (code, body) =
             [(code_of("tally.add"), TallyAdd { number: turn }.encode()), (INVENTORY, Vec::new())][kind].clone();
-        let seq = send(&mut client, code, body).await?;
-        let reply = loop {
-            timeout(REPLY_WITHIN, client.next()).await.context("no frame")??;
-            ensure!(sent.elapsed() < REPLY_WITHIN, "a call was not answered");
-            if let Some(reply) = client.view.take_replies().into_iter().find(|reply| reply.command_seq == seq) {
-                break reply;
-            }
-        };
-        ensure!(reply.code == 0, "a call failed: {}", String::from_utf8_lossy(&reply.body));
+        call(&mut client, code, body).await?;
         if timed.contains(&sent) {
             let _ = times[kind].record(sent.elapsed().as_millis() as u64);
         }

@@ -22,6 +22,7 @@ mod log;
 mod login;
 mod login_accounts;
 mod login_client;
+mod market;
 mod npc;
 mod overload;
 mod pools;
@@ -128,6 +129,8 @@ enum What {
     Npc(npc::NpcArgs),
     /// Latency of a call to a service, versus an action that the region answers. Also the memory of keys at rest.
     Calls(calls::CallsArgs),
+    /// Latency and CPU time of a purchase, versus the call of `calls`. Also a search as the market grows tenfold.
+    Market(market::MarketArgs),
     /// Cost of a line of world chat, versus a broadcast by a bare WebSocket server.
     Chat(chat::ChatArgs),
     /// Parties that enter and leave instances while nodes are killed. Also sleeping instances, versus sleeping regions.
@@ -214,6 +217,7 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Scale(it) => scale::run(it, dir, talk).await?,
         What::Sizing(it) => sizing::run(it, dir, talk).await?,
         What::Calls(it) => calls::run(it, dir).await?,
+        What::Market(it) => market::run(it, dir).await?,
         What::Chat(it) => chat::run(it, dir).await?,
         What::Instances(it) => instances::run(it, dir).await?,
         What::Npc(it) => npc::run(it, dir, talk).await?,

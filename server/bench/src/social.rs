@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use futures::{StreamExt, TryStreamExt};
 use marchland_admin::client::AdminCluster;
 use marchland_bots::fetch_token;
@@ -20,13 +20,14 @@ use marchland_up::layout::Asked;
 use marchland_up::ready::ReadyNode;
 use serde_json::Value;
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::login_client::connect;
 use crate::site::Site;
 
 pub(super) type Client = PlayerClient<TcpStream>;
 
+const REPLY_WITHIN: Duration = Duration::from_secs(10);
 const SIGN_INS_AT_ONCE: usize = 32;
 
 /// Three nodes with one region, so large that players hardly see each other.
@@ -60,6 +61,24 @@ pub(super) async fn send(client: &mut Client, code: u32, body: Vec<u8>) -> anyho
     let seq = client.input(What::Action(Action { code, body: body.into() }), 0)?;
     client.flush().await?;
     Ok(seq)
+}
+
+/// Reads frames until `end`.
+pub(super) async fn idle(client: &mut Client, end: Instant) -> anyhow::Result<()> {
+    while timeout_at(end, client.next()).await.ok().transpose()?.is_some() {}
+    Ok(())
+}
+
+/// Sends an action that must succeed, and returns its reply.
+pub(super) async fn call(client: &mut Client, code: u32, body: Vec<u8>) -> anyhow::Result<marchland_rules::Bytes> {
+    let (seq, end) = (send(client, code, body).await?, Instant::now() + REPLY_WITHIN);
+    loop {
+        timeout_at(end, client.next()).await.context("a call was not answered")??;
+        if let Some(reply) = client.view.take_replies().into_iter().find(|reply| reply.command_seq == seq) {
+            ensure!(reply.code == 0, "a call failed: {}", String::from_utf8_lossy(&reply.body));
+            return Ok(reply.body);
+        }
+    }
 }
 
 /// Runs a service command or a character command, and returns its reply.

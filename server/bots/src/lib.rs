@@ -9,6 +9,7 @@ mod services;
 mod social;
 mod tls;
 mod token;
+mod trade;
 mod truth;
 mod walk;
 mod ways;
@@ -37,6 +38,7 @@ pub use self::social::SocialReport;
 use self::social::{Chatter, Ledger};
 pub use self::tls::player_tls;
 pub use self::token::fetch as fetch_token;
+pub use self::trade::TradeReport;
 pub use self::truth::histogram;
 
 /// How long players may take to ask their last questions and leave.
@@ -63,6 +65,8 @@ pub enum Behaviour {
     Cross,
     /// Cross borders, call services and whisper, and check that nothing is lost, doubled or reordered.
     Social,
+    /// Cross borders, and use the demo's bag, vendor, trade, mail, market and guild banks.
+    Trade,
 }
 
 /// An edge, and where its tokens come from.
@@ -175,7 +179,9 @@ impl Bots {
         let ways = Arc::default();
         let ledger = (options.behaviour == Behaviour::Social).then(|| social::ledger(clock.wall_ms())).transpose()?;
         let name_of = |number: usize| format!("{}-{}", options.name, number % options.count);
-        let game = game.filter(|_| options.behaviour == Behaviour::Populate);
+        let (traders, report) = (options.behaviour == Behaviour::Trade).then(trade::game).transpose()?.unzip();
+        *shared.trade() = report;
+        let game = game.filter(|_| options.behaviour == Behaviour::Populate).or(traders);
         let mut scripts = game.map(|game| scripts::start(game, options.count)).transpose()?.into_iter().flatten();
         let players = (0..options.count).map(|number| Player {
             number,
@@ -259,7 +265,8 @@ impl Bots {
         if tokio::time::timeout(STOP_WITHIN, self.running).await.is_err() {
             tracing::warn!("some players did not disconnect in time; their results are missing from the report");
         }
-        Report { social, ..self.shared.report(self.count) }
+        let trade = self.shared.trade().take();
+        Report { social, trade, ..self.shared.report(self.count) }
     }
 }
 

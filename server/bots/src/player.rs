@@ -78,7 +78,7 @@ impl Player {
         let mut rng = SmallRng::seed_from_u64(self.number as u64 + 1);
         let retry = Target::retry(&self.targets, POLICY, self.number);
         let mut session = Session::new(TokioTransport, self.options.clone(), retry, self.name.clone());
-        if matches!(self.behaviour, Behaviour::Cross | Behaviour::Social) {
+        if matches!(self.behaviour, Behaviour::Cross | Behaviour::Social | Behaviour::Trade) {
             self.ways.get_or_init(|| learn_ways(&self.targets[session.retry.edge().0].http)).await;
         }
         loop {
@@ -179,6 +179,9 @@ impl Player {
 
     fn reply(&mut self, truth: &mut Truth, reply: &Reply) {
         if let Some(script) = &mut self.script {
+            if let Some((report, action)) = self.shared.trade().as_mut().zip(script.asked.get(&reply.command_seq)) {
+                report.count(*action, reply.code);
+            }
             return script.told(reply);
         }
         let is_social = self.chatter.as_mut().is_some_and(|it| it.told(reply.command_seq, reply.code, &reply.body));
@@ -211,6 +214,10 @@ impl Player {
                 return Ok(());
             }
             let actions = std::mem::take(&mut script.turn.actions);
+            if self.behaviour == Behaviour::Trade {
+                cross(walk, &self.ways, client, rng);
+                script.turn.heading = walk.direction();
+            }
             truth.sent(client.input(What::Move(step_towards(script.turn.heading)), EVERY.as_millis() as u32)?, now);
             for (code, body) in actions {
                 // A bot that fills the window loses these actions, but the earlier ones must still be sent.
@@ -226,7 +233,12 @@ impl Player {
         let vein = match self.behaviour {
             Behaviour::Gather => nearest_vein(client, here, |_| true),
             Behaviour::Populate if !strolls => nearest_vein(client, here, has_ore),
-            Behaviour::Populate | Behaviour::Wander | Behaviour::Crowd | Behaviour::Cross | Behaviour::Social => None,
+            Behaviour::Populate
+            | Behaviour::Wander
+            | Behaviour::Crowd
+            | Behaviour::Cross
+            | Behaviour::Social
+            | Behaviour::Trade => None,
         };
         match vein {
             Some((_, distance_m)) if distance_m < REACH_M && walk.may_gather() => {
@@ -234,13 +246,7 @@ impl Player {
             }
             _ => {
                 match self.behaviour {
-                    Behaviour::Cross | Behaviour::Social => {
-                        let region = client.view.newest().region;
-                        let known = self.ways.get().and_then(Option::as_ref);
-                        if !known.is_some_and(|ways| walk.cross_by(ways, here, region)) {
-                            walk.cross(rng, here, region);
-                        }
-                    }
+                    Behaviour::Cross | Behaviour::Social | Behaviour::Trade => cross(walk, &self.ways, client, rng),
                     Behaviour::Populate if strolls => walk.stroll(rng, here, *self.home.get_or_init(|| here)),
                     Behaviour::Wander | Behaviour::Gather | Behaviour::Populate | Behaviour::Crowd => {
                         let goal =
@@ -256,6 +262,13 @@ impl Player {
         }
         self.shared.sent();
         client.flush().await
+    }
+}
+
+fn cross(walk: &mut Walk, ways: &OnceCell<Option<Ways>>, client: &Client, rng: &mut SmallRng) {
+    let (here, region) = ([client.view.own().x, client.view.own().z], client.view.newest().region);
+    if !ways.get().and_then(Option::as_ref).is_some_and(|ways| walk.cross_by(ways, here, region)) {
+        walk.cross(rng, here, region);
     }
 }
 

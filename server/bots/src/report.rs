@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -11,8 +11,8 @@ use marchland_node::seams::SystemClock;
 use marchland_types::seam::Clock;
 use serde::Serialize;
 
-use super::SocialReport;
 use super::truth::{Figures, histogram};
+use super::{SocialReport, TradeReport};
 
 /// Counters that players raise as they go.
 #[derive(Default)]
@@ -26,6 +26,7 @@ pub(super) struct Shared {
     failed: AtomicU64,
     last_failure: Mutex<String>,
     finished: Mutex<Figures>,
+    trade: Mutex<Option<TradeReport>>,
     /// Number of the window that is being measured, if one is.
     window: AtomicU64,
     pub(super) gaps: ByWindow,
@@ -93,6 +94,10 @@ pub(super) fn times_in(times: &ByWindow, window: Window) -> Times {
 }
 
 impl Shared {
+    pub(super) fn trade(&self) -> MutexGuard<'_, Option<TradeReport>> {
+        self.trade.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn joined(&self) {
         self.here.fetch_add(1, Ordering::Relaxed);
     }
@@ -263,6 +268,9 @@ pub struct Report {
     /// What social bots have found.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub social: Option<SocialReport>,
+    /// What trading bots have done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trade: Option<TradeReport>,
 }
 
 impl Report {
@@ -288,6 +296,7 @@ impl Report {
             rollbacks: figures.rollbacks,
             complaints: figures.complaints,
             social: None,
+            trade: None,
         }
     }
 
@@ -297,6 +306,7 @@ impl Report {
             && self.commands_duplicated == 0
             && self.rollbacks == 0
             && self.social.iter().all(SocialReport::sound)
+            && self.trade.iter().all(|trade| trade.failed == 0)
     }
 }
 
@@ -336,6 +346,7 @@ impl fmt::Display for Report {
         for complaint in &self.complaints {
             write!(f, "\n  {complaint}")?;
         }
+        self.trade.iter().try_for_each(|trade| write!(f, "\n{trade}"))?;
         self.social.iter().try_for_each(|social| write!(f, "\n{social}"))
     }
 }

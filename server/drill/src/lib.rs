@@ -22,7 +22,7 @@ use anyhow::{Context, bail, ensure};
 use clap::{Args, value_parser};
 use futures::future::join_all;
 use marchland_admin::client::AdminCluster;
-use marchland_admin::verify::verify;
+use marchland_admin::verify::{AssetReport, verify};
 use marchland_bots::fetch_token;
 pub use marchland_bots::{Audit, Drilled, ServiceStates, observe};
 use marchland_node::ServeAny;
@@ -164,13 +164,19 @@ pub fn report_panics(recorder: &Recorder, node: u32, log: &str) {
     }
 }
 
-/// Records it if replicas differ, or if items or characters are missing or duplicated.
+/// Records it if replicas differ, or if goods or characters are missing or duplicated.
 pub async fn report_unsoundness(recorder: &Recorder, admin: &AdminCluster) {
+    balanced_assets(recorder, admin).await;
+}
+
+/// The same, with the assets of a sound world.
+async fn balanced_assets(recorder: &Recorder, admin: &AdminCluster) -> Vec<AssetReport> {
     match verify(&admin.current().await, PATIENCE).await {
-        Ok(report) if report.sound() => {}
+        Ok(report) if report.sound() => return report.assets,
         Ok(report) => recorder.alarm(Kind::Unsound, format!("verify: {}", serde_json::json!(report))),
         Err(error) => recorder.alarm(Kind::Undecided, format!("verify: {error}")),
     }
+    Vec::new()
 }
 
 async fn exercise(
@@ -208,7 +214,11 @@ async fn exercise(
         sleep(CALM).await;
         ensure!(until_served(recorder, count, recorder.now_ns(), PATIENCE).await, "the bots did not come to rest");
         let cluster = Cluster::of(&ready)?;
-        report_unsoundness(recorder, cluster.admin()).await;
+        for AssetReport { asset, minted, burned, held, in_flight, .. } in
+            balanced_assets(recorder, cluster.admin()).await
+        {
+            say(format!("{asset} balances: {minted} minted, {burned} burned, {held} held, {in_flight} in flight"));
+        }
         let audit = game::audit(game, cluster.admin(), &servers.layout.data.join("backup")).await?;
         if audit.is_empty() {
             say("the game has no invariants of its own: add them with `app.invariant`".into());

@@ -30,7 +30,8 @@ use marchland_node::config::{
     RealmConfig, RulesConfig, StorageConfig, TlsConfig, TokensFor, WebhookConfig, WebsiteConfig, WorldConfig,
 };
 use marchland_proto::net::{
-    Authority, PeerIdentity, Role, SecurityError, make_authority, make_node_certificate, make_server_certificate,
+    Authority, PeerIdentity, Role, SecurityError, make_authority, make_node_certificate, make_operator_certificate,
+    make_server_certificate,
 };
 use marchland_storage::disk::LOCK_FILE;
 use marchland_types::seam::Entropy;
@@ -97,6 +98,9 @@ pub struct ClusterFile {
     /// The same for its instances, which it has only together with those features.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instances: Option<bool>,
+    /// The same for its economy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub economy: Option<bool>,
     /// Where events are posted during the current run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<String>,
@@ -127,7 +131,7 @@ pub enum LayoutError {
          --data folder{}",
         match *what {
             "map" => ", or add --upgrade to give the world this map",
-            "social" | "instances" => ", or add --upgrade to change it",
+            "social" | "instances" | "economy" => ", or add --upgrade to change it",
             "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
             "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
             _ => "",
@@ -214,6 +218,9 @@ pub fn check_demo(world: &WorldConfig) -> Result<(), String> {
     if world.animals > ANIMALS_MAX {
         return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
     }
+    if world.economy && !world.social {
+        return Err("world.economy needs world.social".into());
+    }
     if world.instances && !world.social {
         return Err("world.instances needs world.social".into());
     }
@@ -244,6 +251,7 @@ impl ClusterFile {
             replicas: asked.replicas,
             edition: Some(asked.edition.unwrap_or_default()),
             instances: Some(asked.instances.unwrap_or(true)),
+            economy: Some(asked.economy.unwrap_or(true)),
             social: Some(asked.social.unwrap_or(asked.edition.unwrap_or_default() == DemoEdition::Village)),
             webhook: asked.webhook.clone(),
             base_port: plan.base_port,
@@ -390,6 +398,7 @@ impl Claimed {
                 no_node_runs(&data, found.nodes_in(&data))?;
                 let social = asked.social.or(found.social).or(asked.changes_map.then_some(true));
                 let instances = asked.instances.or(found.instances).or(asked.changes_map.then_some(true));
+                let economy = asked.economy.or(found.economy).or(asked.changes_map.then_some(true));
                 let (webhook, plan) = (asked.webhook.clone(), asked.of(&found, serves_by_tls(&data))?);
                 (
                     ClusterFile {
@@ -397,6 +406,7 @@ impl Claimed {
                         map: plan.map.clone(),
                         social,
                         instances,
+                        economy,
                         webhook,
                         ..found
                     },
@@ -456,7 +466,9 @@ impl Claimed {
         secret(&data.join(ACCOUNTS_KEY), "", entropy)?;
         // The form of Standard Webhooks. 64 hex digits are also valid base64.
         secret(&data.join(WEBSITE_KEY), "whsec_", entropy)?;
-        certificate(&data.join("admin"), &authority, || identity(&cluster.cluster, 0, [Role::Admin].into(), None))?;
+        // Idempotency keys belong to an operator's name, which must stay when a restore renames the cluster.
+        let operator = identity(&cluster.cluster, 0, [Role::Admin].into(), None);
+        signed(&data.join("admin"), || make_operator_certificate(&authority, &operator, "developer", None))?;
         let nodes = configs.iter().map(|config| write_node(&data, &authority, config)).collect::<Result<_, _>>()?;
         Ok(Layout { data, cluster, nodes, admin_token, server: None, _claim: claim })
     }
@@ -542,6 +554,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
             instances: cluster.instances == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
+            economy: cluster.economy == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
             social: cluster.social == Some(true) && cfg!(feature = "demo"),
             ..WorldConfig::new(id.0, name)
         },

@@ -96,6 +96,10 @@ pub struct UpArgs {
     /// --social]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub instances: Option<bool>,
+    /// Give the demo a bag, a vendor, trade, mail and a market. An existing world needs --upgrade to get them.
+    /// [default: like --social]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub economy: Option<bool>,
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
     pub webhook: Option<String>,
@@ -190,7 +194,8 @@ impl UpArgs {
             replicas: self.replicas,
             animals: self.animals,
             edition: self.edition,
-            social: self.social.or(self.instances.filter(|is_on| *is_on)),
+            social: self.social.or(self.instances.max(self.economy).filter(|is_on| *is_on)),
+            economy: self.economy,
             instances: self.instances,
             first_world: None,
             webhook: self.webhook.clone(),

@@ -70,6 +70,8 @@ pub struct Asked {
     pub social: Option<bool>,
     /// Whether it also has instances then.
     pub instances: Option<bool>,
+    /// Whether it also has an economy then.
+    pub economy: Option<bool>,
     /// The id of the first world of a new cluster, if it is not 1.
     pub first_world: Option<u32>,
     /// Where events are posted during this run.
@@ -120,6 +122,7 @@ impl From<&ClusterPlan> for Asked {
             edition: Some(DemoEdition::Classic),
             social: None,
             instances: None,
+            economy: None,
             first_world: None,
             webhook: None,
             base_port: Some(plan.base_port),
@@ -166,6 +169,7 @@ impl Asked {
         same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
         same(data, "social", self.social.filter(|_| !self.changes_map), found.social.unwrap_or(false))?;
         same(data, "instances", self.instances.filter(|_| !self.changes_map), found.instances.unwrap_or(false))?;
+        same(data, "economy", self.economy.filter(|_| !self.changes_map), found.economy.unwrap_or(false))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,

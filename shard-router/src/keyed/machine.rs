@@ -66,8 +66,8 @@ pub struct KeyedMachine<K> {
     due: DueChannels,
     maps: MapCache,
     operations: watch::Sender<()>,
-    /// Lives as long as a backup reads.
-    undo: Mutex<Weak<Mutex<Undo>>>,
+    /// One for each backup or count of goods that is reading, oldest first.
+    undo: Mutex<Vec<Weak<Mutex<Undo>>>>,
 }
 
 /// What a batch has read and written.

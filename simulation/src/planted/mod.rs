@@ -150,6 +150,12 @@ pub const ALL: &[Bug] = &[
     bug("instance-not-cleared", "instances", 20, "a region keeps the entities of its previous instance"),
     bug("way-back-forgotten", "instances", 20, "a character returns at the position that it had in the instance"),
     bug("standby-given-twice", "instances", 50, "a region stays a standby after a waiting instance has got it"),
+    bug("trade-duplicates", "economy", 30, "the goods of a completed trade are sent twice"),
+    bug("trade-loses", "economy", 30, "the goods of a completed trade are never sent"),
+    bug("mail-duplicates", "economy", 30, "the goods of a letter are sent twice"),
+    bug("mail-loses", "economy", 30, "the goods of a letter are never sent"),
+    bug("market-duplicates", "economy", 30, "the goods of a purchase are sent twice"),
+    bug("market-loses", "economy", 30, "the goods of a purchase are never sent"),
     bug("panicking-entry", "standard", 50, "an entry panics while it is applied"),
     bug(
         "hash-map-order",

@@ -10,10 +10,10 @@ use futures::{SinkExt, StreamExt};
 use marchland_proto::cluster::admin_client::AdminClient;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
-    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, InspectReply,
-    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RenewalReply,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    BackupNote, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece, GoodsCount,
+    InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal,
+    RenewalReply, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply,
+    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
@@ -118,6 +118,12 @@ struct Echo {
 impl Admin for Echo {
     type InspectPagesStream = futures::stream::Empty<Result<InspectReply, Status>>;
     type ReadCutStream = futures::stream::Empty<Result<CutPiece, Status>>;
+
+    type CountGoodsStream = futures::stream::Empty<Result<GoodsCount, Status>>;
+
+    async fn count_goods(&self, _request: Request<InspectRequest>) -> Result<Response<Self::CountGoodsStream>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
 
     async fn read_cut(&self, _request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
         Err(Status::unimplemented("echo"))

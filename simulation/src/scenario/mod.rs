@@ -12,6 +12,8 @@ mod borders;
 mod counter;
 mod echo;
 #[cfg(feature = "demo")]
+mod economy;
+#[cfg(feature = "demo")]
 mod instances;
 #[cfg(feature = "demo")]
 mod lost_folder;
@@ -124,6 +126,8 @@ pub static ALL: &[Scenario] = &[
     accounts::SCENARIO,
     #[cfg(feature = "demo")]
     instances::SCENARIO,
+    #[cfg(feature = "demo")]
+    economy::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

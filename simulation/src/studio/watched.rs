@@ -63,6 +63,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.skipped(&mut ctx.lend(), code, body);
     }
 
+    fn goods_changed(&self, ctx: &mut Context<'_, Self>) {
+        self.game.goods_changed(&mut ctx.lend());
+    }
+
     fn kept(&self, world: &World) -> marchland_region_core::service::KeptCounts {
         self.game.kept(world)
     }

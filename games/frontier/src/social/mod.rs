@@ -124,7 +124,8 @@ fn weigh(ctx: &mut Ctx<'_>) -> Result {
 
 fn grant(ctx: &mut Ctx<'_>, who: Entity, Grant { ore }: Grant) -> Result {
     (1..=GRANT_MAX).contains(&ore).or_refuse(format!("ore must be between 1 and {GRANT_MAX}"))?;
-    (0..ore).try_for_each(|_| ctx.create_item(who, SHOP_ORE, Bytes::new()).map(drop))?;
+    // Like gathered ore, it may exceed the slots of a bag.
+    (0..ore).try_for_each(|_| ctx.engine().mint(who, SHOP_ORE, Bytes::new()).map(drop))?;
     ctx.emit(OreGranted { name: ctx.name(who)?.to_owned(), ore })
 }
 

@@ -71,16 +71,42 @@ impl<G: Game> Context<'_, G> {
         }
         let (slot, mut inventory) = self.room(holder)?;
         let item = self.world.new_item_id().ok_or(InventoryError::RegionFull)?;
-        inventory.items.push(Item { item, kind, data });
+        let new = Item { item, kind, data };
+        self.note_move(&new, None, Some(holder));
+        inventory.items.push(new);
         self.world.put_inventory(slot, Some(inventory));
         self.world.state.core.ledger.minted += 1;
         Ok(item)
     }
 
-    /// Unmakes an item.
+    /// For the typed API's goods: the id of a new item that no entity holds yet.
+    #[doc(hidden)]
+    pub fn mint_outside(&mut self) -> Result<ItemId, InventoryError> {
+        let item = self.world.new_item_id().ok_or(InventoryError::RegionFull)?;
+        self.world.state.core.ledger.minted += 1;
+        self.world.state.core.ledger.left += 1;
+        Ok(item)
+    }
+
+    /// For the typed API's goods: replaces an entity's items. The caller accounts for those that come and go.
+    #[doc(hidden)]
+    pub fn set_items(&mut self, holder: EntityId, items: Vec<Item>) -> Result<(), InventoryError> {
+        let slot = self.world.slot_of(holder).ok_or(InventoryError::NoEntity(holder))?;
+        if items.len() > INVENTORY_MAX_ITEMS {
+            return Err(InventoryError::Full(holder));
+        }
+        let (before, after) = (self.items(holder).len() as u64, items.len() as u64);
+        self.world.state.core.ledger.arrived += after.saturating_sub(before);
+        self.world.state.core.ledger.left += before.saturating_sub(after);
+        self.world.put_inventory(slot, Some(Inventory { items }));
+        Ok(())
+    }
+
+    /// Destroys an item.
     pub fn unmake(&mut self, holder: EntityId, item: ItemId) -> Result<Item, InventoryError> {
         let item = self.remove_item(holder, item)?;
         self.world.state.core.ledger.destroyed += 1;
+        self.note_move(&item, Some(holder), None);
         Ok(item)
     }
 
@@ -89,6 +115,7 @@ impl<G: Game> Context<'_, G> {
         self.room(to)?;
         let item = self.remove_item(from, item)?;
         let (slot, mut inventory) = self.take_inventory(to)?;
+        self.note_move(&item, Some(from), Some(to));
         inventory.items.push(item);
         self.world.put_inventory(slot, Some(inventory));
         Ok(())
@@ -117,6 +144,7 @@ impl<G: Game> Context<'_, G> {
         inventory.items.extend_from_slice(&lying.items);
         self.world.put_inventory(ground_slot, None);
         self.world.put_inventory(slot, Some(inventory));
+        lying.items.iter().for_each(|item| self.note_move(item, Some(ground), Some(by)));
         self.despawn(ground);
         Ok(lying.items)
     }

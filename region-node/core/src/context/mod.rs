@@ -65,6 +65,9 @@ pub(crate) struct Outputs {
     pub(crate) defers_reply: bool,
     pub(crate) journeys: Vec<crate::step::Journey>,
     pub(crate) reuse: Option<crate::step::Reuse>,
+    pub(crate) goods: Vec<crate::GoodsChange>,
+    /// How many of them the game has read.
+    pub(crate) goods_read: usize,
 }
 
 impl Outputs {
@@ -73,6 +76,8 @@ impl Outputs {
         self.areas.clear();
         self.posts.clear();
         self.journeys.clear();
+        self.goods.clear();
+        self.goods_read = 0;
         self.retry_in = None;
         self.defers_reply = false;
     }
@@ -132,6 +137,11 @@ impl<'a, G: Game> Context<'a, G> {
         match self.world.own(entity) {
             Some(view) if view.identity.character.is_none() => {
                 let slot = view.slot;
+                if let Some(record) = self.world.holder_at(slot) {
+                    self.outputs
+                        .goods
+                        .push(crate::GoodsChange::Destroyed(record.into(), crate::Destruction::Despawned));
+                }
                 self.world.despawn(slot);
                 true
             }

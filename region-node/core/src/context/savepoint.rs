@@ -12,6 +12,8 @@ pub struct Savepoint {
     next_ids: [u64; 3],
     ledger: Ledger,
     outputs: [usize; 4],
+    goods: usize,
+    goods_read: usize,
 }
 
 impl<G: Game> Context<'_, G> {
@@ -23,6 +25,8 @@ impl<G: Game> Context<'_, G> {
             writes: self.world.journal_len(),
             next_ids: [core.next_entity, core.next_item, core.next_timer],
             ledger: core.ledger,
+            goods: outputs.goods.len(),
+            goods_read: outputs.goods_read,
             outputs: [outputs.events.len(), outputs.areas.len(), outputs.posts.len(), outputs.journeys.len()],
         }
     }
@@ -38,5 +42,7 @@ impl<G: Game> Context<'_, G> {
         self.outputs.areas.truncate(areas);
         self.outputs.posts.truncate(posts);
         self.outputs.journeys.truncate(journeys);
+        self.outputs.goods.truncate(savepoint.goods);
+        self.outputs.goods_read = savepoint.goods_read;
     }
 }

@@ -12,8 +12,9 @@ use crate::doing::Handler;
 use crate::dormant::Dormant;
 use crate::effects::Effects;
 use crate::game::Game;
+use crate::goods::Destruction;
 use crate::muted::Muted;
-use crate::record::items_of;
+use crate::record::{Record, items_of};
 use crate::region::Region;
 
 impl<G: Game> Region<G> {
@@ -80,12 +81,17 @@ impl<G: Game> Region<G> {
             self.say_leaving(slot, effects);
             self.note_location(slot, false);
             self.world.entity_of(character).inspect(|entity| self.note_destroyed(slot, *entity));
-            return self.world.despawn(slot);
+            let holder = self.world.holder_at(slot);
+            self.world.despawn(slot);
+            return self.report_destroyed(Vec::from_iter(holder), Destruction::Erased, effects);
         }
         if admit.carried.is_empty() && self.has_gone(character, MoveNumber(admit.move_number)) {
             return self.send_back_to(from, character, MessageBody::Admit(admit.clone()));
         }
-        let kept = self.world.state.dormants.remove(character).map_or(0, |dormant| items_of(&dormant.record).len());
+        let dormant = self.world.state.dormants.remove(character).map(|dormant| dormant.record).unwrap_or_default();
+        let records = [&dormant, &admit.carried].into_iter().filter_map(|record| Record::take(record).ok());
+        self.report_destroyed(records.collect(), Destruction::Erased, effects);
+        let kept = items_of(&dormant).len();
         let ledger = &mut self.world.state.core.ledger;
         ledger.arrived += admit.items.len() as u64;
         ledger.destroyed += (kept + admit.items.len()) as u64;

@@ -33,7 +33,14 @@ impl<G: Game> Region<G> {
         let game = &*self.game;
         let world = &mut self.world;
         // The journal undoes every write to the state; the outputs are cleared. Nothing else outlives a panic.
-        let result = catch_unwind(AssertUnwindSafe(|| handler(game, &mut Context::new(world, &mut outputs, &*ground))));
+        let result = catch_unwind(AssertUnwindSafe(|| {
+            let mut ctx = Context::new(world, &mut outputs, &*ground);
+            let result = handler(game, &mut ctx);
+            if result.is_ok() && ctx.has_goods_changes() {
+                game.goods_changed(&mut ctx);
+            }
+            result
+        }));
         self.doing.handler(None);
         let result = match result {
             Ok(Ok(value)) => {

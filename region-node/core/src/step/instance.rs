@@ -14,6 +14,8 @@ use crate::component::RESOURCE_SLOT;
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::{BadParameters, Game};
+use crate::goods::Destruction;
+use crate::record::Record;
 use crate::region::Region;
 
 /// See [`Context::send_away`](crate::Context::send_away).
@@ -65,11 +67,10 @@ impl<G: Game> Region<G> {
             return;
         };
         // Planted: what an instance has spawned is still there for the next one.
-        if !planted!("instance-not-cleared") {
-            self.clear();
-        }
+        let holders = if planted!("instance-not-cleared") { Vec::new() } else { self.clear() };
         (self.ground, self.world.state.genesis) = (Some(Arc::new(ground)), Some(Arc::new(genesis)));
         self.world.map_changed = true;
+        self.report_destroyed(holders, Destruction::Cleared, effects);
         if let Some(body) = opening {
             let _ = self.handle(effects, Handler::Genesis, |game, ctx| {
                 game.instance_opened(ctx, &body);
@@ -78,10 +79,12 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Removes everything except characters and what belongs to them.
-    fn clear(&mut self) {
+    /// Removes everything except characters and what belongs to them. Returns the entities that held goods.
+    fn clear(&mut self) -> Vec<Record> {
+        let mut holders = Vec::new();
         let others = self.world.entities().filter(|view| view.identity.character.is_none());
         for (slot, entity) in others.map(|view| (view.slot, view.identity.entity)).collect::<Vec<_>>() {
+            holders.extend(self.world.holder_at(slot));
             self.note_destroyed(slot, entity);
             self.world.despawn(slot);
         }
@@ -93,5 +96,6 @@ impl<G: Game> Region<G> {
         for (_, column) in registry.resources.iter_mut().filter(|(tag, _)| !registry.lasting.contains(tag)) {
             column.remove(RESOURCE_SLOT);
         }
+        holders
     }
 }

@@ -4,7 +4,7 @@
 //! whatever changes, and each page is put right with these. So a reader must ask before the cut is taken.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -22,6 +22,8 @@ use super::{KeyedMachine, encode_applied};
 
 /// Old values that are kept for a slow reader.
 const UNDO_MAX_BYTES: usize = 64 << 20;
+/// A backup takes two, and `verify` one.
+const READERS_MAX: usize = 4;
 /// Records that are read while no entry is applied.
 const READ_AT_ONCE: usize = 256;
 /// A chunk ends at one key in so many, by the key's hash. A changed record then changes no other chunk.
@@ -128,18 +130,23 @@ impl<K: KeyedStore> Reader<K> {
 
 /// A keyed group's machine, without the type of its store.
 pub trait AtCut: Send + Sync {
-    /// The records at a cut that is still to be taken. There is one reader at a time: the newest.
+    /// The records at a cut that is still to be taken. One reader too many ends the oldest.
     fn read_cut(self: Arc<Self>, cut: CutNumber) -> BoxStream<'static, Result<Piece, MachineFault>>;
 }
 
 impl<K: KeyedStore> AtCut for KeyedMachine<K> {
     fn read_cut(self: Arc<Self>, cut: CutNumber) -> BoxStream<'static, Result<Piece, MachineFault>> {
         let undo = Arc::new(Mutex::new(Undo::Awaits(cut)));
-        let mut slot = self.undo.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(other) = std::mem::replace(&mut *slot, Arc::downgrade(&undo)).upgrade() {
-            *other.lock().unwrap_or_else(PoisonError::into_inner) = Undo::Lost("another backup has begun");
+        let mut readers = self.undo.lock().unwrap_or_else(PoisonError::into_inner);
+        readers.retain(|reader| reader.strong_count() > 0);
+        readers.push(Arc::downgrade(&undo));
+        if readers.len() > READERS_MAX
+            && let Some(oldest) = readers.remove(0).upgrade()
+        {
+            *oldest.lock().unwrap_or_else(PoisonError::into_inner) =
+                Undo::Lost("too many backups and checks have begun");
         }
-        drop(slot);
+        drop(readers);
         // Only the applied position comes before the counters, and that is raft's.
         let from = Some(Key::Counters.encode());
         let reader = Reader { machine: self, undo, began: Instant::now(), from, read: BTreeMap::new(), state_hash: 0 };
@@ -154,8 +161,8 @@ impl<K: KeyedStore> AtCut for KeyedMachine<K> {
 }
 
 impl<K> KeyedMachine<K> {
-    pub(super) fn with_undo(&self, change: impl FnOnce(&mut Undo)) {
-        if let Some(undo) = self.undo.lock().unwrap_or_else(PoisonError::into_inner).upgrade() {
+    pub(super) fn with_undo(&self, mut change: impl FnMut(&mut Undo)) {
+        for undo in self.undo.lock().unwrap_or_else(PoisonError::into_inner).iter().filter_map(Weak::upgrade) {
             change(&mut undo.lock().unwrap_or_else(PoisonError::into_inner));
         }
     }

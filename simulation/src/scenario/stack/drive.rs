@@ -149,7 +149,7 @@ pub(super) fn drive(
         )
     })?;
     for (node, regions) in stage.finals.borrow().iter() {
-        tell(&Fact::Final(final_state(*node, regions, notes.len() as u64)));
+        tell(&Fact::Final(final_state(stage, *node, regions, notes.len() as u64)));
     }
     Ok(())
 }
@@ -160,6 +160,17 @@ pub(super) fn conclude<S: Studio>(world: &mut World, stage: &Stage) -> Result<()
     until(world, CONCLUDE_WITHIN_MS, || S::conclude().is_ok(), violated)?;
     stage.happened.borrow_mut().extend(S::conclude().unwrap_or_default());
     Ok(())
+}
+
+/// Has `verify` check that every asset balances.
+pub(super) fn count_goods(world: &mut World, stage: &Rc<Stage>) -> Result<(), Violation> {
+    if !stage.has_assets.get() {
+        return Ok(());
+    }
+    let own = stage.clone();
+    world.add("auditor", move |boot| super::operator::count_goods(boot, own.clone()));
+    let uncounted = || Violation::new("verify-sound", "the goods could not be counted".to_owned());
+    until(world, 2 * CONCLUDE_WITHIN_MS, || stage.happened.borrow().contains_key("goods counted"), uncounted)
 }
 
 /// Waits until every host has told what it held at the last cut. No node has the whole world, so it is put together
@@ -177,7 +188,7 @@ fn conclude_placed(world: &mut World, stage: &Stage, table: &Placement, players:
     )?;
     for rank in 0..table.replicas as usize {
         let of_rank = |entry: &GroupHosts| Some((entry.id(), held(entry.hosts[rank % entry.hosts.len()], entry.id())?));
-        tell(&Fact::Final(final_state(rank as u32 + 1, &holders().filter_map(of_rank).collect(), players)));
+        tell(&Fact::Final(final_state(stage, rank as u32 + 1, &holders().filter_map(of_rank).collect(), players)));
     }
     Ok(())
 }
@@ -201,11 +212,13 @@ pub(super) fn until(
 }
 
 /// The whole world as a node's replicas held it at the last cut, what was on its way between regions included.
-fn final_state(node: u32, regions: &BTreeMap<GroupId, InspectReply>, players: u64) -> FinalState {
+fn final_state(stage: &Stage, node: u32, regions: &BTreeMap<GroupId, InspectReply>, players: u64) -> FinalState {
+    let sum = |of: fn(&InspectReply) -> u64| regions.values().map(of).sum::<u64>();
     let mut state = FinalState {
         group: REGION,
         replica: ReplicaId::new(NodeId(node), Incarnation(1)),
-        items_expected: Some(regions.values().map(|held| held.items_minted - held.items_destroyed).sum()),
+        items_expected: (!stage.has_assets.get())
+            .then(|| sum(|it| it.items_minted).wrapping_sub(sum(|it| it.items_destroyed))),
         ..FinalState::default()
     };
     for (group, held) in regions {

@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use marchland_node::config::GridConfig;
 use marchland_node::served::AnyServed;
+use marchland_region_core::Game;
 use marchland_types::{GroupId, RegionId};
 use rand::RngExt;
 
@@ -245,6 +246,7 @@ pub(super) fn run_game<S: Studio>(
     };
     let stage: Rc<Stage> = Rc::default();
     stage.is_placed.set(is_placed || fleet.is_some());
+    stage.has_assets.set(S::served().is_ok_and(|it| it.game.services().is_some_and(|it| it.has_assets())));
     stage.may_be_odd.set(variation.one_goes_wrong);
     // The nodes of a placed world come and go in a fleet.
     let grows = variation.is_rebalanced && !is_placed && seed.stream("growth").random_bool(0.5);
@@ -314,7 +316,8 @@ pub(super) fn run_game<S: Studio>(
             twin::start::<S>(&mut world, seed, plot, &stage);
         }
         drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired)?;
-        drive::conclude::<S>(&mut world, &stage)
+        drive::conclude::<S>(&mut world, &stage)?;
+        drive::count_goods(&mut world, &stage)
     });
     outcome.simulated_ms = world.elapsed().as_millis() as u64;
     outcome.fired = fired;

@@ -68,6 +68,17 @@ pub(super) async fn verify_now_and_then(boot: Boot, stage: Rc<Stage>, mut random
     }
 }
 
+/// Verifies once, in a quiet world.
+pub(super) async fn count_goods(boot: Boot, stage: Rc<Stage>) -> anyhow::Result<()> {
+    match verify(&connect(&boot)?.current().await, VERIFY_WITHIN).await {
+        Ok(report) if report.sound() && !report.assets.is_empty() => {
+            _ = stage.happened.borrow_mut().insert("goods counted", 1)
+        }
+        other => oracle::report(Violation::new("verify-sound", format!("{other:?}"))),
+    }
+    std::future::pending().await
+}
+
 /// Moves the borders of a world of four regions until the run ends.
 pub(super) async fn move_borders_now_and_then(
     boot: Boot,

@@ -1,0 +1,89 @@
+//! Arranges a character's goods in slots. A bag is only a view, so no mistake here can create or lose anything.
+
+use marchland::goods::{AssetForm, Assets, Goods, Lot};
+use marchland::prelude::*;
+
+/// A character's stacks and unique items, without their data. Currencies are only in its wallet.
+#[derive(Component, Clone, Debug, Default, PartialEq, Eq)]
+#[component(seen_by = owner)]
+pub struct Bag {
+    /// The number of slots.
+    pub size: u32,
+    /// The slots that are in use, numbered from 0.
+    pub slots: BTreeMap<u32, Lot>,
+    /// Equipped items by their place. They take no slot.
+    pub worn: BTreeMap<String, Lot>,
+    /// The items that were bound by equipping them.
+    pub bound: BTreeSet<ItemId>,
+    /// How many things have no slot yet, for example because an upgrade has made the bag smaller.
+    pub overflow: u64,
+}
+
+/// How much of a lot fits a slot, or `None` if it needs none.
+fn stack_of(assets: &Assets, lot: &Lot) -> Option<u64> {
+    match assets.get(&lot.asset).map(|asset| (asset.form, asset.stack)) {
+        Ok((AssetForm::Currency, _)) => None,
+        Ok((AssetForm::Unique, _)) => Some(1),
+        Ok((AssetForm::Stack, stack)) => Some(stack.unwrap_or(u64::MAX)),
+        Err(_) => Some(if lot.item.is_some() { 1 } else { u64::MAX }),
+    }
+}
+
+impl Bag {
+    /// This bag with exactly these goods, changed as little as possible.
+    pub(crate) fn holding(mut self, assets: &Assets, goods: &Goods) -> Self {
+        let mut left = BTreeMap::<_, (u64, u64)>::new();
+        for (lot, stack) in goods.lots.iter().filter_map(|lot| Some((lot, stack_of(assets, lot)?))) {
+            let (count, _) = left.entry((lot.item, lot.asset.clone())).or_insert((0, stack));
+            *count = count.saturating_add(lot.count);
+        }
+        // Adds up to `wanted` to a slot that has `has`.
+        let mut draw = |lot: &Lot, has: u64, wanted: u64| {
+            let Some((count, stack)) = left.get_mut(&(lot.item, lot.asset.clone())) else { return has };
+            let drawn = wanted.min(*count).min(*stack - has);
+            *count -= drawn;
+            has + drawn
+        };
+        self.bound.retain(|item| goods.lots.iter().any(|lot| lot.item == Some(*item)));
+        self.worn.retain(|place, lot| {
+            assets.get(&lot.asset).is_ok_and(|it| it.equip.as_ref() == Some(place)) && draw(lot, 0, 1) == 1
+        });
+        self.slots.retain(|slot, lot| {
+            lot.count = if *slot < self.size { draw(lot, 0, lot.count) } else { 0 };
+            lot.count > 0
+        });
+        self.slots.values_mut().for_each(|lot| lot.count = draw(lot, lot.count, u64::MAX));
+
+        let mut free = Vec::from_iter((0..self.size).rev().filter(|slot| !self.slots.contains_key(slot)));
+        self.overflow = 0;
+        for ((item, asset), (mut count, stack)) in left {
+            while count > 0
+                && let Some(slot) = free.pop()
+            {
+                self.slots.insert(slot, Lot { item, ..Lot::new(&asset, count.min(stack)) });
+                count -= count.min(stack);
+            }
+            self.overflow = self.overflow.saturating_add(count);
+        }
+        self
+    }
+
+    /// Splits, merges or swaps.
+    pub(crate) fn shift(&mut self, assets: &Assets, from: u32, to: u32, count: Option<u64>) -> Result {
+        (to < self.size && to != from).or_refuse("choose another slot of the bag")?;
+        let mut source = self.slots.remove(&from).or_refuse("the slot is empty")?;
+        let count = count.unwrap_or(source.count);
+        (1..=source.count).contains(&count).or_refuse(format!("the count must be between 1 and {}", source.count))?;
+        let target = self.slots.entry(to).or_insert(Lot { count: 0, ..source.clone() });
+        if (&target.asset, target.item) == (&source.asset, source.item) {
+            let moved = count.min(stack_of(assets, &source).unwrap_or(0).saturating_sub(target.count));
+            (moved > 0).or_refuse("the stack is full")?;
+            (source.count, target.count) = (source.count - moved, target.count + moved);
+        } else {
+            (count == source.count).or_refuse("the slot is taken")?;
+            std::mem::swap(target, &mut source);
+        }
+        self.slots.extend((source.count > 0).then_some((from, source)));
+        Ok(())
+    }
+}

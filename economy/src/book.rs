@@ -1,0 +1,219 @@
+//! The market's services. Each asset has a book, with rows by price and a slot for each listing. Purchases, cancels
+//! and expiry all run there, one at a time. Each seller has a stall, which limits its listings and has a copy of them.
+
+use std::fmt;
+use std::str::FromStr;
+
+use marchland::goods::{Enclosed, Goods, Lot, Place};
+use marchland::prelude::*;
+use marchland::{CharacterEvent, Fate};
+
+use crate::market::{LISTINGS_MAX, Market, MarketBuy, MarketListing, MarketPage, MarketSearch, MarketSold, PAGE_MAX};
+use crate::{next_id, product};
+
+/// The seller of the game's own listings.
+const HOUSE: CharacterId = CharacterId(0);
+const GONE: &str = "the listing is gone";
+
+#[derive(Message, Clone, Default)]
+#[message(name = "EconomyListingId")]
+pub(crate) struct ListingId {
+    pub(crate) asset: String,
+    pub(crate) price: u64,
+    pub(crate) number: u64,
+    pub(crate) seller: CharacterId,
+}
+
+impl ListingId {
+    fn row(&self) -> (u64, u64, CharacterId) {
+        (self.price, self.number, self.seller)
+    }
+
+    /// Also the key of its timer.
+    fn slot(&self) -> String {
+        format!("{}/{}", self.number, self.seller)
+    }
+}
+
+impl fmt::Display for ListingId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}/{}", self.asset, self.price, self.slot())
+    }
+}
+
+impl FromStr for ListingId {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        const INVALID: &str = "it is not the id of a listing";
+        let [asset, numbers @ ..] = <[_; 4]>::try_from(Vec::from_iter(text.split('/'))).or_refuse(INVALID)?;
+        let [price, number, seller] = numbers.map(|it| it.parse().or_refuse(INVALID));
+        Ok(Self { asset: asset.into(), price: price?, number: number?, seller: CharacterId(seller?) })
+    }
+}
+
+#[derive(Message, Default)]
+#[message(name = "EconomyBook")]
+pub(crate) struct Book {
+    /// The number of the game's own last listing.
+    last: u64,
+}
+
+#[derive(Message, Default)]
+#[message(name = "EconomyStall")]
+pub(crate) struct Stall {
+    last: u64,
+    listings: BTreeMap<u64, Listing>,
+}
+
+/// It has the terms from when it was listed, so an upgrade does not change them.
+#[derive(Message, Clone)]
+#[message(name = "EconomyListing")]
+struct Listing {
+    id: ListingId,
+    /// A copy of its slot, so that a search is one read.
+    lot: Lot,
+    currency: String,
+    fee_percent: u8,
+    expires: Time,
+    /// What buyers have paid so far.
+    paid: u64,
+}
+
+/// It encloses the lot and the listing fee.
+#[derive(Message, Clone)]
+#[message(name = "EconomyListingOpen")]
+pub(crate) struct Open {
+    pub(crate) id: ListingId,
+    pub(crate) lot: Lot,
+    pub(crate) currency: String,
+}
+
+#[derive(Message)]
+#[message(name = "EconomyListingClose")]
+pub(crate) struct Close {
+    pub(crate) id: ListingId,
+}
+
+#[derive(Message)]
+#[message(name = "EconomyListingLeft")]
+struct Left {
+    number: u64,
+    count: u64,
+    sold: Option<MarketSold>,
+}
+
+impl Listing {
+    fn new(cx: &ServiceCtx<'_>, Open { id, lot, currency }: Open) -> Result<Self> {
+        let &Market { fee_percent, listed_for, .. } = cx.setting()?;
+        Ok(Self { id, lot, currency, fee_percent, expires: cx.now() + listed_for, paid: 0 })
+    }
+
+    fn shown(&self) -> MarketListing {
+        MarketListing { id: self.id.to_string(), lot: self.lot.clone(), price: self.id.price, expires: self.expires }
+    }
+
+    fn fees(&self) -> u64 {
+        self.paid * u64::from(self.fee_percent) / 100
+    }
+
+    fn give_seller(&self, cx: &mut ServiceCtx<'_>, from: Place, goods: Goods, cause: &'static str) -> Result {
+        if self.id.seller == HOUSE { cx.burn(from, goods, cause) } else { cx.give(from, self.id.seller, goods, cause) }
+    }
+
+    fn save(&self, cx: &mut ServiceCtx<'_>) -> Result {
+        match self.lot.count {
+            0 => cx.stop_timer::<Close>(self.id.slot()).and_then(|()| cx.remove_row::<Self>(self.id.row())),
+            _ => cx.put_row(self.id.row(), self),
+        }
+    }
+}
+
+pub(crate) fn register(app: &mut App) {
+    app.serve(open).serve(search).serve(buy).serve(close).rows::<Listing>().event::<MarketSold>();
+    app.serve(admit).serve(update).serve(mine).on_character_event(hear);
+    app.on_character_export("market", |_, stall: &Stall, _| Ok((!stall.listings.is_empty()).then(|| stall.page())));
+}
+
+pub(crate) fn open(cx: &mut ServiceCtx<'_>, book: &mut Book, mut open: Open) -> Result<MarketListing> {
+    if open.id.seller == HOUSE {
+        open.id.number = next_id(&mut book.last, cx.now());
+    }
+    let (id, listing) = (open.id.clone(), Listing::new(cx, open)?);
+    let timer = cx.start_timer(close, id.slot(), Schedule::at(listing.expires), Close { id: id.clone() });
+    cx.transfer(Enclosed, id.slot(), listing.lot.clone(), "listed").and(timer)?;
+    cx.burn(Enclosed, cx.goods(Enclosed)?, "market fee")?;
+    cx.put_row(id.row(), &listing).map(|()| listing.shown())
+}
+
+pub(crate) fn search(cx: &mut ServiceCtx<'_>, _: &mut Book, search: MarketSearch) -> Result<MarketPage> {
+    let from = if search.from.is_empty() { ListingId::default() } else { search.from.parse()? };
+    let found = cx.rows::<Listing>(from.row(), PAGE_MAX + 1)?;
+    let affordable = found.iter().filter(|it| search.price_max.is_none_or(|most| it.id.price <= most));
+    let (listings, next) = crate::page(affordable.map(Listing::shown), PAGE_MAX);
+    Ok(MarketPage { listings, next: next.map(|listing| listing.id).unwrap_or_default() })
+}
+
+/// It reads the slot too, so that the handler runs once less.
+fn find(cx: &ServiceCtx<'_>, id: &ListingId) -> Result<Listing> {
+    cx.goods(id.slot()).and(cx.row(id.row()))?.or_refuse(GONE)
+}
+
+pub(crate) fn buy(cx: &mut ServiceCtx<'_>, _: &mut Book, MarketBuy { listing, count }: MarketBuy) -> Result {
+    let mut listing = find(cx, &listing.parse()?)?;
+    // After an outage, a purchase can come before the timer.
+    (cx.now() < listing.expires).or_refuse(GONE)?;
+    let left =
+        listing.lot.count.checked_sub(count).or_refuse(format!("the listing has only {} left", listing.lot.count))?;
+    let (lot, total, earlier_fees) =
+        (Lot { count, ..listing.lot.clone() }, product(listing.id.price, count)?, listing.fees());
+    (listing.lot.count, listing.paid) = (left, listing.paid + total);
+    let fee = listing.fees() - earlier_fees;
+    cx.give(listing.id.slot(), cx.caller()?.id, lot.clone(), "market")?;
+    cx.burn(Enclosed, Goods::of(&listing.currency, fee), "market fee")?;
+    listing.give_seller(cx, Enclosed, Goods::of(&listing.currency, total - fee), "market")?;
+    if listing.id.seller != HOUSE {
+        let sold = Some(MarketSold { lot, proceeds: total - fee });
+        cx.send(To::key(update, listing.id.seller), Left { number: listing.id.number, count: left, sold })?;
+    }
+    listing.save(cx)
+}
+
+/// The stall replies, so that the seller's next `market.mine` lacks the listing.
+pub(crate) fn close(cx: &mut ServiceCtx<'_>, _: &mut Book, Close { id }: Close) -> Result<Forward<()>> {
+    let mut listing = find(cx, &id)?;
+    listing.lot.count = 0;
+    listing.give_seller(cx, id.slot().into(), cx.goods(id.slot())?, "unsold").and_then(|()| listing.save(cx))?;
+    Ok(forward(update, id.seller, Left { number: id.number, count: 0, sold: None }))
+}
+
+impl Stall {
+    fn page(&self) -> MarketPage {
+        MarketPage { listings: self.listings.values().map(Listing::shown).collect(), next: String::new() }
+    }
+}
+
+pub(crate) fn admit(cx: &mut ServiceCtx<'_>, stall: &mut Stall, mut new: Open) -> Result<Forward<MarketListing>> {
+    (stall.listings.len() < LISTINGS_MAX).or_refuse(format!("you cannot have more than {LISTINGS_MAX} listings"))?;
+    let number = next_id(&mut stall.last, cx.now());
+    (new.id.number, new.id.seller) = (number, cx.key_character()?);
+    stall.listings.insert(number, Listing::new(cx, new.clone())?);
+    Ok(forward(open, new.id.asset.clone(), new).or_undo(Left { number, count: 0, sold: None }))
+}
+
+fn update(cx: &mut ServiceCtx<'_>, stall: &mut Stall, Left { number, count, sold }: Left) -> Result {
+    stall.listings.entry(number).and_modify(|listing| listing.lot.count = count);
+    stall.listings.retain(|_, listing| listing.lot.count > 0);
+    sold.map_or(Ok(()), |sold| cx.tell(To::online([cx.key_character()?]), sold))
+}
+
+pub(crate) fn mine(_: &mut ServiceCtx<'_>, stall: &mut Stall, (): ()) -> Result<MarketPage> {
+    Ok(stall.page())
+}
+
+/// A deleted character's goods wait for it, in case it is undeleted.
+fn hear(cx: &mut ServiceCtx<'_>, stall: &mut Stall, event: CharacterEvent) -> Result {
+    let (Fate::Deleted | Fate::Erased { .. }) = event.fate else { return Ok(()) };
+    let mut listings = std::mem::take(stall).listings.into_values();
+    listings.try_for_each(|Listing { id, .. }| cx.send(To::key(close, &id.asset), Close { id }))
+}

@@ -1,0 +1,55 @@
+//! Counts the goods in a replica at a cut, for `verify`.
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, future, stream};
+use marchland_admin::Counts;
+use marchland_proto::cluster::GoodsCount;
+use marchland_proto::cluster::cut_piece::Piece;
+use marchland_proto::storage::{ChannelMessage, RecordPage, VaultCharacter};
+use marchland_router_core::Key;
+use marchland_types::CutNumber;
+use prost::Message;
+use tonic::Status;
+
+use crate::game::served::WithServices;
+use crate::host::Hosted;
+
+/// At most about 150 bytes each, so a page stays far below the limit of a message.
+const ENTRIES_PER_PAGE: usize = 8192;
+
+/// A keyed group is read like a backup, one chunk at a time.
+pub(super) fn count(hosted: &dyn Hosted, game: Arc<dyn WithServices>, cut: CutNumber) -> Option<Counts> {
+    let of_piece = move |piece| match piece {
+        Piece::Chunk(chunk) => count_chunk(&*game, chunk).map_err(|error| Status::internal(error.to_string())),
+        Piece::StateHash(_) | Piece::WorldSection(_) => Ok(GoodsCount::default()),
+    };
+    let counts = match hosted.region() {
+        Some(region) => stream::once(region.goods_at(cut)).map_err(|fault| Status::unavailable(fault.reason)).boxed(),
+        None => hosted.read_cut(cut)?.and_then(move |piece| future::ready(of_piece(piece))).boxed(),
+    };
+    Some(counts.map_ok(|count| stream::iter(pages(count)).map(Ok)).try_flatten().boxed())
+}
+
+fn pages(mut count: GoodsCount) -> Vec<GoodsCount> {
+    let rest = count.entries.split_off(count.entries.len().min(ENTRIES_PER_PAGE));
+    let rest = rest.chunks(ENTRIES_PER_PAGE).map(|page| GoodsCount { entries: page.to_vec(), ..GoodsCount::default() });
+    rest.chain([count]).collect()
+}
+
+fn count_chunk(game: &dyn WithServices, chunk: Bytes) -> anyhow::Result<GoodsCount> {
+    let mut counter = game.services().and_then(|it| it.goods_counter()).context("the game cannot count goods")?;
+    let RecordPage { keys, values } = RecordPage::decode(chunk)?;
+    for (key, value) in keys.into_iter().zip(values) {
+        match Key::decode(&key)? {
+            Key::Service(key) => counter.record(&key, &value),
+            Key::Kept(_) => counter.stored(&VaultCharacter::decode(value)?.record),
+            Key::Posted(to, _) => counter.posted(to, &ChannelMessage::decode(value)?),
+            Key::SetAside(from, _) => counter.carried(from, &ChannelMessage::decode(value)?),
+            _ => {}
+        }
+    }
+    Ok(counter.finish())
+}

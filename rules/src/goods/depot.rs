@@ -1,0 +1,189 @@
+//! Goods that do not fit their character wait in its depot, a built-in key.
+//!
+//! ```text
+//! character ─ Shipment: the rest ─▶ depot
+//!           ◀─ Waiting ───────────       at most one is unanswered, so none pile up for an offline character
+//!           ─ Claim ─────────────▶       as the answer, and whenever it has gained room
+//!           ◀─ Shipment ──────────
+//! ```
+
+use super::enclosure::{insistent, letter};
+use super::line::{Party, Shipment};
+use super::slots::Slot;
+use super::{Goods, Lot};
+use crate::ctx::services::Room;
+use crate::limits::AMOUNT_MAX;
+use crate::service::mail::{Address, Mail};
+use crate::{App, CharacterEvent, CharacterId, Ctx, Entity, Error, Fate, Message, Result, ServiceCtx};
+
+/// The lots that a character knows of. They must fit its wallet.
+const SHOWN_MAX: usize = 24;
+
+/// It has a slot for each lot.
+#[derive(Message, Default)]
+#[message(name = "MarchlandDepot")]
+pub(super) struct Depot {
+    is_unanswered: bool,
+    has_changed: bool,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandWaiting")]
+pub(super) struct Waiting {
+    goods: Goods,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandClaim")]
+struct Claim {
+    goods: Goods,
+}
+
+/// Burns up to so much of what waits.
+#[derive(Message)]
+#[message(name = "MarchlandSeize")]
+pub(super) struct Seize {
+    pub(super) goods: Goods,
+    pub(super) note: String,
+    /// The slot at which to continue.
+    pub(super) from: String,
+}
+
+pub(super) fn register(app: &mut App) {
+    app.services.built_in(store).built_in(claim).built_in(hear).built_in(seize).rows.insert(Slot::CODE);
+    app.services.exporter("waiting_goods", |cx, _: &Depot, _| {
+        Ok(Some(first_lots(cx, crate::limits::ROWS_READ_MAX)?).filter(|it| !it.is_empty()))
+    });
+    app.on(|ctx, who, shipment: Shipment| {
+        ctx.moving(|ctx| ctx.deposit_or_store(who, shipment.clone(), &shipment.cause))
+    });
+    app.on(|ctx, who, Waiting { goods }| {
+        ctx.post_mail(&Mail::new::<Depot, _>(ctx.character(who)?.id, &Claim { goods: Goods::default() }), Room::Reply)?;
+        ctx.change_holdings(who, |holdings| holdings.waiting = goods);
+        ctx.moving(|_| Ok(()))
+    });
+}
+
+impl Shipment {
+    pub(crate) fn for_depot(character: CharacterId, encoded: crate::Bytes) -> Mail {
+        insistent(Mail::encoded(Address::of::<Depot>(character), Self::CODE, encoded))
+    }
+}
+
+/// Amounts sort first, because they are the most likely to fit.
+fn slot_of(lot: &Lot) -> String {
+    lot.item.map_or_else(|| lot.asset.clone(), |item| format!("~{item}"))
+}
+
+fn first_lots(cx: &ServiceCtx<'_>, limit: usize) -> Result<Goods> {
+    let lots = cx.slots("", limit)?.into_iter().flat_map(|(_, goods)| goods.lots);
+    Ok(lots.map(|lot| Lot { count: lot.count.min(AMOUNT_MAX), ..lot.brief() }).collect())
+}
+
+/// Reads the slots of these lots in one run of the handler.
+fn load(cx: &ServiceCtx<'_>, goods: &Goods) -> Result<Vec<Goods>> {
+    Vec::from_iter(goods.lots.iter().map(|lot| cx.goods(slot_of(lot)))).into_iter().collect()
+}
+
+fn store(cx: &mut ServiceCtx<'_>, depot: &mut Depot, shipment: Shipment) -> Result {
+    if cx.is_erased(cx.key_character()?)? {
+        return Err(Error::Undeliverable("the character was deleted"));
+    }
+    load(cx, &shipment.goods)?;
+    for lot in &shipment.goods.lots {
+        let one = Shipment { goods: lot.clone().into(), ..shipment.clone() };
+        cx.moving(|cx| {
+            cx.deposit(&slot_of(lot), one, if shipment.from == Party::Nowhere { "no room" } else { &shipment.cause })
+        })?;
+    }
+    depot.has_changed = true;
+    announce(cx, depot)
+}
+
+fn claim(cx: &mut ServiceCtx<'_>, depot: &mut Depot, Claim { goods }: Claim) -> Result {
+    depot.is_unanswered &= !goods.is_empty();
+    for (mut held, lot) in load(cx, &goods)?.into_iter().zip(goods.lots) {
+        depot.has_changed = true;
+        cx.give(slot_of(&lot), cx.key_character()?, held.take_available(&mut lot.into())?, "had waited")?;
+    }
+    announce(cx, depot)
+}
+
+fn announce(cx: &mut ServiceCtx<'_>, depot: &mut Depot) -> Result {
+    if depot.has_changed && !depot.is_unanswered {
+        *depot = Depot { is_unanswered: true, has_changed: false };
+        cx.post_always(&letter(cx.key_character()?, &Waiting { goods: first_lots(cx, SHOWN_MAX)? }));
+    }
+    Ok(())
+}
+
+fn seize(cx: &mut ServiceCtx<'_>, depot: &mut Depot, mut order: Seize) -> Result {
+    let mut slots = cx.slots(&order.from, SHOWN_MAX + 1)?.into_iter();
+    for (name, mut held) in slots.by_ref().take(SHOWN_MAX) {
+        cx.burn(name, held.take_available(&mut order.goods)?, "confiscated")?;
+    }
+    cx.moves.lines.iter_mut().for_each(|line| line.note.clone_from(&order.note));
+    depot.has_changed = true;
+    let Some((from, _)) = slots.next().filter(|_| !order.goods.is_empty()) else { return announce(cx, depot) };
+    cx.post_always(&Mail::new::<Depot, _>(cx.key(), &Seize { from, ..order }));
+    Ok(())
+}
+
+fn hear(cx: &mut ServiceCtx<'_>, depot: &mut Depot, event: CharacterEvent) -> Result {
+    let Fate::Erased { .. } = event.fate else { return Ok(()) };
+    *depot = Depot::default();
+    let page = first_lots(cx, SHOWN_MAX)?;
+    if !load(cx, &page)?.is_empty() {
+        cx.post_always(&Mail::new::<Depot, _>(event.id, &event));
+    }
+    page.lots.into_iter().try_for_each(|lot| cx.burn(slot_of(&lot), lot, "character erased"))
+}
+
+impl Ctx<'_> {
+    /// As much of some goods as an entity has room for.
+    fn fitting(&self, entity: Entity, goods: &Goods) -> Result<Goods> {
+        let fits = |goods: Goods| match self.check_room(entity, goods) {
+            Err(Error::Refused(_)) => Ok(false),
+            result => result.map(|()| true),
+        };
+        if goods.is_empty() || fits(goods.clone())? {
+            return Ok(goods.clone());
+        }
+        let mut part = Goods::default();
+        for lot in &goods.lots {
+            // Usually not even one fits, so the binary search starts there.
+            let (mut low, mut count, mut high) = (0, 1, lot.count);
+            while low < high {
+                (low, high) = if fits(part.clone().and(Lot { count, ..lot.clone() }))? {
+                    (count, high)
+                } else {
+                    (low, count - 1)
+                };
+                count = high - (high - low) / 2;
+            }
+            part.lots.extend((low > 0).then(|| Lot { count: low, ..lot.clone() }));
+        }
+        Ok(part)
+    }
+
+    /// Only a character has a depot. For any other entity, a lack of room is a refusal.
+    pub(super) fn deposit_or_store(&mut self, to: Entity, mut rest: Shipment, cause: &str) -> Result {
+        let Some(id) = self.character_id(to) else { return self.deposit(to, rest, cause) };
+        let goods = self.fitting(to, &rest.goods).and_then(|fitting| rest.goods.take(fitting))?;
+        self.deposit(to, Shipment { goods, ..rest.clone() }, cause)?;
+        self.depart(&mut rest, &Party::Character { id }, cause);
+        rest.parts(cause)
+            .iter()
+            .try_for_each(|part| self.post_mail(&Shipment::for_depot(id, part.encode().into()), Room::Reply))
+    }
+
+    /// If the channel is full, the next change or crossing tries again.
+    pub(super) fn claim_waiting(&mut self, who: Entity, id: CharacterId) -> Result {
+        let mut waiting = self.holdings(who).map(|holdings| holdings.waiting.clone()).unwrap_or_default();
+        let goods = self.fitting(who, &waiting).and_then(|fitting| waiting.take(fitting))?;
+        if !goods.is_empty() && self.post_mail(&Mail::new::<Depot, _>(id, &Claim { goods }), Room::Reply).is_ok() {
+            self.change_holdings(who, |holdings| holdings.waiting = waiting);
+        }
+        Ok(())
+    }
+}

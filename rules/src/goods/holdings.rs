@@ -1,0 +1,184 @@
+//! The goods on an entity. Its unique items are in the engine's inventory, and its amounts in a private component.
+
+use std::collections::BTreeMap;
+
+use marchland_region_core::{INVENTORY_MAX_ITEMS, Record};
+
+use super::{AssetForm, Assets, Goods, Lot, Place};
+use crate::data::Stored;
+use crate::limits::HELD_ASSETS_MAX;
+use crate::rules::run_hooks;
+use crate::{Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
+
+pub(super) const NO_SLOTS: Error = Error::Misused("only a service's key has slots; a region keeps goods on entities");
+
+pub(super) const MOVED_IN_HOOK: Error =
+    Error::Misused("`on_goods_changed` cannot move goods; send the entity a message instead");
+
+#[derive(Message, Clone, Default)]
+#[message(name = "MarchlandHoldings")]
+pub(crate) struct Holdings {
+    amounts: BTreeMap<String, u64>,
+    /// That of its last line in the ledger.
+    pub(super) order: u64,
+    /// A copy of the first lots in its depot, less those that it has claimed.
+    pub(super) waiting: Goods,
+}
+
+/// A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
+#[derive(Component, Clone, Debug, Default, PartialEq, Eq)]
+#[component(seen_by = owner)]
+pub struct Wallet {
+    /// By the asset's id. An amount of zero is left out.
+    pub amounts: BTreeMap<String, u64>,
+    /// The first of the goods that arrive as soon as the character has room.
+    pub waiting: Vec<Lot>,
+}
+
+impl Assets {
+    fn held(&self, holdings: Option<&Holdings>, items: &[Item]) -> Goods {
+        let amounts = holdings.iter().flat_map(|it| &it.amounts).map(|(asset, count)| Lot::new(asset, *count));
+        amounts.chain(items.iter().map(|item| self.lot_of(item))).collect()
+    }
+
+    pub(crate) fn in_record(&self, record: &Record) -> Goods {
+        self.held(record.get::<Stored<Holdings>>().as_ref().map(|it| &it.0), &record.inventory.items)
+    }
+}
+
+impl SavedCharacter<'_> {
+    /// See [`Ctx::goods`].
+    #[must_use]
+    pub fn goods(&self) -> Goods {
+        self.rules.app.goods.assets.in_record(self.record)
+    }
+}
+
+impl<'a> Ctx<'a> {
+    /// What [`App::assets`](crate::App::assets) has declared.
+    pub fn assets(&self) -> Result<&'a Assets> {
+        self.rules.assets()
+    }
+
+    /// The goods on an entity, or those that are still [enclosed](Place::Enclosed) in the current message.
+    pub fn goods(&self, at: impl Into<Place>) -> Result<Goods> {
+        match at.into() {
+            Place::Entity(entity) => Ok(self.assets()?.held(self.holdings(entity), self.items(entity)?)),
+            Place::Enclosed => self.moves.enclosed().goods(),
+            Place::Slot(_) => Err(NO_SLOTS),
+        }
+    }
+
+    /// How much of an asset an entity holds.
+    pub fn balance(&self, entity: Entity, asset: &str) -> Result<u64> {
+        self.assets()?.get(asset).and(self.goods(entity)).map(|held| held.count(asset))
+    }
+
+    /// The data of an item that an entity holds. See [`App::item_data`](crate::App::item_data).
+    pub fn item_data<D: Message>(&self, holder: Entity, item: ItemId) -> Result<D> {
+        self.assets()?.data(&self.goods(holder)?.select(item)?.lots[0])
+    }
+
+    /// Replaces that data, for example to wear a sword down.
+    pub fn set_item_data<D: Message>(&mut self, holder: Entity, item: ItemId, data: &D) -> Result {
+        let mut held = self.goods(holder)?;
+        let data = self.encode_item_data(&held.select(item)?.lots[0].asset, data)?;
+        held.lots.iter_mut().filter(|lot| lot.item == Some(item)).for_each(|lot| lot.data = data.clone());
+        self.moving(|ctx| ctx.set_goods(holder, held))
+    }
+
+    pub(super) fn encode_item_data<D: Message>(&self, asset: &str, data: &D) -> Result<crate::Bytes> {
+        self.assets()?.check_data::<D>(asset)?;
+        let (data, limit) = (crate::service::encode(data), marchland_region_core::ITEM_DATA_MAX_BYTES);
+        Error::check_limit(data.len(), limit, || format!("the bytes of item data {}", D::NAME)).map(|()| data.into())
+    }
+
+    /// Refuses if an entity has no room for these goods. Use it before a call whose reply would bring them.
+    pub fn check_room(&self, entity: Entity, goods: impl Into<Goods>) -> Result {
+        let (assets, mut goods, mut all) = (self.assets()?, goods.into(), self.goods(entity)?);
+        goods.lots.iter_mut().filter(|lot| lot.item.is_some()).for_each(|lot| lot.count = 1);
+        all.add(goods.clone())?;
+        if let Some(lot) = goods.lots.iter().find(|lot| all.count(&lot.asset) > assets.limit(&lot.asset)) {
+            return refuse(format!("there is no room for more than {} {:.32}", assets.limit(&lot.asset), lot.asset));
+        }
+        let is_unique =
+            |lot: &&Lot| lot.item.is_some() || assets.get(&lot.asset).is_ok_and(|it| it.form == AssetForm::Unique);
+        let (items, amounts): (Vec<_>, Vec<_>) = all.lots.iter().partition(is_unique);
+        if items.iter().map(|lot| u128::from(lot.count)).sum::<u128>() > INVENTORY_MAX_ITEMS as u128 {
+            return refuse(format!("there is no room for more than {INVENTORY_MAX_ITEMS} items"));
+        }
+        if amounts.len() > HELD_ASSETS_MAX {
+            return refuse(format!("there is no room for more than {HELD_ASSETS_MAX} different currencies and stacks"));
+        }
+        self.rules.app.goods.room_checks.iter().try_for_each(|check| check(self, entity, &goods))
+    }
+
+    /// Runs the [hooks](crate::App::on_goods_changed) for an entity, and fetches the waiting goods that fit now. Call
+    /// it when a [limit](crate::App::limit_goods) has risen although no goods have moved.
+    pub fn refresh_goods(&mut self, entity: Entity) -> Result {
+        self.moving(|ctx| ctx.show_goods(entity))
+    }
+
+    /// [`Ctx::check_room`] for the methods that are older than assets.
+    pub(crate) fn check_room_for_item(&self, entity: Entity, kind: u32) -> Result {
+        // The engine reports its own limit.
+        let Some(assets) = self.assets().ok().filter(|_| self.raw.items(entity).len() < INVENTORY_MAX_ITEMS) else {
+            return Ok(());
+        };
+        self.check_ledger()?;
+        self.check_room(entity, assets.lot_of(&Item { item: ItemId(0), kind, data: crate::Bytes::new() }))
+    }
+
+    pub(super) fn holdings(&self, entity: Entity) -> Option<&Holdings> {
+        self.raw.get::<Stored<Holdings>>(entity).map(|stored| &stored.0)
+    }
+
+    pub(super) fn change_holdings(&mut self, entity: Entity, change: impl FnOnce(&mut Holdings)) {
+        let mut holdings = self.holdings(entity).cloned().unwrap_or_default();
+        change(&mut holdings);
+        self.raw.set(entity, Stored(holdings));
+        self.moves.changed.push(entity);
+    }
+
+    pub(super) fn set_goods(&mut self, entity: Entity, goods: Goods) -> Result {
+        let (mut amounts, mut items) = (BTreeMap::new(), Vec::new());
+        for Lot { asset, count, item, kind, data } in goods.lots {
+            match item {
+                Some(item) => items.push(Item { item, kind, data }),
+                None => drop(amounts.insert(asset, count)),
+            }
+        }
+        if items != self.raw.items(entity) {
+            self.raw.set_items(entity, items)?;
+        }
+        self.change_holdings(entity, |holdings| holdings.amounts = amounts);
+        Ok(())
+    }
+
+    /// Updates the components that show an entity's goods.
+    pub(super) fn show_goods(&mut self, entity: Entity) -> Result {
+        let was_in_hook = std::mem::replace(&mut self.moves.is_in_hook, true);
+        let mut hooks = self.rules.app.goods.changed.iter();
+        let result = self.attempt_guarded(entity, |ctx| {
+            hooks.try_for_each(|hook| (hook.run)(ctx, entity))?;
+            // It would run again for its own changes, without end.
+            if ctx.raw.has_goods_changes() { Err(MOVED_IN_HOOK) } else { Ok(()) }
+        });
+        self.moves.is_in_hook = was_in_hook;
+        result?;
+        let Some(character) = self.character_id(entity) else { return Ok(()) };
+        self.claim_waiting(entity, character)?;
+        let Holdings { amounts, waiting, .. } = self.holdings(entity).cloned().unwrap_or_default();
+        let wallet = Wallet { amounts, waiting: waiting.lots };
+        if self.get(entity) == Ok(&wallet) { Ok(()) } else { self.insert(entity, wallet) }
+    }
+
+    /// An entity has arrived, or the rules have changed.
+    pub(crate) fn catch_up_goods(&mut self, entity: Entity) {
+        self.record_engine_changes();
+        run_hooks(self, &self.rules.app.goods.conversions, entity);
+        if self.rules.app.goods.is_on && self.character_id(entity).is_some() {
+            self.run_logged("showing goods", Some(entity), |ctx| ctx.show_goods(entity));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! A region's lines on their way to the ledger. They are stored in the same transaction as their movement, and sent in
+//! batches, so a tick never waits for the ledger.
+
+use std::time::Duration;
+
+use marchland_region_core::{Destruction, GoodsChange, Record, World};
+
+use super::holdings::Holdings;
+use super::line::{Append, Line, Packed, Party, Shipment};
+use crate::ctx::mailbox::Mailbox;
+use crate::ctx::services::Room;
+use crate::data::Stored;
+use crate::delivery::Parcel;
+use crate::service::mail::Mail;
+use crate::{Ctx, Entity, Error, Message, Result};
+
+/// With so many unsent messages, about 16,000 lines, the region refuses new movements.
+const UNSENT_MAX: usize = 256;
+/// A region that falls asleep is woken to send its lines.
+const SEND_WITHIN: Duration = Duration::from_secs(1);
+
+#[derive(Message, Default)]
+#[message(name = "MarchlandJournal")]
+pub(crate) struct Journal {
+    unsent: Vec<Packed>,
+    /// That of the region's last line.
+    order: u64,
+}
+
+impl Journal {
+    fn of(world: &World) -> Option<&Self> {
+        world.resource::<Stored<Self>>().map(|stored| &stored.0)
+    }
+
+    pub(crate) fn unsent(world: &World) -> impl Iterator<Item = Mail> {
+        Self::of(world).into_iter().flat_map(|journal| &journal.unsent).map(Packed::mail)
+    }
+
+    pub(crate) fn check_room(world: &World) -> Result {
+        if Self::of(world).is_some_and(|it| it.unsent.len() >= UNSENT_MAX) { Err(Error::Congested) } else { Ok(()) }
+    }
+}
+
+impl Ctx<'_> {
+    pub(super) fn check_ledger(&self) -> Result {
+        Journal::check_room(&self.raw)
+    }
+
+    pub(crate) fn party(&self, entity: Entity) -> Party {
+        Party::entity(entity, self.character_id(entity))
+    }
+
+    pub(super) fn last_order(&self) -> u64 {
+        self.moves.lines.last().map(|line| line.order).or(Journal::of(&self.raw).map(|it| it.order)).unwrap_or(0)
+    }
+
+    pub(super) fn order_of(&self, entity: Entity) -> u64 {
+        self.holdings(entity).map_or(0, |holdings| holdings.order).max(self.last_order())
+    }
+
+    pub(super) fn record(&mut self, lines: Vec<Line>) {
+        self.moves.lines.extend(lines);
+    }
+
+    /// The entities whose goods have changed. They take the order of the last line with them to other regions.
+    pub(super) fn take_changed(&mut self) -> Vec<Entity> {
+        let mut changed = std::mem::take(&mut self.moves.changed);
+        changed.sort_unstable();
+        changed.dedup();
+        changed.retain(|entity| self.raw.slot_of(*entity).is_some());
+        for &entity in &changed {
+            let order = self.order_of(entity);
+            self.change_holdings(entity, |holdings| holdings.order = order);
+        }
+        self.moves.changed.clear();
+        changed
+    }
+
+    /// Writes the lines for despawns, for the older methods of items, and for a wrapped game. Those have happened, so
+    /// a failing hook cannot undo them.
+    pub(crate) fn record_engine_changes(&mut self) {
+        if !self.moves.is_in_hook && self.raw.has_goods_changes() {
+            while let Some(change) = self.raw.next_goods_change() {
+                self.record_change(change);
+            }
+            for entity in self.take_changed() {
+                self.run_logged("showing goods", Some(entity), |ctx| ctx.show_goods(entity));
+            }
+        }
+    }
+
+    fn record_change(&mut self, change: GoodsChange) {
+        let (assets, now) = (&self.rules.app.goods.assets, self.now());
+        let lines = match change {
+            GoodsChange::Moved(item, from, to) => {
+                let cause = from.map_or("created", |_| to.map_or("destroyed", |_| "moved"));
+                self.moves.changed.extend(from.into_iter().chain(to));
+                let [(from, order), (to, after)] =
+                    [from, to].map(|it| it.map_or((Party::Nowhere, 0), |it| (self.party(it), self.order_of(it))));
+                Shipment::new(assets.lot_of(&item).into(), from, order).arrive(&to, after, cause, now)
+            }
+            GoodsChange::Destroyed(record, Destruction::Despawned) => self.burn_all(&record, "despawned"),
+            GoodsChange::Destroyed(record, Destruction::Cleared) => self.burn_all(&record, "instance closed"),
+            GoodsChange::Destroyed(record, Destruction::Erased) => self.burn_all(&record, "character erased"),
+        };
+        self.record(lines.into_iter().map(|line| Line { by_engine: true, ..line }).collect());
+    }
+
+    fn burn_all(&mut self, record: &Record, cause: &str) -> Vec<Line> {
+        for call in record.get::<Stored<Mailbox>>().into_iter().flat_map(|mailbox| mailbox.0.waiting) {
+            Parcel::from(call).write_off(self, cause);
+        }
+        let from = Party::entity(record.entity(), record.identity.character);
+        let order = record.get::<Stored<Holdings>>().map_or(0, |holdings| holdings.0.order);
+        let mut all = Shipment::new(self.rules.app.goods.assets.in_record(record), from, order);
+        all.arrive(&Party::Nowhere, self.last_order(), cause, self.now())
+    }
+
+    fn journal_mut(&mut self) -> &mut Journal {
+        &mut self.raw.resource_mut(|| Stored(Journal::default())).expect("a game with assets registers it").0
+    }
+
+    /// Stores the lines of one call from the engine, with one copy of the resource.
+    pub(crate) fn store_lines(&mut self) {
+        if self.moves.lines.is_empty() {
+            return;
+        }
+        let (order, lines) = (self.last_order(), std::mem::take(&mut self.moves.lines));
+        let journal = self.journal_mut();
+        journal.order = order;
+        Append::pack(&mut journal.unsent, lines);
+        // Neither kind of region keeps its timers.
+        if self.raw.is_spare() || self.raw.is_pooled() {
+            self.send_lines()
+        } else {
+            self.set_alarm(Some(self.now() + SEND_WITHIN))
+        }
+    }
+
+    pub(crate) fn send_lines(&mut self) {
+        let mails = Vec::from_iter(Journal::unsent(&self.raw));
+        let sent = mails.iter().take_while(|mail| self.post_mail(mail, Room::Kept).is_ok()).count();
+        if sent > 0 {
+            self.journal_mut().unsent.drain(..sent);
+        }
+        self.set_alarm((sent < mails.len()).then(|| self.now() + SEND_WITHIN));
+    }
+}

@@ -1,0 +1,55 @@
+//! Currencies, stacks and unique items that cannot be duplicated or lost. `docs/economy.md` is the manual.
+//!
+//! Rules never hold goods as values. A [`Goods`] only describes some, and each method that takes one moves real goods
+//! from one [`Place`] to another, or fails. Copying or forging a description therefore creates nothing.
+
+mod assets;
+pub(crate) mod count;
+mod depot;
+pub(crate) mod enclosure;
+pub(crate) mod holdings;
+pub(crate) mod journal;
+mod ledger;
+pub(crate) mod line;
+mod lot;
+pub(crate) mod orders;
+pub(crate) mod region;
+pub(crate) mod setup;
+pub(crate) mod slots;
+mod supply;
+
+pub use self::assets::{Asset, AssetForm, Assets, Binding};
+pub use self::holdings::Wallet;
+pub use self::lot::{Goods, Lot};
+pub use Place::Enclosed;
+
+use crate::Entity;
+
+/// Where goods are. An [`Entity`] and the name of a slot convert to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// In the message that is being handled.
+    Enclosed,
+    /// On an entity of this region.
+    Entity(Entity),
+    /// In a slot of the service's key whose handler is running. A slot exists while it has goods.
+    Slot(String),
+}
+
+impl From<Entity> for Place {
+    fn from(entity: Entity) -> Self {
+        Self::Entity(entity)
+    }
+}
+
+impl From<&str> for Place {
+    fn from(slot: &str) -> Self {
+        Self::Slot(slot.to_owned())
+    }
+}
+
+impl From<String> for Place {
+    fn from(slot: String) -> Self {
+        Self::Slot(slot)
+    }
+}

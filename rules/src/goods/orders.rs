@@ -1,0 +1,113 @@
+//! A game master's commands for a character's goods.
+
+use marchland_region_core::INVENTORY_MAX_ITEMS;
+
+use super::depot::{Depot, Seize};
+use super::{Goods, Lot};
+use crate::ctx::services::Room;
+use crate::limits::AMOUNT_MAX;
+use crate::service::decode;
+use crate::service::mail::Mail;
+use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
+
+const REASON_MAX_BYTES: usize = 200;
+
+#[derive(Message)]
+struct GoodsGrant {
+    asset: String,
+    count: u64,
+    reason: String,
+}
+
+#[derive(Message)]
+struct GoodsConfiscate {
+    asset: Option<String>,
+    /// At most this much. By default all that the character has.
+    count: Option<u64>,
+    /// The id of a unique item, instead of an asset.
+    item: Option<String>,
+    reason: String,
+}
+
+#[derive(Message)]
+struct GoodsGranted {
+    count: u64,
+    /// The part for which the character has no room yet.
+    waiting: u64,
+}
+
+#[derive(Message)]
+struct GoodsTaken {
+    /// Of what the character carried.
+    count: u64,
+    /// The rest is taken from the goods that wait for room, as far as there are any.
+    also_waiting: bool,
+}
+
+pub(super) fn register(app: &mut App) {
+    app.character_command("goods.grant", |ctx, who, GoodsGrant { asset, count, reason }| {
+        check_reason(&reason).and(ctx.check_ledger())?;
+        let before = ctx.balance(who, &asset)?;
+        ctx.grant_with_note(who, (asset.as_str(), count).into(), "granted", &reason)?;
+        Ok(GoodsGranted { count, waiting: before + count - ctx.balance(who, &asset)? })
+    });
+    app.character_command("goods.confiscate", confiscate);
+    app.open_to(Staff::GameMaster, "goods.grant").open_to(Staff::GameMaster, "goods.confiscate");
+}
+
+/// Refuses a mistaken command at once. For an offline character, nobody would see it fail later.
+pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> Result {
+    match (name, rules.assets()) {
+        ("goods.grant", Ok(assets)) => {
+            let GoodsGrant { asset, count, reason } = decode(request)?;
+            let is_too_many = assets.get(&asset)?.item_kind().is_some() && count > INVENTORY_MAX_ITEMS as u64;
+            (!is_too_many).or_refuse(format!("at most {INVENTORY_MAX_ITEMS} items can be created at once"))?;
+            check_reason(&reason).and(Lot::new(asset, count).check_count())
+        }
+        ("goods.confiscate", Ok(assets)) => {
+            let Lot { asset, item, .. } = decode::<GoodsConfiscate>(request)?.at_most()?;
+            let has_no_row = item.is_some() || asset.starts_with('#') || rules.app.retired.contains(&asset.as_str());
+            if has_no_row { Ok(()) } else { assets.get(&asset).map(drop) }
+        }
+        _ => Ok(()),
+    }
+}
+
+impl GoodsConfiscate {
+    fn at_most(&self) -> Result<Lot> {
+        let lot = match (&self.asset, &self.item) {
+            (None, Some(item)) => Lot { item: Some(parse_item(item)?), count: 1, ..Lot::default() },
+            (Some(asset), None) => Lot::new(asset, self.count.unwrap_or(AMOUNT_MAX)),
+            (None, None) | (Some(_), Some(_)) => return refuse("name either an asset or an item"),
+        };
+        check_reason(&self.reason).and(lot.check_count()).map(|()| lot)
+    }
+}
+
+fn check_reason(reason: &str) -> Result {
+    (!reason.trim().is_empty() && reason.len() <= REASON_MAX_BYTES)
+        .or_refuse(format!("give a reason of 1 to {REASON_MAX_BYTES} bytes"))
+}
+
+pub(super) fn parse_item(id: &str) -> Result<ItemId> {
+    id.trim().parse().map(ItemId).or_refuse("an item's id is a number")
+}
+
+/// Waiting goods go first, or they would refill the bag.
+fn confiscate(ctx: &mut Ctx<'_>, who: Entity, order: GoodsConfiscate) -> Result<GoodsTaken> {
+    let lot = order.at_most()?;
+    let (mut wanted, mut listed) = (Goods::from(lot.clone()), ctx.holdings(who).cloned().unwrap_or_default().waiting);
+    let may_wait = !listed.is_empty();
+    let (waiting, carried) = (listed.take_available(&mut wanted)?, ctx.goods(who)?.take_available(&mut wanted)?);
+    let count = carried.lots.iter().map(|lot| lot.count).sum();
+    let (goods, note) = (waiting.and(wanted), order.reason.clone());
+    let also_waiting = may_wait && !goods.is_empty();
+    let what = lot.item.map_or(lot.asset, |item| format!("item {item}"));
+    (count > 0 || also_waiting).or_refuse(format!("the character carries no {what:.32}"))?;
+    if also_waiting {
+        let seize = Seize { goods, note, from: String::new() };
+        ctx.post_mail(&Mail::new::<Depot, _>(ctx.character(who)?.id, &seize), Room::Game)?;
+        ctx.change_holdings(who, |holdings| holdings.waiting = listed);
+    }
+    ctx.noting(&order.reason, |ctx| ctx.burn(who, carried, "confiscated")).map(|()| GoodsTaken { count, also_waiting })
+}

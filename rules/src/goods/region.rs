@@ -1,0 +1,212 @@
+//! How a region's handlers move goods. Each movement withdraws shipments from one place, and ends each of them.
+
+use marchland_region_core::INVENTORY_MAX_ITEMS;
+
+use super::enclosure::{Enclosure, Enclosures, letter};
+use super::holdings::{MOVED_IN_HOOK, NO_SLOTS};
+use super::line::{Line, Party, Shipment};
+use super::{AssetForm, Goods, Lot, Place};
+use crate::ctx::services::Room;
+use crate::delivery::target::Terms;
+use crate::delivery::{Fallback, Sender};
+use crate::{CharacterId, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result};
+
+/// What one call from the engine has done with goods. The lists only grow, so a rollback truncates them.
+#[derive(Default)]
+pub(crate) struct Moves {
+    pub(super) lines: Vec<Line>,
+    /// Each state that the goods of the current message have had.
+    enclosed: Vec<Enclosures>,
+    /// Entities whose goods are not shown yet.
+    pub(super) changed: Vec<Entity>,
+    pub(super) is_in_hook: bool,
+}
+
+impl Moves {
+    #[inline]
+    pub(crate) fn savepoint(&self) -> [usize; 2] {
+        [self.lines.len(), self.enclosed.len()]
+    }
+
+    pub(crate) fn roll_back_to(&mut self, [lines, enclosed]: [usize; 2]) {
+        self.lines.truncate(lines);
+        self.enclosed.truncate(enclosed);
+    }
+
+    pub(super) fn enclosed(&self) -> Enclosures {
+        self.enclosed.last().cloned().unwrap_or_default()
+    }
+}
+
+impl Ctx<'_> {
+    /// Creates goods on an entity: `ctx.mint(who, ("gold", 5), "quest")`. It is a refusal if they do not fit.
+    pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
+        self.check_ledger()?;
+        self.moving(|ctx| ctx.create(goods.into()).and_then(|new| ctx.deposit(to, new, cause)))
+    }
+
+    /// Creates a unique item with its [data](crate::App::item_data).
+    pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &'static str) -> Result<ItemId> {
+        self.check_ledger()?;
+        self.moving(|ctx| {
+            let mut new = ctx.create((asset, 1).into())?;
+            let item = new.goods.lots[0].item.ok_or(Error::Misused("`mint_item` takes a unique asset"))?;
+            new.goods.lots[0].data = ctx.encode_item_data(asset, data)?;
+            ctx.deposit(to, new, cause).map(|()| item)
+        })
+    }
+
+    /// Like [`Ctx::mint`], but what does not fit a character waits for it. Use it for rewards and purchases.
+    pub fn grant(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
+        self.check_ledger().and_then(|()| self.grant_with_note(to, goods.into(), cause, ""))
+    }
+
+    /// Destroys goods. It is a refusal if any are missing.
+    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &'static str) -> Result {
+        self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
+            let lines = shipment.arrive(&Party::Nowhere, ctx.last_order(), cause, ctx.now());
+            ctx.record(lines);
+            Ok(())
+        })
+    }
+
+    /// Moves goods from an entity or from the current message to an entity. It is a refusal if any are missing, or if
+    /// they do not fit.
+    pub fn transfer(
+        &mut self,
+        from: impl Into<Place>,
+        to: Entity,
+        goods: impl Into<Goods>,
+        cause: &'static str,
+    ) -> Result {
+        let from = from.into();
+        (from != to.into()).or_refuse("the giver and the receiver are the same")?;
+        self.move_each(from, goods.into(), |ctx, shipment| ctx.deposit(to, shipment, cause))
+    }
+
+    /// Sends goods to a character, wherever it is. They wait while it is offline or has no room, and are burned if it
+    /// is erased.
+    pub fn give(
+        &mut self,
+        from: impl Into<Place>,
+        to: CharacterId,
+        goods: impl Into<Goods>,
+        cause: &'static str,
+    ) -> Result {
+        self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
+            ctx.depart(&mut shipment, &Party::Character { id: to }, cause);
+            shipment.parts(cause).iter().try_for_each(|part| ctx.post_mail(&letter(to, part), Room::Game))
+        })
+    }
+
+    pub(super) fn grant_with_note(&mut self, to: Entity, goods: Goods, cause: &str, note: &str) -> Result {
+        self.noting(note, |ctx| {
+            ctx.moving(|ctx| ctx.create(goods).and_then(|new| ctx.deposit_or_store(to, new, cause)))
+        })
+    }
+
+    pub(super) fn noting(&mut self, note: &str, work: impl FnOnce(&mut Self) -> Result) -> Result {
+        let first = self.moves.lines.len();
+        work(self).map(|()| self.moves.lines[first..].iter_mut().for_each(|line| note.clone_into(&mut line.note)))
+    }
+
+    /// The transaction around one movement.
+    pub(super) fn moving<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.assets()?;
+        if self.moves.is_in_hook {
+            return Err(MOVED_IN_HOOK);
+        }
+        self.attempt(|ctx| {
+            ctx.record_engine_changes();
+            let value = work(ctx)?;
+            ctx.take_changed().into_iter().try_for_each(|entity| ctx.show_goods(entity)).map(|()| value)
+        })
+    }
+
+    fn move_each(&mut self, from: Place, goods: Goods, end: impl Fn(&mut Self, Shipment) -> Result) -> Result {
+        self.check_ledger()?;
+        self.moving(|ctx| ctx.withdraw(from, goods)?.into_iter().try_for_each(|it| end(ctx, it.shipment)))
+    }
+
+    fn create(&mut self, wanted: Goods) -> Result<Shipment> {
+        let mut goods = Goods::default();
+        for lot in wanted.lots {
+            let asset = lot.check_count().and(self.assets()?.get(&lot.asset))?;
+            if asset.form != AssetForm::Unique {
+                goods.add((asset.id.as_str(), lot.count).into())?;
+                continue;
+            }
+            (goods.lots.len() as u64 + lot.count <= INVENTORY_MAX_ITEMS as u64)
+                .or_refuse(format!("at most {INVENTORY_MAX_ITEMS} items can be created at once"))?;
+            for _ in 0..lot.count {
+                let (item, kind) = (Some(self.raw.mint_outside()?), asset.item_kind().unwrap_or_default());
+                goods.lots.push(Lot { item, kind, ..Lot::new(&asset.id, 1) });
+            }
+        }
+        goods.lots.iter().try_for_each(Lot::check_count).map(|()| Shipment::new(goods, Party::Nowhere, 0))
+    }
+
+    fn withdraw(&mut self, from: Place, wanted: Goods) -> Result<Vec<Enclosure>> {
+        match from {
+            _ if wanted.is_empty() => Ok(Vec::new()),
+            Place::Slot(_) => Err(NO_SLOTS),
+            Place::Enclosed => {
+                let mut rest = self.moves.enclosed();
+                rest.take(wanted).inspect(|_| self.moves.enclosed.push(rest))
+            }
+            Place::Entity(entity) => {
+                let mut rest = self.goods(entity)?;
+                let shipment = Shipment::new(rest.take(wanted)?, self.party(entity), self.order_of(entity));
+                self.set_goods(entity, rest)?;
+                let address = self.address(entity).ok_or(Error::NoEntity(entity))?;
+                Ok(vec![Enclosure { back_to: Sender::Entity { address, region: Some(self.raw.region().0) }, shipment }])
+            }
+        }
+    }
+
+    pub(super) fn deposit(&mut self, to: Entity, mut shipment: Shipment, cause: &str) -> Result {
+        if shipment.goods.is_empty() {
+            return Ok(());
+        }
+        self.check_room(to, &shipment.goods)?;
+        let lines = shipment.arrive(&self.party(to), self.order_of(to), cause, self.now());
+        let mut held = self.goods(to)?;
+        held.add(shipment.goods)?;
+        self.set_goods(to, held).map(|()| self.record(lines))
+    }
+
+    pub(super) fn depart(&mut self, shipment: &mut Shipment, to: &Party, cause: &str) {
+        shipment.order = shipment.order.max(self.last_order());
+        let lines = shipment.depart(to, cause, self.now());
+        self.record(lines);
+    }
+
+    /// Runs `send` with the goods that `terms` ask for, in one transaction.
+    pub(crate) fn enclosing(
+        &mut self,
+        (to, cause): (Party, &str),
+        mut terms: Terms,
+        send: impl FnOnce(&mut Self, Terms) -> Result,
+    ) -> Result {
+        if terms.goods.is_empty() {
+            return send(self, terms);
+        }
+        self.check_ledger()?;
+        self.moving(|ctx| {
+            for (from, goods) in std::mem::take(&mut terms.goods) {
+                terms.enclosed.0.extend(ctx.withdraw(from, goods)?);
+            }
+            terms.enclosed.check_size()?;
+            terms.enclosed.0.iter_mut().for_each(|it| ctx.depart(&mut it.shipment, &to, ctx.route.unwrap_or(cause)));
+            send(ctx, terms)
+        })
+    }
+
+    /// Runs the handler of a message, and sends back the goods that it leaves.
+    pub(crate) fn opening(&mut self, fallback: Option<&Fallback>, handle: impl FnOnce(&mut Self) -> Result) -> Result {
+        self.moves.enclosed.extend(Some(Enclosures::of(fallback)).filter(|enclosed| !enclosed.is_empty()));
+        let (result, rest) = (handle(self), self.moves.enclosed());
+        self.moves.enclosed.clear();
+        result.map(|()| rest.send_back(self))
+    }
+}

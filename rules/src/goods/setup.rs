@@ -1,0 +1,127 @@
+//! Registers a game's assets, and its hooks for goods.
+
+use std::any::type_name;
+use std::collections::BTreeMap;
+
+use super::{Asset, AssetForm, Assets, Goods, Wallet, depot, ledger, orders};
+use crate::app::{EntityHook, TypeInfo};
+use crate::schema::Role;
+use crate::{
+    App, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError, Table, TableError,
+};
+
+type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
+
+#[derive(Default)]
+pub(crate) struct Setup {
+    pub(crate) is_on: bool,
+    pub(crate) assets: Assets,
+    pub(super) room_checks: Vec<RoomCheck>,
+    pub(super) changed: Vec<EntityHook>,
+    pub(super) conversions: Vec<EntityHook>,
+    pub(super) lines_kept: Option<u64>,
+}
+
+impl App {
+    /// Declares the game's currencies, stacks and unique items, with one [`Asset`] per row of a table. It turns on
+    /// services and the ledger, and gives every character a [`Wallet`].
+    pub fn assets(&mut self, file: Content) -> &mut Self {
+        if std::mem::replace(&mut self.table::<Asset>(file).goods.is_on, true) {
+            return self;
+        }
+        let table = self.tables.iter().find_map(|(table, _)| table.downcast_ref::<Table<Asset>>());
+        for asset in table.iter().flat_map(|table| table.iter()) {
+            if let Err(error) = self.goods.assets.add(asset) {
+                let place = format!("asset {:?}", asset.id);
+                self.errors.push(SetupError::Table(TableError { file: file.path, place, problem: error.to_string() }));
+            }
+        }
+        self.services().component::<Wallet>().plugin(depot::register).plugin(ledger::register).plugin(orders::register)
+    }
+
+    /// Declares the type of the data that the items of these unique assets have. Upgrades check it like a component.
+    pub fn item_data<D: Message>(&mut self, assets: &[&'static str]) -> &mut Self {
+        self.store::<D>(Role::Message);
+        for &id in assets {
+            let is_first = self.goods.assets.data.insert(id, TypeInfo::of::<D>()).is_none();
+            self.check(move |rules| {
+                let fits = is_first && rules.assets()?.get(id)?.form == AssetForm::Unique;
+                fits.or_refuse(format!("`item_data` takes each unique asset once, so it cannot take `{id}`"))
+            });
+        }
+        self
+    }
+
+    /// Adds a limit to what an entity can hold, such as a weight. It gets the goods that are about to arrive, and
+    /// refuses if they do not fit.
+    pub fn limit_goods(
+        &mut self,
+        check: impl Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.goods.room_checks.push(Box::new(check));
+        self
+    }
+
+    /// Runs after an entity's goods have changed, and when a character comes into a region. It is for components that
+    /// show goods, and cannot move any.
+    pub fn on_goods_changed(
+        &mut self,
+        hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.goods.changed.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Replaces a component by goods: `app.convert_to_goods(|purse: Purse| ("gold", purse.gold))`. That happens at the
+    /// upgrade, and for an offline character when it signs in. The cause of the mint is `converted`.
+    pub fn convert_to_goods<C: Component, G: Into<Goods>>(
+        &mut self,
+        convert: impl Fn(C) -> G + Send + Sync + 'static,
+    ) -> &mut Self {
+        let hook = EntityHook::new(move |ctx, entity| {
+            let Some(old) = (if ctx.has::<C>(entity) { ctx.remove(entity)? } else { None }) else { return Ok(()) };
+            let goods = convert(old).into().lots.into_iter().filter(|lot| lot.count > 0).collect();
+            ctx.grant_with_note(entity, goods, "converted", "")
+        });
+        self.goods.conversions.push(hook);
+        self.component::<C>().check(|rules| {
+            // Each new default would be converted again.
+            let is_gone = rules.app.hooks.equip.iter().all(|hook| hook.name != type_name::<C>());
+            rules
+                .assets()
+                .and(is_gone.or_refuse(format!("{} is converted to goods: remove its `every_character`", C::NAME)))
+        })
+    }
+
+    /// Sets how many lines the ledger keeps, which is a million by default. Totals are kept for good.
+    pub fn keep_ledger(&mut self, lines: u64) -> &mut Self {
+        self.goods.lines_kept = Some(lines);
+        self
+    }
+}
+
+impl Rules {
+    /// What [`App::assets`] has declared.
+    pub fn assets(&self) -> Result<&Assets> {
+        let assets = self.app.goods.is_on.then_some(&self.app.goods.assets);
+        assets.ok_or(Error::NotRegistered { name: "the table of assets", method: "assets" })
+    }
+
+    /// Why these rules cannot take over a world that has had these assets.
+    pub(crate) fn check_assets(
+        &self,
+        old: &BTreeMap<String, String>,
+        is_retired: impl Fn(&str) -> bool,
+    ) -> Vec<String> {
+        let new = self.app.goods.assets.signatures();
+        let check = |(id, was): (&String, &String)| match new.get(id) {
+            _ if !self.app.goods.is_on => Some("the world has goods, so its game must keep `app.assets`".to_owned()),
+            Some(is) => (!is.starts_with(was)).then(|| format!("asset `{id}` was {was}, and cannot become {is}")),
+            None => (!is_retired(id))
+                .then(|| format!("asset `{id}` is missing: restore its row, or call `app.retire({id:?})`")),
+        };
+        let mut refused: Vec<_> = old.iter().filter_map(check).collect();
+        refused.dedup();
+        refused
+    }
+}

@@ -1,0 +1,199 @@
+//! The ledger's totals of each asset by cause, and their recent history for charts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::ledger::{Desk, Ledger, pass_on};
+use super::line::Line;
+use crate::limits::MESSAGE_MAX_BYTES;
+use crate::{App, Message, Result, ServiceCtx, Staff, Time};
+
+/// Further causes of an asset are added up under one name, so that its totals fit a reply.
+const CAUSES_MAX: usize = 48;
+const OTHER: &str = "other";
+const CHART_POINTS: u64 = 90;
+const CHART_CAUSES: usize = 7;
+const PAGE_MAX: usize = 64;
+
+#[derive(Message, Clone, Copy, Default)]
+pub(super) struct Sum {
+    low: u64,
+    high: u64,
+}
+
+impl Sum {
+    pub(super) fn get(self) -> u128 {
+        u128::from(self.high) << 64 | u128::from(self.low)
+    }
+
+    fn add(&mut self, count: u64) {
+        let sum = self.get() + u128::from(count);
+        *self = Self { low: sum as u64, high: (sum >> 64) as u64 };
+    }
+}
+
+#[derive(Message, Clone, Copy, Default)]
+pub(super) struct Flow {
+    pub(super) minted: Sum,
+    pub(super) burned: Sum,
+}
+
+#[derive(Message, Clone, Default)]
+#[message(name = "MarchlandSupply")]
+pub(super) struct Supply {
+    pub(super) account: String,
+    pub(super) causes: BTreeMap<String, Flow>,
+    changed: Time,
+    /// For each [`Period`], the number of samples so far.
+    samples: BTreeMap<u32, u64>,
+}
+
+/// The totals at the end of a period in which they changed. The last ones of each kind of period form a ring.
+#[derive(Message)]
+#[message(name = "MarchlandSupplySample")]
+struct Sample {
+    supply: Supply,
+}
+
+#[derive(Message, Clone, Copy)]
+#[message(name = "LedgerPeriod")]
+enum Period {
+    Minute,
+    Hour,
+    Day,
+}
+
+impl Period {
+    fn ms(self) -> u64 {
+        match self {
+            Self::Minute => 60_000,
+            Self::Hour => 3_600_000,
+            Self::Day => 86_400_000,
+        }
+    }
+}
+
+#[derive(Message)]
+struct LedgerSupply {
+    /// `next` of the previous page.
+    from: Option<String>,
+}
+
+#[derive(Message, Default)]
+struct SupplyPage {
+    assets: Vec<AssetSupply>,
+    next: Option<String>,
+}
+
+#[derive(Message)]
+struct AssetSupply {
+    asset: String,
+    causes: Vec<CauseSupply>,
+}
+
+/// The numbers stop at the largest `u64`.
+#[derive(Message)]
+struct CauseSupply {
+    cause: String,
+    minted: u64,
+    burned: u64,
+}
+
+#[derive(Message)]
+struct LedgerChart {
+    asset: String,
+    /// The time between two points. By default an hour.
+    period: Option<Period>,
+}
+
+#[derive(Message)]
+struct Chart {
+    times: Vec<Time>,
+    series: Vec<Series>,
+}
+
+#[derive(Message)]
+struct Series {
+    cause: String,
+    /// Minted minus burned, up to each time.
+    values: Vec<f64>,
+}
+
+pub(super) fn register(app: &mut App) {
+    app.services.built_in(list).built_in(chart).rows.extend([Supply::CODE, Sample::CODE]);
+    app.built_in_command("ledger.supply", true, |_: &mut ServiceCtx<'_>, _: &mut Desk, it: LedgerSupply| {
+        pass_on::<SupplyPage>(&it)
+    });
+    app.built_in_command("ledger.chart", true, |_: &mut ServiceCtx<'_>, _: &mut Desk, it: LedgerChart| {
+        pass_on::<Chart>(&it)
+    });
+    app.open_to(Staff::Viewer, "ledger.supply").open_to(Staff::Viewer, "ledger.chart");
+}
+
+pub(super) fn add(cx: &mut ServiceCtx<'_>, lines: &[Line]) -> Result {
+    let (mut by_account, now) = (BTreeMap::<_, Vec<_>>::new(), cx.now());
+    for line in lines.iter().filter(|line| line.is_mint() || line.is_burn()) {
+        by_account.entry(line.lot.account()).or_default().push(line);
+    }
+    let stored = Vec::from_iter(by_account.keys().map(|account| cx.row::<Supply>(account)));
+    for ((account, lines), stored) in by_account.into_iter().zip(stored) {
+        let mut supply = stored?.unwrap_or(Supply { account, changed: now, ..Supply::default() });
+        for period in [Period::Minute, Period::Hour, Period::Day] {
+            if supply.changed.unix_ms() / period.ms() < now.unix_ms() / period.ms() {
+                let count = *supply.samples.entry(period as u32).and_modify(|count| *count += 1).or_insert(1);
+                let at = (&supply.account, period as u32, (count - 1) % CHART_POINTS);
+                cx.put_row(at, &Sample { supply: supply.clone() })?;
+            }
+        }
+        for line in lines {
+            let has_room = supply.causes.len() < CAUSES_MAX || supply.causes.contains_key(&line.cause);
+            let flow = supply.causes.entry(if has_room { line.cause.clone() } else { OTHER.into() }).or_default();
+            if line.is_mint() { &mut flow.minted } else { &mut flow.burned }.add(line.lot.count);
+        }
+        supply.changed = now;
+        cx.put_row(&supply.account, &supply)?;
+    }
+    Ok(())
+}
+
+fn list(cx: &mut ServiceCtx<'_>, _: &mut Ledger, LedgerSupply { from }: LedgerSupply) -> Result<SupplyPage> {
+    let (mut page, capped) = (SupplyPage::default(), |sum: Sum| sum.get().try_into().unwrap_or(u64::MAX));
+    for Supply { account, causes, .. } in cx.rows(from.unwrap_or_default(), PAGE_MAX + 1)? {
+        let causes = causes.into_iter().map(|(cause, it)| CauseSupply {
+            cause,
+            minted: capped(it.minted),
+            burned: capped(it.burned),
+        });
+        page.assets.push(AssetSupply { asset: cx.assets()?.id_of(&account), causes: causes.collect() });
+        if page.assets.len() > PAGE_MAX || page.encode().len() > MESSAGE_MAX_BYTES - 64 {
+            page.assets.pop();
+            return Ok(SupplyPage { next: Some(account), ..page });
+        }
+    }
+    Ok(page)
+}
+
+fn chart(cx: &mut ServiceCtx<'_>, _: &mut Ledger, LedgerChart { asset, period }: LedgerChart) -> Result<Chart> {
+    let (declared, period) = (cx.assets()?.get(&asset), period.unwrap_or(Period::Hour));
+    let stored = cx.row::<Supply>(declared.as_ref().map_or(asset, |it| it.account()))?;
+    let latest = stored.map_or_else(|| declared.map(|_| Supply::default()), Ok)?;
+    let count = latest.samples.get(&(period as u32)).map_or(0, |count| CHART_POINTS.min(*count));
+    let samples: Vec<Sample> =
+        if count == 0 { Vec::new() } else { cx.rows((&latest.account, period as u32), count as usize)? };
+
+    let mut largest = Vec::from_iter(&latest.causes);
+    largest.sort_by_key(|(_, flow)| Reverse(flow.minted.get() + flow.burned.get()));
+    largest.truncate(CHART_CAUSES);
+    let (mut series, now_ms) = (BTreeMap::new(), cx.now().unix_ms());
+    let end_of = |ago: u64| (((now_ms / period.ms()).saturating_sub(ago) + 1) * period.ms() - 1).min(now_ms);
+    let times = Vec::from_iter((0..CHART_POINTS).rev().map(end_of).map(Time::from_unix_ms));
+    for (at, time) in times.iter().enumerate() {
+        let earlier = samples.iter().map(|sample| &sample.supply).chain([&latest]).filter(|it| it.changed <= *time);
+        for (cause, flow) in earlier.max_by_key(|it| it.changed).iter().flat_map(|it| &it.causes) {
+            let name = if largest.iter().any(|(large, _)| *large == cause) { cause } else { OTHER };
+            let values = series.entry(name.to_owned()).or_insert_with(|| vec![0.0; times.len()]);
+            values[at] += flow.minted.get() as f64 - flow.burned.get() as f64;
+        }
+    }
+    Ok(Chart { times, series: series.into_iter().map(|(cause, values)| Series { cause, values }).collect() })
+}

@@ -1,0 +1,102 @@
+//! The demo with its economy, on four regions. Players use every plugin while they cross borders, sign out and in, and
+//! machines fail. `verify` counts the goods now and then, and at the end.
+
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+use frontier::economy::{self, TRADER_ROUTES};
+use frontier::{Frontier, open_parameters, social};
+use marchland_region_core::{BotPlayer, EntityId, Game, Pcg, Turn};
+use marchland_rules::{Rules, code_of};
+use marchland_types::ItemId;
+
+use super::borders::{self, Corner, SIDE_M, Wayfarer};
+use super::stack::run_game;
+use super::{Scenario, expected, services};
+use crate::studio::{Action, Code, Deeds, Moment, Player, Reply, Served, Studio};
+
+pub(super) const SCENARIO: Scenario = Scenario {
+    name: "economy",
+    purpose: "full stack: players trade, mail and sell goods across four regions; standard faults",
+    draw: services::SCENARIO.draw,
+    run: |seed, plan, outcome| run_game::<Economy>(seed, plan, outcome, &borders::with_moves(seed, 4)),
+    expects: || {
+        TRADER_ROUTES
+            .iter()
+            .chain(&["borders crossed", "goodbyes", "goods counted"])
+            .map(|it| expected(it, 30))
+            .collect()
+    },
+};
+
+/// Each seed runs in its own process.
+static RULES: LazyLock<Served<Rules>> = LazyLock::new(|| Economy::served().expect("the demo builds"));
+static SUCCEEDED: Mutex<BTreeMap<&str, u64>> = Mutex::new(BTreeMap::new());
+
+struct Economy;
+
+impl Studio for Economy {
+    const NAME: &'static str = "economy";
+    const PURPOSE: &'static str = "four regions with goods";
+    type Game = Rules;
+    type Player = Trader;
+
+    fn served() -> anyhow::Result<Served<Rules>> {
+        let parameters = open_parameters(SIDE_M, 24);
+        let rules = social::app(Frontier::new()?, parameters.clone())
+            .plugin(economy::plugin)
+            .keep_ledger(64)
+            .bot(economy::trader)
+            .build()?;
+        Ok(Served::new(rules, parameters))
+    }
+
+    fn player(number: u64) -> Trader {
+        Trader { walker: Corner::player(number), play: RULES.game.bot(0), turn: Turn::new(Pcg::new(0, 0)) }
+    }
+
+    fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
+        Ok(Vec::from_iter(SUCCEEDED.lock().unwrap_or_else(PoisonError::into_inner).clone()))
+    }
+}
+
+struct Trader {
+    /// It also gathers and drops ore, with the wrapped game's actions.
+    walker: Wayfarer,
+    play: BotPlayer<'static>,
+    turn: Turn,
+}
+
+impl Player for Trader {
+    fn act(&mut self, moment: &mut Moment<'_>) -> Deeds {
+        let (mut deeds, turn) = (self.walker.act(moment), &mut self.turn);
+        let named = moment.view.others().filter(|(_, other)| !other.name.is_empty());
+        turn.names = named.map(|(_, other)| (EntityId(other.entity), other.name.clone())).collect();
+        turn.random = Pcg::new(rand::RngExt::random(moment.random), 0);
+        (self.play)(turn);
+        (turn.events, turn.replies) = Default::default();
+        deeds.actions.extend(turn.actions.drain(..).map(|(code, body)| Action { code, body }));
+        deeds
+    }
+
+    fn identified(&mut self, _: &str, entity: EntityId) {
+        self.turn.entity = entity;
+    }
+
+    fn told(&mut self, action: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
+        let text = || String::from_utf8_lossy(&reply.body).into_owned();
+        match (action, Code::from_u32(reply.code)) {
+            (None, _) => self.turn.events.push((reply.code, reply.body.clone())),
+            (Some(action), Some(Code::Internal)) => return Err(format!("action {action} failed: {}", text())),
+            (Some(action), Some(Code::Ok)) => {
+                self.turn.replies.push((action, Ok(reply.body.clone())));
+                for route in TRADER_ROUTES.into_iter().filter(|route| code_of(route) == action) {
+                    *SUCCEEDED.lock().unwrap_or_else(PoisonError::into_inner).entry(route).or_default() += 1;
+                }
+            }
+            (Some(action), _) => self.turn.replies.push((action, Err(text()))),
+        }
+        // Gathered ore may end in a service, where only `verify` finds it.
+        self.walker.told(action, reply).map(|_| Vec::new())
+    }
+}

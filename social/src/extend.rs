@@ -1,0 +1,80 @@
+//! What other plugins need from these: block lists, the chat's rules for text, and a guild's own key.
+
+use marchland::prelude::*;
+
+use crate::contacts::{Contacts, Relation};
+use crate::groups::{GroupKind, GroupRank, Memberships};
+use crate::rosters::Roster;
+use crate::{Chat, blocks, chat};
+
+/// Marks a game that has block lists.
+pub(crate) struct HasBlocks;
+
+/// Checks text that another player will read: its length, its author's mutes, and the chat's filter if there is one.
+/// It may have several lines.
+pub fn screen_text(ctx: &Ctx<'_>, author: Entity, text: &str, max_bytes: usize) -> Result<String> {
+    if text.trim().is_empty() {
+        return Ok(String::new());
+    }
+    chat::check_unmuted(ctx, author)?;
+    let screen = |line: &str| match ctx.setting::<Chat>() {
+        Ok(chat) if !line.trim().is_empty() => chat.filtered(line, max_bytes),
+        _ => Ok(line.to_owned()),
+    };
+    let lines = text.lines().map(screen).collect::<Result<Vec<_>>>()?;
+    crate::check_text(&lines.join(" "), max_bytes).map(|()| lines.join("\n"))
+}
+
+/// A call that a character's block list can stop. Register it with the plugin [`blockable`].
+pub trait Blockable: Message {
+    /// Passes the call on to its handler.
+    fn pass(self, to: CharacterId) -> Forward<()>;
+
+    /// Passes it on unless `to` has blocked the caller. If only their accounts are, it succeeds without an effect.
+    fn unless_blocked(self, cx: &ServiceCtx<'_>, to: CharacterId) -> Forward<()> {
+        if cx.setting::<HasBlocks>().is_ok() { forward(check_blocks::<Self>, to, self) } else { self.pass(to) }
+    }
+}
+
+/// Registers a [`Blockable`] call. It also works in a game without block lists.
+pub fn blockable<M: Blockable>(app: &mut App) {
+    app.serve(check_blocks::<M>);
+}
+
+fn check_blocks<M: Blockable>(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, call: M) -> Result<Forward<()>> {
+    (contacts.relation(cx.caller()?.id) != Relation::Blocked).or_refuse("this character is ignoring you")?;
+    Ok(if blocks::shuns(cx, cx.caller()?.id)? { Forward::reply(()) } else { call.pass(cx.key_character()?) })
+}
+
+/// A member's call that runs in its guild's own key, so that no kick or demotion can come between the check and the
+/// effect. It can use the key's rows, slots and subscribers. Register it with the plugin [`guild_call`].
+pub trait GuildCall: Message {
+    /// What the caller receives.
+    type Reply: Message;
+
+    /// `rank` is the caller's.
+    fn run(self, cx: &mut ServiceCtx<'_>, rank: GroupRank) -> Result<Self::Reply>;
+
+    /// Forwards a route's call to the caller's guild.
+    fn in_guild_of(self, ctx: &Ctx<'_>, who: Entity) -> Result<Forward<Self::Reply>> {
+        Ok(forward(run::<Self>, Memberships::need(ctx, who, GroupKind::Guild)?.key, self))
+    }
+}
+
+/// Registers a [`GuildCall`].
+pub fn guild_call<M: GuildCall>(app: &mut App) {
+    app.serve(run::<M>);
+}
+
+fn run<M: GuildCall>(cx: &mut ServiceCtx<'_>, roster: &mut Roster, call: M) -> Result<M::Reply> {
+    let at = roster.position(cx.caller()?.id).or_refuse("you are not in the guild")?;
+    call.run(cx, roster.members[at].rank)
+}
+
+/// A [setting](App::setting) that runs in a guild's key when the guild ends, with its last leader. It must remove what
+/// calls have stored, because a new guild with the same name gets the same key. A game can add several.
+pub struct OnGuildEnded(pub fn(&mut ServiceCtx<'_>, CharacterId) -> Result);
+
+pub(crate) fn end_guild(cx: &mut ServiceCtx<'_>, leader: CharacterId) -> Result {
+    cx.settings::<OnGuildEnded>().try_for_each(|hook| hook.0(cx, leader))
+}
