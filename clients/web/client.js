@@ -19,6 +19,8 @@ import { World, metres } from './world.js';
 
 /** The event that carries changes of the player's own components. */
 const OWN_COMPONENTS = 1_000_000;
+/** How long `enter` waits for that event. It never comes if the server lacks all components of the client's schema. */
+const OWN_WITHIN_FRAMES = 40;
 /** The event that carries a game master's notice, in UTF-8. */
 const NOTICE = 1_000_002;
 /** @type {Ground} */
@@ -51,7 +53,7 @@ export class Client {
   #own = {};
   /** @type {bigint|undefined} */
   #id;
-  /** @type {{ resolve: () => void, reject: (error: Error) => void }|undefined} */
+  /** @type {{ resolve: () => void, reject: (error: Error) => void, frames: number }|undefined} */
   #entering;
   /** @type {ReturnType<typeof deadline>} */
   #giveUp;
@@ -169,7 +171,7 @@ export class Client {
     this.#steps = setInterval(() => this.#walker.step(session, this.#world.clock.rate), INPUT_MS);
     this.#trouble = 'the server did not answer';
     await /** @type {Promise<void>} */ (new Promise((resolve, reject) => {
-      this.#entering = { resolve, reject };
+      this.#entering = { resolve, reject, frames: 0 };
       this.#giveUpLater();
       session.start();
     }));
@@ -429,7 +431,8 @@ export class Client {
   #checkEntered() {
     if (!this.#entering || !this.#walker.prediction.server) return;
     // The server sends the player's components after a sign-in, unless the game has none that a client can see.
-    if (!this.#ownBytes && this.schema?.components.some(({ type }) => type)) return;
+    const lacksOwn = !this.#ownBytes && this.schema?.components.some(({ type }) => type);
+    if (lacksOwn && ++this.#entering.frames < OWN_WITHIN_FRAMES) return;
     this.#stopGivingUp();
     this.#entering.resolve();
     this.#entering = undefined;

@@ -43,6 +43,13 @@ test('a game without visible components sends none, and can be entered', async (
   assert.deepEqual(client.own, {});
 });
 
+test('it can also be entered with the schema of a later version that has some', async (t) => {
+  const { client, world } = await setUp(t);
+  world.reply = () => {};
+  await client.enter();
+  assert.deepEqual(client.own, {});
+});
+
 test('a route replies after its changes, with all 64 bits, and a refusal has its reason', async (t) => {
   const { client } = await setUp(t);
   const changes = [];
