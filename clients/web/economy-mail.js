@@ -9,7 +9,7 @@ import {
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
 export function mailPanel(goods) {
   const [to, message, price, pick] = [make('input'), make('input', { maxLength: 500 }), number('0'), picker(goods)];
-  const [views, inbox, attachments] = [line(), column(), column()];
+  const [views, inbox, attachments, postage] = [line(), column(), column(), hint('')];
   /** @type {Map<string, import('./demo-types.js').Lot>} */
   const attached = new Map();
   const pages = pager(goods, /** @type {bigint|undefined} */ (undefined), (from) =>
@@ -20,6 +20,7 @@ export function mailPanel(goods) {
     line(...pick.fields, pick.button('Attach', (lot) => attached.set(keyOf(lot), lot) && goods.changed())),
     attachments,
     line(labelled('Cash on delivery', price), Object.assign(button('Send', send), { className: 'primary' })),
+    postage,
   );
   form.hidden = true;
   goods.client.onEvent('MailReturned', ({ lots }) => goods.news(`Your mail came back: ${goods.text(lots)}.`));
@@ -56,6 +57,7 @@ export function mailPanel(goods) {
       [form.hidden, inbox.hidden] = [view === 'Inbox', view === 'Write'];
       goods.changed();
       if (form.hidden) pages.load();
+      else goods.ask('mail.terms').then((terms) => terms && fill(postage, `Postage: ${goods.text([terms.postage])}`));
     }));
     const letters = pages.entries?.map(letterCard);
     fill(inbox, pages.buttons(), letters?.length === 0 && hint('No letters.'), ...(letters ?? []));

@@ -12,8 +12,10 @@ import {
 export function marketPanel(goods) {
   const [asset, wanted, price, pick] = [make('select'), number(), number(''), picker(goods)];
   const [views, list] = [line(), column()];
-  /** @type {Set<string>} `market.mine` can still return a listing just after it was cancelled. */
-  const cancelled = new Set();
+  const fees = hint('');
+  const loadFees = () => goods.ask('market.terms').then((terms) => {
+    if (terms) fees.textContent = `Fees: ${goods.text([terms.listing_fee])} to list, ${terms.fee_percent}% of a sale.`;
+  });
   const found = pager(goods, '', (from) => goods
     .ask('market.search', { asset: asset.value, price_max: undefined, from })
     .then((page) => page && [page.listings, page.next]));
@@ -35,7 +37,7 @@ export function marketPanel(goods) {
   function listingRow({ id, lot, price }) {
     const count = BigInt(wanted.value) < lot.count ? BigInt(wanted.value) : lot.count;
     const buy = () => goods.act('market.buy', { listing: id, count }, `You bought ${goods.text([{ ...lot, count }])}.`);
-    const cancel = async () => (await goods.act('market.cancel', { listing: id })) && cancelled.add(id);
+    const cancel = () => goods.act('market.cancel', { listing: id });
     const [label, act] = selling.hidden ? [`Buy ${count} for ${count * price}`, buy] : ['Cancel', cancel];
     return row(iconOf(lot), goods.text([lot]), `${goods.money(price)} each`, button(label, () => act().then(load), id));
   }
@@ -45,14 +47,16 @@ export function marketPanel(goods) {
       [selling.hidden, buying.hidden] = [view === 'Browse', view !== 'Browse'];
       goods.changed();
       load();
+      if (buying.hidden) loadFees();
     }));
+    fees.hidden = selling.hidden;
     setOptions(asset, [...goods.assets.keys()].filter((id) => id !== CURRENCY).map((id) => [goods.name(id), id]));
     pick.draw(goods.held().filter((lot) => lot.asset !== CURRENCY));
     if (selling.hidden && !asset.value) return fill(list, hint('Choose an asset to see its listings.'));
     const pages = selling.hidden ? found : mine;
-    const rows = pages.entries?.filter(({ id }) => !cancelled.has(id)).map(listingRow);
+    const rows = pages.entries?.map(listingRow);
     fill(list, pages.buttons(), rows?.length === 0 && hint('No listings.'), ...(rows ?? []));
   }
 
-  return { root: column(views, buying, selling, list), draw, load };
+  return { root: column(views, buying, selling, fees, list), draw, load };
 }

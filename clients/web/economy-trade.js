@@ -15,12 +15,15 @@ export function tradePanel(goods) {
     askers.add(partner);
     goods.news(`${name} asks to trade.`);
   });
+  goods.client.onEvent('TradeWithdrawn', ({ partner }) => askers.delete(partner) && goods.changed());
   goods.client.onEvent('TradeEnded', ({ is_done }) => goods.news(`The trade is ${is_done ? 'done' : 'cancelled'}.`));
 
   /** @param {{ id: bigint, name: string }} player */
   function playerRow({ id, name }) {
     const open = async () => (await goods.act('trade.open', { partner: id })) && askers.delete(id);
-    return row('', name, askers.has(id) ? 'asks to trade' : '', button(askers.has(id) ? 'Accept' : 'Ask', open, id));
+    if (!askers.has(id)) return row('', name, '', button('Ask', open, id));
+    const decline = () => goods.act('trade.decline', { partner: id });
+    return row('', name, 'asks to trade', button('Accept', open, id), button('Decline', decline, id));
   }
 
   /** @type {(title: string, side: import('./demo-types.js').TradeSide, isMine: boolean) => HTMLElement} */

@@ -89,6 +89,7 @@ func _trade() -> void:
 
 func _mail() -> void:
 	await _press(_bo, ["Mail", "Write"])
+	await _sees(_bo, "Postage: Coins ×0")
 	await _fill(_bo, {"To": _adas_name, "Message": MARKUP})
 	await _fill(_bo, {"Goods": "Bread ×5", "Cash on delivery": "6"})
 	await _press(_bo, ["Attach", "Send"])
@@ -106,6 +107,7 @@ func _mail() -> void:
 
 func _market() -> void:
 	await _press(_ada, ["Market", "My listings"])
+	await _sees(_ada, "Fees: Coins ×0 to list, 5% of a sale.")
 	await _fill(_ada, {"Goods": "Planks ×100", "Count": "30", "Price each": "2"})
 	await _press(_ada, ["Sell"])
 	await _sees(_ada, "You listed*")

@@ -65,6 +65,8 @@ async function trade(ada, bo) {
   await Promise.all([ada.press('Trade'), bo.press('Trade')]);
   assert.doesNotMatch(await ada.page.innerText('#economy'), /Miller|Baker/, 'villagers do not trade');
   await ada.press('Ask', bo.name);
+  await bo.press('Decline', ada.name);
+  await ada.press('Ask', bo.name);
   await bo.press('Accept', ada.name);
   await ada.choose('Goods', 'Straw hat');
   await ada.press('Offer');

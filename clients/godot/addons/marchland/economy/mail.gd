@@ -8,6 +8,7 @@ var _to := LineEdit.new()
 var _message := LineEdit.new()
 var _price := Ui.number("0")
 var _attachments := Ui.column()
+var _postage := Ui.label("", &"Hint")
 var _form := Ui.column()
 var _attached: Dictionary[String, Object] = {}
 
@@ -15,7 +16,8 @@ var _attached: Dictionary[String, Object] = {}
 func build() -> void:
 	var fields := [Ui.labelled("To", _to), Ui.labelled("Message", _message)]
 	var last := [Ui.labelled("Cash on delivery", _price), Ui.button("Send", _send, "", &"Primary")]
-	Ui.fill(_form, fields + [_picker("Attach", _attach), _attachments, Ui.line(last)]).hide()
+	fields += [_picker("Attach", _attach), _attachments, Ui.line(last), _postage]
+	Ui.fill(_form, fields).hide()
 	Ui.fill(self, [Ui.tabs(["Inbox", "Write"], _show_view), _list, _form])
 	_pages.changed.connect(_changed)
 	goods.game.connect(&"mail_arrived", _on_arrived)
@@ -40,6 +42,9 @@ func _show_view(view: String) -> void:
 	_form.visible = view == "Write"
 	_list.visible = not _form.visible
 	fetch()
+	var terms := await goods.ask("mail_terms")
+	if terms != null:
+		_postage.text = "Postage: " + goods.text([terms["postage"]])
 
 
 func _letter_row(letter: Object) -> Control:

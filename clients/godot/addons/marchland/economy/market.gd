@@ -10,14 +10,13 @@ var _wanted := Ui.number()
 var _price := Ui.number("")
 var _buying := Ui.line([Ui.labelled("Asset", _asset), Ui.labelled("Count", _wanted)])
 var _selling: Control
-# `market.mine` can still return a listing just after it was cancelled.
-var _cancelled: Array[String] = []
+var _fees := Ui.label("", &"Hint")
 
 
 func build() -> void:
 	_mine = MarchlandPages.new(goods.ask.bind("market_mine"), "listings")
 	_buying.add_child(Ui.button("Search", _found.turn.bind([])))
-	_selling = _picker("Sell", _sell, Ui.labelled("Price each", _price))
+	_selling = Ui.column([_picker("Sell", _sell, Ui.labelled("Price each", _price)), _fees])
 	_selling.hide()
 	Ui.fill(self, [Ui.tabs(["Browse", "My listings"], _show_view), _buying, _selling, _list])
 	_found.changed.connect(_changed)
@@ -56,12 +55,14 @@ func _show_view(view: String) -> void:
 	_selling.visible = not _buying.visible
 	_changed()
 	fetch()
+	var terms := await goods.ask("market_terms")
+	if terms != null:
+		var fees := [goods.text([terms["listing_fee"]]), terms["fee_percent"]]
+		_fees.text = "Fees: %s to list, %d%% of a sale." % fees
 
 
 func _listing_row(listing: Object) -> Control:
 	var id: String = listing["id"]
-	if id in _cancelled:
-		return null
 	var lot: Object = listing["lot"]
 	var detail := goods.money(listing["price"]) + " each"
 	if _selling.visible:
@@ -83,8 +84,7 @@ func _sell(lot: Object) -> void:
 
 
 func _cancel(id: String) -> void:
-	if await goods.act("market_cancel", [id]):
-		_cancelled.append(id)
+	await goods.act("market_cancel", [id])
 	fetch()
 
 

@@ -11,6 +11,7 @@ func build() -> void:
 	_form = _picker("Offer", _change.bind("trade_offer"))
 	Ui.fill(self, [_form, _list])
 	goods.game.connect(&"trade_asked", _on_asked)
+	goods.game.connect(&"trade_withdrawn", _on_withdrawn)
 	goods.game.connect(&"trade_ended", _on_ended)
 
 
@@ -42,7 +43,8 @@ func _player_rows() -> Array:
 	for id in players:
 		var asks := id in _askers
 		var button := Ui.button("Accept" if asks else "Ask", _open.bind(id), id)
-		var row := _row([], "asks to trade" if asks else "", [button], players[id])
+		var decline := _action("Decline", "trade_decline", [id], id) if asks else null
+		var row := _row([], "asks to trade" if asks else "", [button, decline], players[id])
 		rows.insert(1 if asks else rows.size(), row)
 	return rows
 
@@ -70,6 +72,11 @@ func _change(lot: Object, route: String) -> void:
 func _on_asked(event: Object) -> void:
 	_askers[event["partner"]] = true
 	goods.announce("%s asks to trade." % event["name"])
+
+
+func _on_withdrawn(event: Object) -> void:
+	_askers.erase(event["partner"])
+	_changed()
 
 
 func _on_ended(event: Object) -> void:
