@@ -40,6 +40,10 @@ def test_a_second_world_comes_and_goes(site):
     def states():
         return {world["name"]: world["state"] for world in json.loads(site.admin("world list --json"))}
 
+    def granted(world):
+        statement = json.loads(site.admin(f"--world {world} ledger statement id:1 --json"))
+        return [line["change"] for line in statement["lines"]]
+
     site.run(commands("deploy.md", "Three machines")[0])
     site.env["MARCHLAND_PROFILE"] = "live"
     for number in (1, 2, 3):
@@ -52,6 +56,11 @@ def test_a_second_world_comes_and_goes(site):
     second = [site.node(1000 + number, f"10.0.0.{number}") for number in (1, 2, 3)]
     site.until_well(3, "--world borealis")
     ada, bo = site.player("Ada", "10.0.0.1:7302"), site.player("Bo", "10.0.0.2:7302")
+
+    # Each world has its own goods, also for the same character id and idempotency key.
+    for world, count in (("aurora", 3), ("borealis", 5)):
+        site.admin(f"--world {world} ledger grant id:1 coin {count} --reason test --once shared")
+    eventually(lambda: (granted("aurora"), granted("borealis")) == ([3], [5]))
 
     staff, begin, end = commands("worlds.md", "Maintenance")
     site.run(f"{staff}; {begin}")

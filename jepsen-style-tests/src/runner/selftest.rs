@@ -24,7 +24,7 @@ pub struct Case {
     kinds: &'static [Kind],
 }
 
-pub const CASES: [Case; 6] = [
+pub const CASES: [Case; 12] = [
     Case {
         name: "stale read",
         bug: "stale-service-read",
@@ -67,7 +67,17 @@ pub const CASES: [Case; 6] = [
         faults: "--nemesis degraded-move --rounds 2 --fault-seconds 10",
         kinds: &[Kind::Unavailable],
     },
+    of_goods("a trade that duplicates goods", "trade-duplicates", &[Kind::Duplicated]),
+    of_goods("a trade that loses goods", "trade-loses", &[Kind::Lost]),
+    of_goods("a letter that duplicates goods", "mail-duplicates", &[Kind::Duplicated]),
+    of_goods("a letter that loses goods", "mail-loses", &[Kind::Lost]),
+    of_goods("a purchase that duplicates goods", "market-duplicates", &[Kind::Duplicated]),
+    of_goods("a purchase that loses goods", "market-loses", &[Kind::Lost]),
 ];
+
+const fn of_goods(name: &'static str, bug: &'static str, kinds: &'static [Kind]) -> Case {
+    Case { name, bug, workload: "goods", faults: "--nemesis kill --rounds 2", kinds }
+}
 
 #[derive(Args)]
 pub struct SelftestArgs {

@@ -15,7 +15,7 @@ use marchland_server::drill::session::{CallError, STEP, Session};
 use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::SIDE_M;
 
@@ -123,6 +123,18 @@ impl Client {
         route: &str,
         request: impl Message + Serialize,
     ) -> Option<R> {
+        self.call_as(route, route, &request, json!(request), |reply| json!(reply)).await
+    }
+
+    /// The same, with the name, the input and the output that the history gets.
+    pub(super) async fn call_as<R: Message>(
+        &mut self,
+        name: &str,
+        route: &str,
+        request: &impl Message,
+        input: Value,
+        output: fn(&R) -> Value,
+    ) -> Option<R> {
         if !self.session.is_signed_in() {
             let _ = self.session.sign_in().await;
         }
@@ -132,7 +144,7 @@ impl Client {
             self.session.alarm(Kind::Crash, format!("{route} panicked"));
         }
         let reply = result.as_ref().ok().and_then(|body| R::decode(body).ok());
-        self.session.record(route, start_ns, json!(request), result.as_ref().map(|_| json!(reply)));
+        self.session.record(name, start_ns, input, result.as_ref().map(|_| reply.as_ref().map_or(Value::Null, output)));
         // The evidence that a workload has met borders.
         if let Some(region) = self.session.view().map(|view| view.newest().region)
             && ![0, region].contains(&std::mem::replace(&mut self.region, region))

@@ -6,6 +6,7 @@ use marchland::prelude::*;
 use marchland_server::drill::history::{Kind, Outcome};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::client::each;
@@ -20,7 +21,7 @@ pub const WORKLOAD: Workload = Workload {
     name: "mail",
     purpose: "messages to moving and offline characters arrive once and in order",
     rules: |app| {
-        app.every_character::<Inbox>().on(receive).route("mail.send", send).route("mail.fetch", fetch);
+        app.every_character::<Inbox>().on(receive).route("mail.post", send).route("mail.fetch", fetch);
     },
     play: |clients| Box::pin(play(clients)),
     check,
@@ -90,7 +91,12 @@ async fn play(clients: &mut [Client]) {
             } else {
                 let (to, number) = (format!("mail-{}", client.random.random_range(0..count)), client.ticket());
                 awaited.borrow_mut().insert(number);
-                if client.call::<Sent>("mail.send", Letter { to, number }).await.is_none() {
+                let letter = Letter { to, number };
+                if client
+                    .call_as("mail.send", "mail.post", &letter, json!(letter), |sent: &Sent| json!(sent))
+                    .await
+                    .is_none()
+                {
                     awaited.borrow_mut().remove(&number);
                 }
             }
@@ -144,8 +150,6 @@ fn check(ops: &Ops<'_>) -> Checked {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::super::sample::{kinds, op};
     use super::*;
 

@@ -8,6 +8,7 @@ mod client;
 mod counter;
 pub mod demo;
 mod final_reads;
+mod goods;
 mod instances;
 mod items;
 mod mail;
@@ -40,6 +41,7 @@ pub fn all() -> impl Iterator<Item = &'static Workload> {
         &sessions::WORKLOAD,
         &names::WORKLOAD,
         &mail::WORKLOAD,
+        &goods::WORKLOAD,
         &instances::WORKLOAD,
         &shown::WORKLOAD,
     ]

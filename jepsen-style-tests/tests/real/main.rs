@@ -16,6 +16,7 @@ mod copies;
 mod descriptors;
 mod desk;
 mod dilation;
+mod economy;
 mod failover;
 mod first_start;
 mod flood;
@@ -160,6 +161,7 @@ const TESTS: &[Test] = &[
         Box::pin(stored::placed(scene))
     }),
     shared("stored_reports: a stored world keeps its reports and names", |scene| Box::pin(stored::reports(scene))),
+    shared("stored_economy: a stored world keeps its goods and its ledger", |scene| Box::pin(stored::economy(scene))),
     shared("stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
     alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
     shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
@@ -199,6 +201,13 @@ const TESTS: &[Test] = &[
     alone("services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
         Box::pin(services::kills(scene))
     }),
+    alone("economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
+        Box::pin(economy::kills(scene))
+    }),
+    alone("economy_machines: a staging copy, and all first machines replaced", |scene| {
+        Box::pin(economy::machines(scene))
+    }),
+    shared("economy_ledger: grants around a restore, a ban and an erasure", |scene| Box::pin(economy::ledger(scene))),
     alone("services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
         Box::pin(services::faults(scene))
     }),

@@ -154,6 +154,23 @@ pub async fn reports(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a report, chat, a block, a guild and a forced rename".into()))
 }
 
+pub async fn economy(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    ECONOMY.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    for region in [1, 2] {
+        desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
+    }
+    cluster.start().await?;
+    ECONOMY.is_in(scene, &cluster).await?;
+    let coins = crate::economy::coins(&cluster).await?;
+    ensure!(coins["minted"] == 2011 && coins["burned"] == 43, "{coins}");
+    let statement = desk.admin("ledger statement bot-0 -n 1000").await?.to_string();
+    ensure!(["starter kit", "stored sample"].iter().all(|part| statement.contains(part)), "{statement}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown("goods in bags, letters, listings and guild banks, and their ledger".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -391,6 +408,17 @@ const REPORTS: Stored = Stored {
     regions: 1,
     characters: 2,
     items: 0,
+    operations: 2,
+};
+
+/// The demo with its economy, at version 1 of goods.
+const ECONOMY: Stored = Stored {
+    file: "cluster-economy.tar.zst",
+    cluster: "dev-3646536c",
+    nodes: 1,
+    regions: 2,
+    characters: 4,
+    items: 6,
     operations: 2,
 };
 
