@@ -78,6 +78,7 @@ fn mint(ctx: &mut Ctx, who: Entity, (): ()) -> Result<Stock> {
 
 /// The checker does not read these calls.
 async fn ask<R: Message>(client: &mut Client, route: &str, request: impl Message + Debug) -> Option<R> {
+    client.roam(client.current_site()).await;
     client.call_as(route, route, &request, json!(format!("{request:?}")), |_| json!(null)).await
 }
 
@@ -90,7 +91,6 @@ async fn play(clients: &mut [Client]) {
     .await;
     each(clients, async |client| {
         while client.continues().await {
-            client.roam(client.current_site()).await;
             if client.chance(20) {
                 client.take_a_break().await;
             } else if client.chance(5) && client.call::<()>("goods.burn", ()).await.is_some() {
