@@ -3,6 +3,8 @@
 use marchland::goods::{AssetForm, Assets, Goods, Lot};
 use marchland::prelude::*;
 
+use crate::inventory::{PLACES_MAX, SLOTS_MAX};
+
 /// A character's stacks and unique items, without their data. Currencies are only in its wallet.
 #[derive(Component, Clone, Debug, Default, PartialEq, Eq)]
 #[component(seen_by = owner)]
@@ -13,7 +15,8 @@ pub struct Bag {
     pub slots: BTreeMap<u32, Lot>,
     /// Equipped items by their place. They take no slot.
     pub worn: BTreeMap<String, Lot>,
-    /// The items that were bound by equipping them.
+    /// The items that were bound by equipping them. As far as there is room, it also has those that have left,
+    /// because they may return, for example from a repair.
     pub bound: BTreeSet<ItemId>,
     /// How many things have no slot yet, for example because an upgrade has made the bag smaller.
     pub overflow: u64,
@@ -44,7 +47,9 @@ impl Bag {
             *count -= drawn;
             has + drawn
         };
-        self.bound.retain(|item| goods.lots.iter().any(|lot| lot.item == Some(*item)));
+        let excess = self.bound.len().saturating_sub(SLOTS_MAX as usize + PLACES_MAX);
+        let is_away = |item: &ItemId| goods.lots.iter().all(|lot| lot.item != Some(*item));
+        self.bound.extract_if(.., is_away).take(excess).for_each(drop);
         self.worn.retain(|place, lot| {
             assets.get(&lot.asset).is_ok_and(|it| it.equip.as_ref() == Some(place)) && draw(lot, 0, 1) == 1
         });

@@ -142,7 +142,7 @@ pub(crate) fn open(cx: &mut ServiceCtx<'_>, book: &mut Book, mut open: Open) -> 
     let (id, listing) = (open.id.clone(), Listing::new(cx, open)?);
     let timer = cx.start_timer(close, id.slot(), Schedule::at(listing.expires), Close { id: id.clone() });
     cx.transfer(Enclosed, id.slot(), listing.lot.clone(), "listed").and(timer)?;
-    cx.burn(Enclosed, cx.goods(Enclosed)?, "market fee")?;
+    cx.burn(Enclosed, cx.goods(Enclosed)?, "listing fee")?;
     cx.put_row(id.row(), &listing).map(|()| listing.shown())
 }
 
@@ -163,6 +163,7 @@ pub(crate) fn buy(cx: &mut ServiceCtx<'_>, _: &mut Book, MarketBuy { listing, co
     let mut listing = find(cx, &listing.parse()?)?;
     // After an outage, a purchase can come before the timer.
     (cx.now() < listing.expires).or_refuse(GONE)?;
+    crate::check_payable(&listing.currency, cx.setting::<Market>()?.currency)?;
     let left =
         listing.lot.count.checked_sub(count).or_refuse(format!("the listing has only {} left", listing.lot.count))?;
     let (lot, total, earlier_fees) =

@@ -84,6 +84,10 @@ fn name_of(cx: &ServiceCtx<'_>, id: CharacterId) -> Result<String> {
     Ok(cx.standing(id)?.and_then(|found| found.name).unwrap_or_default())
 }
 
+fn check_payable(priced_in: &str, currency: &str) -> Result {
+    (priced_in == currency).or_refuse(format!("its price is in {priced_in}, but the game now uses {currency}"))
+}
+
 fn check_currency(app: &mut App, id: &'static str) {
     app.check(move |rules| {
         let asset = rules.assets()?.get(id)?;

@@ -9,7 +9,7 @@ use marchland::prelude::*;
 use marchland::{CharacterEvent, Fate};
 use marchland_social::extend::{Blockable, blockable, screen_text};
 
-use crate::{catalogue, check_currency, check_some, name_of, next_id, product, read_all, tradable};
+use crate::{catalogue, check_currency, check_payable, check_some, name_of, next_id, product, read_all, tradable};
 
 /// The letters in one mailbox.
 pub const LETTERS_MAX: usize = 100;
@@ -91,7 +91,7 @@ pub struct MailLetter {
 pub struct MailTake {
     /// The letter.
     pub id: u64,
-    /// All of its lots, or some.
+    /// All of its lots, or some. Paying a price takes all, and what does not fit waits.
     pub lots: Vec<Lot>,
     /// The letter's, so that no player pays by accident.
     pub price: u64,
@@ -244,8 +244,11 @@ fn find(cx: &ServiceCtx<'_>, id: u64) -> Result<Letter> {
 }
 
 fn take(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, MailTake { id, lots, .. }: MailTake) -> Result {
-    let letter = find(cx, id)?;
-    cx.give(id.to_string(), cx.key_character()?, Goods { lots }, "mail")?;
+    let (letter, all, wanted) = (find(cx, id)?, cx.goods(id.to_string())?, Goods { lots });
+    letter.price.lots.iter().try_for_each(|lot| check_payable(&lot.asset, cx.setting::<Mail>()?.currency))?;
+    // What is paid for must not return to the sender later.
+    let taken = all.select(wanted).map(|part| if letter.price.is_empty() { part } else { all })?;
+    cx.give(id.to_string(), cx.key_character()?, taken, "mail")?;
     cx.goods(Enclosed)?.select(&letter.price).or_refuse(format!("the letter costs {}", letter.price))?;
     cx.give(Enclosed, letter.from, &letter.price, "cash on delivery")?;
     cx.put_row(Reverse(id), &Letter { price: Goods::default(), ..letter })

@@ -231,7 +231,7 @@ impl Table {
         for &id in self.sides.keys() {
             let (from, cause) = self.partner_of(id).filter(|_| is_done).map_or((id, "retracted"), |it| (it, "trade"));
             cx.give(from.to_string(), id, cx.goods(from.to_string())?, cause)?;
-            cx.send(id, TradeEnded { is_done })?;
+            cx.send(id, TradeEnded { is_done }.or_drop())?;
         }
         if let Some(Request { by, to }) = std::mem::take(self).unanswered {
             cx.tell(To::online([to]), TradeWithdrawn { partner: by })?;

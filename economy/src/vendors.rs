@@ -140,6 +140,7 @@ fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -
 fn deal(ctx: &mut Ctx<'_>, who: Entity, VendorDeal { offer, times, items }: VendorDeal) -> Result {
     let (assets, deal) = (ctx.assets()?, ctx.table::<Deal>()?.by_id(offer).or_refuse("there is no such offer")?);
     within_reach(ctx, who)?.contains(&deal.vendor).or_refuse("the vendor is not within reach")?;
+    (times > 0).or_refuse("`times` must be at least 1")?;
     let VendorOffer { takes, gives, .. } = deal.offer(assets, times)?;
     let is_money = |lot: &Lot| assets.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Currency);
     let cause = if takes.iter().chain(&gives).any(is_money) { "vendor" } else { "recipe" };

@@ -106,7 +106,8 @@ fn a_vendor_deals_completely_or_not_at_all() {
     refused(world.act(ada, "vendor.deal", deal("buy", 1)), "not within reach");
     world.spawn(Vec2::new(102.0, 100.0), Vendor { name: "smith".into() });
     assert_eq!(world.call::<VendorOffers>(ada, "vendor.offers", VendorBrowse::default()).unwrap().offers.len(), 3);
-    for (times, why) in [(0, "between 1"), (u64::MAX / 3 + 1, "must not exceed"), (34, "not enough gold"), (31, "full")]
+    for (times, why) in
+        [(0, "at least 1"), (u64::MAX / 3 + 1, "must not exceed"), (34, "not enough gold"), (31, "full")]
     {
         refused(world.act(ada, "vendor.deal", deal("buy", times)), why);
     }
@@ -159,4 +160,16 @@ fn the_largest_bag_and_wallet_reach_the_client() {
     let all = Goods::from_iter((0..152).map(|at| Lot::new(id("c", at), marchland::limits::AMOUNT_MAX)));
     world.run(ada, move |ctx| ctx.grant(ada, &all, "test")).unwrap();
     assert_eq!((waiting(&mut world, ada).len(), world.seen_by::<Bag>(ada, ada).unwrap().bound.len()), (24, 116));
+}
+
+#[test]
+fn an_item_that_leaves_and_returns_is_still_bound() {
+    let (mut world, ada, _) = start();
+    let (item, id) = (sword(&mut world, ada), world.character_id(ada));
+    for route in ["bag.equip", "bag.unequip"] {
+        world.act(ada, route, BagItem { item }).unwrap();
+    }
+    world.run(ada, move |ctx| ctx.give(ada, id, item, "repair")).unwrap();
+    settle(&mut world);
+    refused(world.run(ada, move |ctx| marchland_economy::tradable(ctx, ada, item).map(drop)), "bound");
 }

@@ -30,7 +30,7 @@ fn coins_cannot_be_taken_twice() {
 }
 
 #[test]
-fn cash_on_delivery_is_paid_once_even_if_the_reply_is_lost() {
+fn cash_on_delivery_is_paid_once_for_all_goods_even_if_the_reply_is_lost() {
     let (mut world, ada, bob, take) = sent(wood(4), 30);
     refused(world.act(bob, "mail.take", MailTake { price: 29, ..take.clone() }), "the letter costs 30 gold");
     refused(world.act(ada, "mail.take", take.clone()), "no such letter");
@@ -39,7 +39,8 @@ fn cash_on_delivery_is_paid_once_even_if_the_reply_is_lost() {
     world.tick();
     world.leave(bob);
     world.join("Bob");
-    world.act(bob, "mail.take", half).unwrap();
+    refused(world.act(bob, "mail.take", half), "not enough wood");
+    world.restart(EXPIRY);
     assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[129, 6], [70, 14]]);
 }
 

@@ -24,7 +24,7 @@ fn small_purchases_do_not_avoid_the_fee() {
     assert_eq!(mine(&mut world, ada), [wood(4)]);
     world.act(ada, "market.cancel", MarketCancel { listing: buy(0).listing }).unwrap();
     assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[116, 6], [80, 14]]);
-    assert_eq!((world.supply("gold").burned["market fee"], mine(&mut world, ada)), (4, vec![]));
+    assert_eq!((world.supply("gold").burned["market fee"], mine(&mut world, ada)), (2, vec![]));
 }
 
 #[test]

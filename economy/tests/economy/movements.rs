@@ -260,3 +260,11 @@ fn a_hook_cannot_move_goods() {
         refused(world.run(ada, move |ctx| ctx.mint(ada, ("gem", count), "test")), "cannot move goods")
     });
 }
+
+#[test]
+fn minting_an_existing_item_and_a_misspelt_asset_are_refused_by_name() {
+    let (mut world, ada, _) = start();
+    let item = sword(&mut world, ada);
+    refused(world.run(ada, move |ctx| ctx.grant(ada, ctx.goods(ada)?.select(item)?, "copy")), "minted again");
+    refused(world.run(ada, move |ctx| ctx.burn(ada, ("Gold", 1), "typo")), "no asset `Gold`");
+}

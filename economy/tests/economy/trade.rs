@@ -56,6 +56,7 @@ fn a_cancel_a_sign_out_an_erasure_and_a_timeout_return_the_offers() {
             _ => world.erase(bob),
         }
         assert_eq!((has(&mut world, ada), world.events(ada)), ([100, 10], vec![TradeEnded { is_done: false }]));
+        assert!(world.kept().is_empty());
         if way < 3 {
             world.join("Bob");
             assert_eq!((has(&mut world, bob), world.has::<Trading>(bob)), ([100, 10], false));

@@ -77,6 +77,17 @@ fn a_listing_keeps_its_terms_through_an_upgrade_and_a_merge() {
 }
 
 #[test]
+fn a_listing_in_an_old_currency_cannot_be_bought_and_returns() {
+    let (mut world, ada, bob, buy) = market::listed();
+    let without_market = world.upgrade(|app: &mut App| _ = app.assets(csv(ASSETS))).unwrap_err().to_string();
+    assert!(without_market.contains("empty its slots first"), "{without_market}");
+    world.upgrade(|app: &mut App| _ = app.plugin(game).version(2).setting(Market::new("gem"))).unwrap();
+    refused(world.act(bob, "market.buy", buy(8)), "its price is in gold, but the game now uses gem");
+    world.restart(EXPIRY);
+    assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[98, 10], [100, 10]]);
+}
+
+#[test]
 fn mistakes_stop_the_start() {
     let fails = |setup: &dyn Fn(&mut App) -> &mut App, why: &str| {
         let error = setup(&mut App::new("test")).build().err().expect(why).to_string();
@@ -99,6 +110,7 @@ fn mistakes_stop_the_start() {
     fails(&|app| app.assets(csv(ASSETS)).plugin(Market::new("sword")), "cannot be its currency");
     fails(&|app| app.assets(csv(ASSETS)).plugin(GuildBank::default()), "requires");
     fails(&|app| app.assets(csv(ASSETS)).item_data::<Purse>(&["wood"]), "`wood`");
+    fails(&|app| app.assets(csv(ASSETS)).convert_to_goods(|purse: Purse| ("glod", purse.gold)), "no asset `glod`");
     fails(&|app| app.plugin(converting).every_character::<Purse>(), "remove its `every_character`");
 }
 

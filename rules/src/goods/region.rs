@@ -131,6 +131,8 @@ impl Ctx<'_> {
     fn create(&mut self, wanted: Goods) -> Result<Shipment> {
         let mut goods = Goods::default();
         for lot in wanted.lots {
+            (lot.item.is_none() && lot.data.is_empty())
+                .or_refuse("an existing item cannot be minted again; `mint_item` creates a new one with data")?;
             let asset = lot.check_count().and(self.assets()?.get(&lot.asset))?;
             if asset.form != AssetForm::Unique {
                 goods.add((asset.id.as_str(), lot.count).into())?;
@@ -156,6 +158,9 @@ impl Ctx<'_> {
             }
             Place::Entity(entity) => {
                 let mut rest = self.goods(entity)?;
+                // Goods of a retired asset can still move.
+                let mut absent = wanted.lots.iter().filter(|lot| lot.item.is_none() && rest.count(&lot.asset) == 0);
+                absent.try_for_each(|lot| self.assets()?.get(&lot.asset).map(drop))?;
                 let shipment = Shipment::new(rest.take(wanted)?, self.party(entity), self.order_of(entity));
                 self.set_goods(entity, rest)?;
                 let address = self.address(entity).ok_or(Error::NoEntity(entity))?;

@@ -3,7 +3,7 @@
 use std::any::type_name;
 use std::collections::BTreeMap;
 
-use super::{Asset, AssetForm, Assets, Goods, Wallet, depot, ledger, orders};
+use super::{Asset, AssetForm, Assets, Goods, Lot, Wallet, depot, ledger, orders};
 use crate::app::{EntityHook, TypeInfo};
 use crate::schema::Role;
 use crate::{
@@ -78,6 +78,11 @@ impl App {
         &mut self,
         convert: impl Fn(C) -> G + Send + Sync + 'static,
     ) -> &mut Self {
+        // A misspelt asset would otherwise go unnoticed until a character signs in.
+        let sample: Goods = C::decode(&[]).map(|empty| convert(empty).into()).unwrap_or_default();
+        for Lot { asset, .. } in sample.lots.into_iter().filter(|lot| !lot.asset.is_empty()) {
+            self.check(move |rules| rules.assets()?.get(&asset).map(drop));
+        }
         let hook = EntityHook::new(move |ctx, entity| {
             let Some(old) = (if ctx.has::<C>(entity) { ctx.remove(entity)? } else { None }) else { return Ok(()) };
             let goods = convert(old).into().lots.into_iter().filter(|lot| lot.count > 0).collect();

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::Rules;
 use crate::app::TypeInfo;
 use crate::data::Stored;
-use crate::schema::{Notes, Origin, Queue, QueuedType, StoredType};
+use crate::schema::{Notes, Origin, Queue, QueuedType, Refused, Role, StoredType};
 use crate::{Ctx, Message};
 
 /// What a region remembers about the rules that it has had.
@@ -82,7 +82,12 @@ impl Rules {
         let new = self.queued_types();
         let queued = detail.queued.iter().filter_map(|old| old.check(&new, &is_retired));
         let mut refused = self.check_assets(&record.assets, &is_retired);
-        refused.extend(stored.chain(queued).map(|refused| refused.to_string()));
+        refused.extend(stored.chain(queued).map(|refused| match refused {
+            Refused::Missing { role: Role::Message, .. } if !record.assets.is_empty() => {
+                format!("{refused}. If it is a service, empty its slots first, because their goods stay there")
+            }
+            _ => refused.to_string(),
+        }));
         if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
     }
 

@@ -14,6 +14,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::change::Refused;
 pub use self::change::{Incompatible, Shape};
 pub(crate) use self::change::{Role, StoredType};
 pub use self::json::JsonError;
