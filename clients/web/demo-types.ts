@@ -53,7 +53,7 @@ export interface Bag {
   slots: Map<number, Lot>;
   /** Equipped items by their place. They take no slot. */
   worn: Map<string, Lot>;
-  /** The items that were bound by equipping them. */
+  /** The items that were bound by equipping them. As far as there is room, it also has those that have left, because they may return, for example from a repair. */
   bound: bigint[];
   /** How many things have no slot yet, for example because an upgrade has made the bag smaller. */
   overflow: bigint;
@@ -477,7 +477,7 @@ export interface MailSend {
 export interface MailTake {
   /** The letter. */
   id: bigint;
-  /** All of its lots, or some. */
+  /** All of its lots, or some. Paying a price takes all, and what does not fit waits. */
   lots: Lot[];
   /** The letter's, so that no player pays by accident. */
   price: bigint;

@@ -1391,7 +1391,8 @@ class _Bag:
 	var slots: Dictionary[int, _Lot] = {}
 	## Equipped items by their place. They take no slot.
 	var worn: Dictionary[String, _Lot] = {}
-	## The items that were bound by equipping them.
+	## The items that were bound by equipping them. As far as there is room, it also has those that
+	## have left, because they may return, for example from a repair.
 	var bound: Array[int] = []
 	## How many things have no slot yet, for example because an upgrade has made the bag smaller.
 	var overflow := 0
@@ -3321,7 +3322,7 @@ class _MailTake:
 	extends RefCounted
 	## The letter.
 	var id := 0
-	## All of its lots, or some.
+	## All of its lots, or some. Paying a price takes all, and what does not fit waits.
 	var lots: Array[_Lot] = []
 	## The letter's, so that no player pays by accident.
 	var price := 0

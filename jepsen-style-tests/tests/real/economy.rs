@@ -103,7 +103,7 @@ pub async fn ledger(scene: &Scene) -> anyhow::Result<Outcome> {
     let supply = desk.admin("ledger supply coin").await?;
     ensure!(supply["chart"]["series"][0]["values"][89] == 7.0, "{supply}");
 
-    desk.admin("player ban Ida --reason cheating").await?;
+    desk.admin("player ban Ida --for 1h --reason cheating").await?;
     ensure!(coins(&cluster).await?["burned"] == 0);
     let export = desk.admin("player export --user ida").await?;
     desk.admin(&format!("player erase --user ida --confirm {}", export["account"].as_str().context("no account")?))

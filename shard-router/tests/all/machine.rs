@@ -99,7 +99,7 @@ proptest! {
             let message = |seq, cut| ChannelMessage { from_group: region(1).0, seq, cut, ..ChannelMessage::default() };
             let delivery = Body::Messages(ChannelMessages { messages: vec![message(next, 0), message(next + 1, CUT)] });
             log.insert(at, Payload::Command(encode_entry(2, delivery)));
-            let (overtaken, mut pieces) = (source.clone().read_cut(CUT.into()), source.clone().read_cut(CUT.into()));
+            let [overtaken, mut pieces, _others @ ..] = [(); 5].map(|()| source.clone().read_cut(CUT.into()));
             source.apply(entries(&log, at)).await.unwrap();
             let cut = source.records().cut(CUT.into()).await.unwrap().unwrap();
             assert!(overtaken.try_collect::<Vec<_>>().await.is_err());
