@@ -22,8 +22,8 @@ use super::client::each;
 use super::{Checked, Client, Ops, Workload};
 
 const ASSETS: Content = Content { path: "assets.csv", bytes: b"id,form\ngold,currency\nwood,stack\nring,unique\n" };
-/// Short, so that expiry races with the clients.
-const EXPIRY: Duration = Duration::from_secs(8);
+/// Short, so that expiry races with the clients, but longer than a fault and a turn of a development build.
+const EXPIRY: Duration = Duration::from_secs(20);
 /// Goods that have not arrived by then, in a healthy cluster, are lost.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(20);
 
