@@ -11,7 +11,7 @@ const HELP: Array[String] = [
 
 var _grid := Ui.line()
 var _title := Ui.label("")
-var _equip := Ui.button("Equip", func() -> void: goods.act("bag_equip", [_lot["item"]]))
+var _equip := Ui.button("Equip", func() -> void: goods.act.call("bag_equip", [_lot["item"]]))
 var _actions := Ui.line()
 var _slot := -1
 var _lot: Object
@@ -96,7 +96,7 @@ func _on_slot(slot: int, lot: Object) -> void:
 		_choose(-1, _lot)
 	elif _step == Step.MOVE:
 		var move := {"from": _slot, "to": slot, "count": _count.text.to_int()}
-		goods.act("bag_move", [goods.make("BagMove", move)])
+		goods.act.call("bag_move", [goods.make("BagMove", move)])
 		_choose(-1, _lot)
 	elif lot != null:
 		_count.text = str(lot["count"])
@@ -119,5 +119,5 @@ func _destroy() -> void:
 
 func _remove(route: String) -> void:
 	var lot := goods.part_of(_lot, _count.text.to_int())
-	goods.act(route, [goods.make("BagRemove", {"lot": lot, "slot": _slot})])
+	goods.act.call(route, [goods.make("BagRemove", {"lot": lot, "slot": _slot})])
 	_choose(-1, _lot)

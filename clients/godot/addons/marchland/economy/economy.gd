@@ -66,7 +66,7 @@ func _unhandled_key_input(event: InputEvent) -> void:
 ## Shows the window with one of [constant TABS], by default the last one used, and takes the focus.
 func open(tab := _tab) -> void:
 	if goods.assets.is_empty():
-		goods.load_assets()
+		goods.load_assets.call()
 	_tab = tab if tab in _panels else _tab
 	for each in _panels:
 		_panels[each].visible = each == _tab

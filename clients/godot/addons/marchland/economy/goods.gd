@@ -109,7 +109,7 @@ func load_assets(from := "") -> void:
 			assets[asset["id"]] = asset
 		changed.emit()
 		if page["next"]:
-			load_assets(str(page["next"]))
+			load_assets.call(str(page["next"]))
 
 
 func name_of(asset: String) -> String:

@@ -25,7 +25,7 @@ func build() -> void:
 
 
 func fetch() -> void:
-	_pages.turn([])
+	_pages.turn.call([])
 
 
 func redraw() -> void:
@@ -73,7 +73,7 @@ func _attachment_row(key: String) -> Control:
 
 func _act(route: String, arguments: Array) -> void:
 	await goods.act(route, arguments)
-	_pages.turn()
+	_pages.turn.call()
 
 
 func _attach(lot: Object) -> void:
@@ -94,7 +94,7 @@ func _send() -> void:
 func _on_arrived(event: Object) -> void:
 	goods.announce("You have mail from %s." % event["from"])
 	if is_visible_in_tree():
-		_pages.turn()
+		_pages.turn.call()
 
 
 func _on_returned(event: Object) -> void:

@@ -27,7 +27,7 @@ func build() -> void:
 
 
 func fetch() -> void:
-	(_mine if _selling.visible else _found).turn()
+	(_mine if _selling.visible else _found).turn.call()
 
 
 func redraw() -> void:

@@ -66,7 +66,7 @@ func _open(partner: int) -> void:
 
 
 func _change(lot: Object, route: String) -> void:
-	goods.act(route, [goods.list_of([lot])])
+	goods.act.call(route, [goods.list_of([lot])])
 
 
 func _on_asked(event: Object) -> void:

@@ -13,7 +13,7 @@ func build() -> void:
 
 
 func fetch() -> void:
-	_pages.turn([])
+	_pages.turn.call([])
 
 
 func redraw() -> void:
