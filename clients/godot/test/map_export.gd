@@ -13,6 +13,15 @@ func _initialize() -> void:
 		_a_scene_without_tiles_is_covered,
 		_markers_become_objects,
 		_markers_keep_their_ids,
+		_diamonds_become_tiles_in_every_layout,
+		_the_players_mask_selects_walls,
+		_navigation_bounds_the_level,
+		_navigation_for_monsters_is_left_out,
+		_players_start_inside,
+		_areas_keep_their_shapes,
+		_doors_are_not_walls,
+		_omissions_are_reported,
+		_a_folder_is_exported_if_its_portals_match,
 	]:
 		_scene = Node2D.new()
 		_scene.name = "Level"
@@ -57,13 +66,51 @@ func _objects() -> Dictionary[String, Dictionary]:
 				layer = name
 			"object":
 				object = {"layer": layer}
-				for key: String in ["id", "type", "x", "y"]:
+				for key: String in ["id", "type", "x", "y", "width"]:
 					object[key] = xml.get_named_attribute_value_safe(key)
 				objects[name] = object
+			"point", "ellipse", "polygon":
+				object["form"] = xml.get_node_name()
 			"property":
 				object[name] = xml.get_named_attribute_value("value")
 	DirAccess.remove_absolute(MAP)
 	return objects
+
+
+func _expect_message(text: String) -> MarchlandMapExport:
+	var result := MarchlandMapExport.save(_scene, MAP)
+	_check(result.error == OK and text in result.message, "%s: %s" % [text, result.message])
+	DirAccess.remove_absolute(MAP)
+	return result
+
+
+## 10 by 10 tiles of 32 pixels, from 0, 0.
+func _add_field() -> TileMapLayer:
+	var layer := TestTown.add_layer(_scene, TestTown.tile_set(), 2.0)
+	layer.position = Vector2.ZERO
+	TestTown.fill(layer, Rect2i(0, 0, 10, 10), TestTown.GRASS)
+	return layer
+
+
+## Gives [param node] a shape that covers one tile of the field.
+func _add_at(node: CollisionObject2D, name: String, x: int, y: int) -> CollisionObject2D:
+	TestTown.add(_scene, node, name)
+	TestTown.add_shape(node, TestTown.box(1, 1), Vector2.ZERO)
+	node.position = Vector2(x + 0.5, y + 0.5) * 32
+	return node
+
+
+func _mesh(rect: Rect2) -> NavigationPolygon:
+	var mesh := NavigationPolygon.new()
+	mesh.add_outline(MarchlandOutlines.corners(rect))
+	return mesh
+
+
+func _save_scene(path: String) -> void:
+	var packed := PackedScene.new()
+	packed.pack(_scene)
+	DirAccess.make_dir_recursive_absolute(path.get_base_dir())
+	ResourceSaver.save(packed, path)
 
 
 func _scenes_that_cannot_be_maps_are_refused() -> void:
@@ -72,8 +119,8 @@ func _scenes_that_cannot_be_maps_are_refused() -> void:
 	layer.set_cell(Vector2i.ZERO, 0, TestTown.GRASS)
 	_expect_refusal(".tmx", "res://town.png")
 	_expect_refusal("Cannot write", "res://no/such/folder.tmx")
-	layer.tile_set.tile_shape = TileSet.TILE_SHAPE_ISOMETRIC
-	_expect_refusal("TileMapLayer: its tile set is isometric")
+	layer.tile_set.tile_shape = TileSet.TILE_SHAPE_HALF_OFFSET_SQUARE
+	_expect_refusal("TileMapLayer: its tile set is half-offset")
 	layer.tile_set.tile_shape = TileSet.TILE_SHAPE_HEXAGON
 	_expect_refusal("hexagonal")
 	layer.tile_set.tile_shape = TileSet.TILE_SHAPE_SQUARE
@@ -134,3 +181,172 @@ func _markers_keep_their_ids() -> void:
 	_expect_refusal("must be an integer")
 	other.set_meta("id", 7)
 	_check(_objects()["Another"].id == "7", "metadata sets the id")
+
+
+func _diamonds_become_tiles_in_every_layout() -> void:
+	var layer := _add_field()
+	layer.position = Vector2(-70, 33)
+	layer.set_cell(Vector2i(3, 4), 0, TestTown.WATER)
+	layer.tile_set.tile_shape = TileSet.TILE_SHAPE_ISOMETRIC
+	layer.tile_set.tile_size = Vector2i(32, 16)
+	for variant in 12:
+		layer.tile_set.tile_layout = (variant >> 1) as TileSet.TileLayout
+		layer.tile_set.tile_offset_axis = (variant & 1) as TileSet.TileOffsetAxis
+		var result := _expect_message(" 0 wall shapes")
+		var placement := result.placement
+		var grid := MarchlandTileGrid.new(result.drawing)
+		for cell in layer.get_used_cells():
+			var centre := layer.transform * layer.map_to_local(cell)
+			var snapped_m := placement.to_world(centre).floor() + Vector2(0.5, 0.5)
+			var what := "cell %s in variant %d" % [cell, variant]
+			_check(placement.to_scene(snapped_m).distance_to(centre) < 0.01, what + " is a tile")
+			_check(grid.is_free(grid.tile_at(centre)) == (cell != Vector2i(3, 4)), what)
+		var down := placement.direction_to_world(Vector2.DOWN)
+		_check(down.is_equal_approx(Vector2.ONE.normalized()), "down is %s" % down)
+		_check(placement.direction_to_scene(down).is_equal_approx(Vector2.DOWN), "and back")
+
+
+func _the_players_mask_selects_walls() -> void:
+	TestTown.fill(_add_field(), Rect2i(0, 0, 2, 1), TestTown.STONE)
+	_add_at(StaticBody2D.new(), "Net", 5, 5).collision_layer = 4
+	_expect_message("different collision layers merged")
+	_add_at(CharacterBody2D.new(), "Bat", 1, 1).collision_mask = 4
+	_expect_message(" 1 solid")
+	_expect_message("TileMapLayer: not a wall")
+	var other := _add_at(CharacterBody2D.new(), "Wolf", 2, 2)
+	_expect_message(" 3 solid")
+	other.name = "Player"
+	_expect_message("layer 1 (the mask of Player)")
+	_expect_message(" 2 solid")
+	_scene.set_meta("collision_mask", 5)
+	_expect_message(" 3 solid")
+	_scene.set_meta("collision_mask", "all")
+	_expect_refusal("one bit for each layer")
+
+
+func _navigation_bounds_the_level() -> void:
+	_add_field()
+	var region: NavigationRegion2D = TestTown.add(_scene, NavigationRegion2D.new())
+	var mesh := _mesh(Rect2(0, 0, 320, 256))
+	mesh.agent_radius = 20.0
+	region.navigation_polygon = mesh
+	_expect_message("not baked")
+	_expect_message(" 20 solid")
+	var hole := NavigationMeshSourceGeometryData2D.new()
+	hole.add_obstruction_outline(MarchlandOutlines.corners(Rect2(128, 128, 32, 32)))
+	NavigationServer2D.bake_from_source_geometry_data(mesh, hole)
+	_expect_message(" 21 solid")
+	_add_at(StaticBody2D.new(), "Gate", 4, 4).add_to_group("door")
+	_expect_message(" 20 solid")
+
+
+func _navigation_for_monsters_is_left_out() -> void:
+	var layer := _add_field()
+	TestTown.add_marker(_scene, "Spawn", Vector2(300, 300))
+	var region: NavigationRegion2D = TestTown.add(_scene, NavigationRegion2D.new(), "Den")
+	region.navigation_polygon = _mesh(Rect2(0, 0, 64, 64))
+	_expect_message("Den: navigation covers under half the level and is left out")
+	_expect_message(" 0 solid")
+	_scene.set_meta("navigation_layers", 1)
+	_expect_refusal("outside the navigation")
+	layer.tile_set.add_navigation_layer()
+	layer.get_cell_tile_data(Vector2i.ZERO).set_navigation_polygon(0, _mesh(Rect2(-8, -8, 16, 16)))
+	layer.erase_cell(Vector2i(5, 5))
+	_expect_message(" 1 solid")
+	_scene.set_meta("navigation_layers", 0)
+	_expect_message(" 0 solid")
+
+
+func _players_start_inside() -> void:
+	var layer := _add_field()
+	TestTown.fill(layer, Rect2i(0, 0, 10, 10), TestTown.STONE)
+	_expect_refusal("every tile is a wall")
+	TestTown.fill(layer, Rect2i(1, 1, 3, 3), TestTown.GRASS)
+	layer.set_cell(Vector2i(40, 40), 0, TestTown.STONE)
+	_expect_message("players start at (80.0, 80.0)")
+	_check(_objects()["DefaultSpawn"].layer == "spawn", "the server gets that point")
+	var spawn := TestTown.add_marker(_scene, "Start", Vector2(34, 80))
+	_expect_message("Start: spawn point moved out of a wall, to (48.0, 80.0)")
+	spawn.position = Vector2(220, 220)
+	_expect_refusal("is in a wall")
+	spawn.position = Vector2(600, 600)
+	_expect_refusal("outside the level")
+
+
+func _areas_keep_their_shapes() -> void:
+	_add_field()
+	var trap := _add_at(Area2D.new(), "CollisionTrap2", 1, 1)
+	TestTown.add_shape(trap, TestTown.box(1, 1), Vector2(16, 0))
+	TestTown.add_shape(trap, CircleShape2D.new(), Vector2(128, 0))
+	var script := GDScript.new()
+	script.source_code = 'extends Area2D\n@export var damage := 3\n@export var to_map := ""'
+	script.reload()
+	trap.set_script(script)
+	trap.set_meta("solid", false)
+	_add_at(Area2D.new(), "Portal", 5, 5).rotation = PI / 4
+	var objects := _objects()
+	var first := objects["CollisionTrap2"]
+	var second := objects["CollisionTrap2#2"]
+	_check(float(first.width) == 48 and "form" not in first, "one rectangle: %s" % first)
+	_check(first.collides == "false" and "solid" not in first, "walls stay: %s" % first)
+	_check(second.form == "ellipse" and second.type == "collision_trap", "a circle: %s" % second)
+	_check(second.damage == "3" and "to_map" not in second, "variables: %s" % second)
+	_check(objects["Portal"].form == "polygon" and objects["Portal"].type == "area", str(objects))
+
+
+func _doors_are_not_walls() -> void:
+	_add_field()
+	var door := _add_at(StaticBody2D.new(), "CellarDoor", 1, 1)
+	_expect_message("CellarDoor: a permanent wall")
+	door.add_to_group("door")
+	var gate := _add_at(AnimatableBody2D.new(), "Gate", 3, 3)
+	gate.set_meta("class", "door")
+	gate.get_child(0).set("disabled", true)
+	_expect_message("no walls")
+	for name: String in ["CellarDoor", "Gate"]:
+		var object := _objects()[name]
+		_check(object.type == "door" and float(object.width) == 32, str(object))
+
+
+func _omissions_are_reported() -> void:
+	TestTown.fill(_add_field(), Rect2i(4, 0, 3, 10), TestTown.STONE)
+	TestTown.add_marker(_scene, "Spawn", Vector2(16, 16))
+	_check(_expect_message("Exported").warnings.is_empty(), "a plain level has no warnings")
+	_add_at(RigidBody2D.new(), "Barrel", 1, 1)
+	_add_at(StaticBody2D.new(), "Ledge", 2, 2).get_child(0).set("one_way_collision", true)
+	_add_at(StaticBody2D.new(), "Stairs", 3, 3).set_meta("to_map", "inn")
+	_add_at(Area2D.new(), "Buried", 5, 5).set_meta("to_map", "inn")
+	_add_at(Area2D.new(), "Beyond", 8, 5).set_meta("to_map", "inn")
+	for text: String in [
+		"Barrel: left", "one-way", "Stairs: not", "Buried: walls", "Beyond: no path"
+	]:
+		_expect_message(text)
+
+
+func _a_folder_is_exported_if_its_portals_match() -> void:
+	var folder := "user://levels_%d" % Time.get_ticks_usec()
+	var expect := func(text: String, is_written: bool) -> void:
+		var result := MarchlandFolderExport.save(folder, folder + "/out")
+		_check(text in result.message and (result.error == OK) == is_written, result.message)
+		_check(FileAccess.file_exists(folder + "/out/room.tmx") == is_written, "files: " + text)
+	_add_field()
+	_save_scene(folder + "/lawn.tscn")
+	var portal := _add_at(Area2D.new(), "FrontDoor2", 1, 1)
+	portal.set_meta("to_map", folder + "/inn/room.tscn")
+	_save_scene(folder + "/room.tscn")
+	portal.set_meta("to_map", "cave")
+	_save_scene(folder + "/inn/room.tscn")
+	expect.call("has the same name", false)
+	_scene.set_meta("map_name", "inn")
+	_save_scene(folder + "/inn/room.tscn")
+	expect.call("FrontDoor2: this portal leads to the unknown map cave", false)
+	portal.set_meta("to_map", "Room")
+	portal.set_meta("to_point", "front door")
+	_save_scene(folder + "/inn/room.tscn")
+	expect.call("but Room has 0", false)
+	portal.set_meta("to_point", "front_door-2")
+	_save_scene(folder + "/inn/room.tscn")
+	expect.call("Exported 2 maps with 2 portals", true)
+	expect.call("lawn.tscn: skipped", true)
+	var text := FileAccess.get_file_as_string(folder + "/out/room.tmx")
+	_check('value="inn"' in text, "a scene's path becomes its map's name")

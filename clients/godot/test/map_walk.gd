@@ -70,6 +70,7 @@ func _compare_with_physics(client: MarchlandClient) -> void:
 	_check(walls.size == TestTown.AREA.size, "the world has %s tiles" % walls.size)
 	var wrong: Array[Vector2i] = []
 	var solid := 0
+	var expected := MarchlandTileGrid.new(MarchlandDrawing.new(root.get_node("Town")))
 	for y in walls.size.y:
 		for x in walls.size.x:
 			var tile := Vector2i(x, y)
@@ -77,6 +78,8 @@ func _compare_with_physics(client: MarchlandClient) -> void:
 			var cell := tile + TestTown.AREA.position
 			var is_wall := TestTown.MARKED.has_point(cell) or _collides(centre, 1.0)
 			solid += int(is_wall)
+			if expected.is_free(expected.tile_at(centre)) == walls.is_solid(tile):
+				_check(false, "the export and the server agree on %s" % cell)
 			if walls.is_solid(tile) != is_wall and (is_wall or not _collides(centre, 31.0)):
 				wrong.append(cell)
 	_check(solid > 150 and wrong.is_empty(), "%d walls match, except at %s" % [solid, wrong])

@@ -25,11 +25,11 @@ static func build() -> Node2D:
 	town.name = "Town"
 	var tiles := tile_set()
 	var ground := add_layer(town, tiles, 2.0)
-	_fill(ground, AREA, GRASS)
-	_fill(ground, MARKED, WATER)
+	fill(ground, AREA, GRASS)
+	fill(ground, MARKED, WATER)
 	var walls := add_layer(ground, tiles, 1.0)
 	walls.position = Vector2.ZERO
-	_fill(walls, Rect2i(4, -4, 1, 11), STONE)
+	fill(walls, Rect2i(4, -4, 1, 11), STONE)
 	# Only the alternative of the grass tile has a polygon.
 	walls.set_cell(Vector2i(-5, -3), 0, GRASS, 1)
 	walls.set_cell(Vector2i(-4, 9), 1, Vector2i.ZERO, 1)
@@ -95,7 +95,7 @@ static func _block(data: TileData, rect: Rect2) -> void:
 	)
 
 
-static func _fill(layer: TileMapLayer, area: Rect2i, tile: Vector2i) -> void:
+static func fill(layer: TileMapLayer, area: Rect2i, tile: Vector2i) -> void:
 	for y in range(area.position.y, area.end.y):
 		for x in range(area.position.x, area.end.x):
 			layer.set_cell(Vector2i(x, y), 0, tile)
@@ -104,7 +104,7 @@ static func _fill(layer: TileMapLayer, area: Rect2i, tile: Vector2i) -> void:
 static func _crate() -> PackedScene:
 	var crate := StaticBody2D.new()
 	crate.name = "Crate"
-	_add_shape(crate, _box(0.5, 1.5), Vector2.ZERO)
+	add_shape(crate, box(0.5, 1.5), Vector2.ZERO)
 	var packed := PackedScene.new()
 	packed.pack(crate)
 	crate.free()
@@ -112,13 +112,13 @@ static func _crate() -> PackedScene:
 	return load("res://crate.tscn")
 
 
-static func _box(width: float, height: float) -> RectangleShape2D:
-	var box := RectangleShape2D.new()
-	box.size = Vector2(width, height) * CELL
-	return box
+static func box(width: float, height: float) -> RectangleShape2D:
+	var shape := RectangleShape2D.new()
+	shape.size = Vector2(width, height) * CELL
+	return shape
 
 
-static func _add_shape(body: Node, shape: Shape2D, position: Vector2) -> CollisionShape2D:
+static func add_shape(body: Node, shape: Shape2D, position: Vector2) -> CollisionShape2D:
 	var holder: CollisionShape2D = add(body, CollisionShape2D.new())
 	holder.shape = shape
 	holder.position = position
@@ -127,24 +127,24 @@ static func _add_shape(body: Node, shape: Shape2D, position: Vector2) -> Collisi
 
 static func _add_bodies(town: Node2D) -> void:
 	var body := add(town, StaticBody2D.new())
-	_add_shape(body, _box(1, 4), at(-1.5, 4))
+	add_shape(body, box(1, 4), at(-1.5, 4))
 	var circle := CircleShape2D.new()
 	circle.radius = 2 * CELL
-	_add_shape(body, circle, at(9, 0))
+	add_shape(body, circle, at(9, 0))
 	var capsule := CapsuleShape2D.new()
 	capsule.radius = CELL
 	capsule.height = 6 * CELL
-	_add_shape(body, capsule, at(16, 0)).rotation = PI / 2
+	add_shape(body, capsule, at(16, 0)).rotation = PI / 2
 	var triangle := ConvexPolygonShape2D.new()
 	triangle.points = [Vector2(0, 0), Vector2(140, 0), Vector2(0, 140)]
-	_add_shape(body, triangle, at(21, -2))
+	add_shape(body, triangle, at(21, -2))
 	var segment := SegmentShape2D.new()
 	segment.b = Vector2(0, 4 * CELL)
-	_add_shape(body, segment, at(28.5, -2))
+	add_shape(body, segment, at(28.5, -2))
 	var fence := ConcavePolygonShape2D.new()
 	fence.segments = [Vector2(0, 0), Vector2(96, 0), Vector2(0, 64), Vector2(96, 64)]
-	_add_shape(body, fence, at(8, 5.5))
-	_add_shape(body, WorldBoundaryShape2D.new(), at(0, 22))
+	add_shape(body, fence, at(8, 5.5))
+	add_shape(body, WorldBoundaryShape2D.new(), at(0, 22))
 	for mode: CollisionPolygon2D.BuildMode in [0, 1]:
 		var polygon: CollisionPolygon2D = add(body, CollisionPolygon2D.new())
 		polygon.polygon = [Vector2(0, 0), Vector2(138, 0), Vector2(138, 138), Vector2(0, 138)]
@@ -154,8 +154,8 @@ static func _add_bodies(town: Node2D) -> void:
 	yard.transform = Transform2D(PI / 2, Vector2(2, 2), 0.0, at(30, 7))
 	(add(yard, _crate().instantiate()) as Node2D).position = Vector2(8, 8)
 
-	_add_shape(body, _box(2, 2), at(8, 12)).disabled = true
-	_add_shape(add(town, Area2D.new()), _box(2, 2), at(12, 12))
+	add_shape(body, box(2, 2), at(8, 12)).disabled = true
+	add_shape(add(town, Area2D.new()), box(2, 2), at(12, 12))
 	var character: CharacterBody2D = add(town, CharacterBody2D.new())
 	character.collision_layer = 2
-	_add_shape(character, _box(2, 2), at(16, 12))
+	add_shape(character, box(2, 2), at(16, 12))

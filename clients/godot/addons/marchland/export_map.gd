@@ -3,13 +3,18 @@
 extends SceneTree
 ## Exports a scene as a map from the command line:
 ## [code]godot --headless -s addons/marchland/export_map.gd -- town.tscn town.tmx[/code].
+## Given two folders, it exports all levels of the first to the second.
 ## Relative paths start in the project's folder.
 
 
 func _initialize() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	if arguments.size() != 2:
-		_fail("Expected two arguments after --: the scene, and the .tmx file to write.")
+		_fail("Expected two arguments after --: a scene and a .tmx file, or two folders.")
+		return
+	if DirAccess.dir_exists_absolute(arguments[0]):
+		var maps := MarchlandFolderExport.save(arguments[0], arguments[1])
+		_finish(maps.error, maps.message)
 		return
 	var packed := load(arguments[0]) as PackedScene if ResourceLoader.exists(arguments[0]) else null
 	var scene := packed.instantiate() if packed != null else null
@@ -18,10 +23,14 @@ func _initialize() -> void:
 		return
 	var result := MarchlandMapExport.save(scene, arguments[1])
 	scene.free()
-	if result.error != OK:
-		_fail(result.message)
+	_finish(result.error, result.message)
+
+
+func _finish(error: Error, message: String) -> void:
+	if error != OK:
+		_fail(message)
 		return
-	print(result.message)
+	print(message)
 	quit()
 
 

@@ -3,12 +3,16 @@
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandMarker
 extends RefCounted
-## A [Marker2D] as an object of the map.
+## A marker, an area or a door as an object of the map.
 
 ## Tiled stores the next free id in a signed 32-bit integer.
 const ID_MAX := 1 << 30
 const SPAWN_LAYER := "spawn"
 const SPAWN_PATTERN := "^(player_?)?spawn(s|_?points?)?$"
+## The server starts players at such objects if a map has no spawn layer.
+const START_PATTERN := "^(spawn(point)?s?|player(spawn|start)?|start(point|position)?)$"
+const DOOR := "door"
+const PORTAL := "portal"
 
 ## The metadata [code]id[/code], or else a hash of the node's path, so that it stays the same when
 ## other nodes change. 0 if the metadata is invalid.
@@ -18,23 +22,29 @@ var name := ""
 var layer := ""
 ## The metadata [code]class[/code], or else the node's name.
 var type := ""
+## From the scene's root to the node.
+var path := ""
+## The centre of the outline, if there is one.
 var position := Vector2.ZERO
-## The remaining metadata.
+## Empty for a point.
+var outline := PackedVector2Array()
+## The remaining metadata, and the exported variables of the node's script.
 var properties: Dictionary[String, Variant] = {}
 
+var _is_marker := false
 
-## [param path] leads from the scene's root to [param node].
-func _init(node: Marker2D, scene_position: Vector2, path: String) -> void:
+
+func _init(node: Node, scene_position: Vector2, node_path: String) -> void:
 	name = node.name
+	path = node_path
+	_is_marker = node is Marker2D
 	position = scene_position
-	type = str(node.get_meta("class", _word(name)))
+	type = str(node.get_meta("class", DOOR if is_door(node) else _word(name)))
+	properties = MarchlandMapProperties.of(node)
 	var wanted: Variant = node.get_meta("id", path.md5_buffer().decode_u32(0) % ID_MAX + 1)
 	if wanted is int and wanted >= 1 and wanted <= ID_MAX:
 		id = wanted
-	# The editor's own groups and metadata start with an underscore.
-	for key: String in node.get_meta_list():
-		if not key.begins_with("_") and key not in ["id", "class"]:
-			properties[key] = node.get_meta(key)
+	# The editor's own groups start with an underscore.
 	var groups := PackedStringArray()
 	for group: String in node.get_groups():
 		if not group.begins_with("_"):
@@ -48,6 +58,54 @@ func _init(node: Marker2D, scene_position: Vector2, path: String) -> void:
 	# "Markers/Spawn" is a spawn point, but "WolfSpawns/Spawn" is not.
 	if _is_spawn(layer) or (_is_spawn(name) and SPAWN_LAYER not in layer):
 		layer = SPAWN_LAYER
+
+
+static func is_door(node: Node) -> bool:
+	var is_marked := node.is_in_group(DOOR) or str(node.get_meta("class", "")).to_lower() == DOOR
+	return is_marked and node is not Marker2D
+
+
+## A name in the form in which the server compares it.
+static func folded(text: String) -> String:
+	return text.to_lower().replace(" ", "").replace("_", "").replace("-", "")
+
+
+static func is_start(text: String) -> bool:
+	return RegEx.create_from_string(START_PATTERN).search(folded(_word(text))) != null
+
+
+## A Tiled object has one shape, so each further [param part] of a node needs its own name and id.
+func set_outline(part_outline: PackedVector2Array, part: int) -> void:
+	outline = part_outline
+	position = MarchlandOutlines.bounds(outline).get_center()
+	if part > 0:
+		name += "#%d" % (part + 1)
+		id = ("%d#%d" % [id, part]).md5_buffer().decode_u32(0) % ID_MAX + 1
+
+
+func points() -> PackedVector2Array:
+	return outline if outline else PackedVector2Array([position])
+
+
+## Whether the map must include its position. Other areas often reach far beyond the level.
+func needs_room() -> bool:
+	return _is_marker or layer == SPAWN_LAYER or has_target()
+
+
+func is_portal() -> bool:
+	return type == PORTAL or has_target()
+
+
+func has_target() -> bool:
+	return "to_map" in properties or "to_point" in properties
+
+
+func to_map() -> String:
+	return properties.get("to_map", "")
+
+
+func to_point() -> String:
+	return properties.get("to_point", "")
 
 
 ## "WolfDen2" becomes "wolf_den".

@@ -13,7 +13,7 @@ const ARC_STEPS := 12
 static func of_shape(shape: Shape2D) -> Array[PackedVector2Array]:
 	var outlines: Array[PackedVector2Array] = []
 	if shape is RectangleShape2D:
-		outlines.append(_corners(shape.get_rect()))
+		outlines.append(corners(shape.get_rect()))
 	elif shape is CircleShape2D or shape is CapsuleShape2D:
 		outlines.append(_capsule(shape.get_rect().size / 2.0))
 	elif shape is ConvexPolygonShape2D:
@@ -39,38 +39,72 @@ static func of_polygon(node: CollisionPolygon2D) -> Array[PackedVector2Array]:
 	return outlines.filter(_is_drawn)
 
 
-## The walls in a cell, relative to its centre.
-static func of_cell(
-	layer: TileMapLayer, cell: Vector2i, is_wall: bool
-) -> Array[PackedVector2Array]:
-	var tiles := layer.tile_set
-	var data := layer.get_cell_tile_data(cell)
-	if is_wall or (data != null and _is_marked_solid(tiles, data)):
-		return [_corners(Rect2(tiles.tile_size / -2.0, tiles.tile_size))]
+## Empty unless [param node] is a [CollisionShape2D] or a [CollisionPolygon2D].
+static func of_collider(node: Node) -> Array[PackedVector2Array]:
+	if node is CollisionPolygon2D:
+		return of_polygon(node as CollisionPolygon2D)
+	return of_shape((node as CollisionShape2D).shape if node is CollisionShape2D else null)
+
+
+## A whole cell, relative to its centre.
+static func of_cell(tiles: TileSet) -> PackedVector2Array:
+	var half := tiles.tile_size / 2.0
+	if tiles.tile_shape == TileSet.TILE_SHAPE_SQUARE:
+		return corners(Rect2(-half, tiles.tile_size))
+	return [Vector2(0, -half.y), Vector2(half.x, 0), Vector2(0, half.y), Vector2(-half.x, 0)]
+
+
+static func of_tile(data: TileData, physics_layer: int) -> Array[PackedVector2Array]:
 	var outlines: Array[PackedVector2Array] = []
-	if data == null or not layer.collision_enabled:
-		return outlines
+	for polygon in data.get_collision_polygons_count(physics_layer):
+		outlines.append(data.get_collision_polygon_points(physics_layer, polygon))
+	return outlines.filter(_is_drawn)
+
+
+static func flips(layer: TileMapLayer, cell: Vector2i) -> Transform2D:
 	# Godot transposes a cell first, and then flips it.
 	var turn := Transform2D.IDENTITY
 	if layer.is_cell_transposed(cell):
 		turn = Transform2D(Vector2.DOWN, Vector2.RIGHT, Vector2.ZERO)
-	turn = turn.scaled(
+	return turn.scaled(
 		Vector2(
 			-1 if layer.is_cell_flipped_h(cell) else 1, -1 if layer.is_cell_flipped_v(cell) else 1
 		)
 	)
-	for physics_layer in tiles.get_physics_layers_count():
-		if tiles.get_physics_layer_collision_layer(physics_layer) != 0:
-			for polygon in data.get_collision_polygons_count(physics_layer):
-				outlines.append(turn * data.get_collision_polygon_points(physics_layer, polygon))
-	return outlines.filter(_is_drawn)
+
+
+## Joins outlines that touch, unless they would enclose a hole. Lines become thin polygons.
+static func merged(outlines: Array[PackedVector2Array]) -> Array[PackedVector2Array]:
+	var parts: Array[PackedVector2Array] = []
+	for outline in outlines:
+		if outline.size() == 2:
+			outline = Geometry2D.offset_polyline(outline, 0.5)[0]
+		var place := parts.size()
+		for at in range(parts.size() - 1, -1, -1):
+			var union := Geometry2D.merge_polygons(parts[at], outline)
+			if union.size() == 1:
+				outline = union[0]
+				parts.remove_at(at)
+				place = at
+		parts.insert(place, outline)
+	return parts
+
+
+## The parts of [param outline] that lie in any of [param limits].
+static func within(
+	outline: PackedVector2Array, limits: Array[PackedVector2Array]
+) -> Array[PackedVector2Array]:
+	var parts: Array[PackedVector2Array] = []
+	for limit in limits:
+		parts.append_array(Geometry2D.intersect_polygons(outline, limit))
+	return parts
 
 
 ## The part of [param area] on the negative side of the x axis of [param edge].
 static func behind(edge: Transform2D, area: Rect2) -> Array[PackedVector2Array]:
 	var reach := area.size.length() / minf(edge.x.length(), edge.y.length())
-	var half_plane := edge * _corners(Rect2(-reach, -reach, reach, 2.0 * reach))
-	return Geometry2D.intersect_polygons(half_plane, _corners(area))
+	var half_plane := edge * corners(Rect2(-reach, -reach, reach, 2.0 * reach))
+	return Geometry2D.intersect_polygons(half_plane, corners(area))
 
 
 static func bounds(outline: PackedVector2Array) -> Rect2:
@@ -80,7 +114,7 @@ static func bounds(outline: PackedVector2Array) -> Rect2:
 	return rect
 
 
-static func _is_marked_solid(tiles: TileSet, data: TileData) -> bool:
+static func is_marked_solid(tiles: TileSet, data: TileData) -> bool:
 	for index in tiles.get_custom_data_layers_count():
 		if tiles.get_custom_data_layer_name(index).to_lower() in MarchlandDrawing.SOLID_NAMES:
 			if is_true(data.get_custom_data_by_layer_id(index)):
@@ -97,7 +131,7 @@ static func _is_drawn(outline: PackedVector2Array) -> bool:
 	return outline.size() >= 2 and bounds(outline).size != Vector2.ZERO
 
 
-static func _corners(rect: Rect2) -> PackedVector2Array:
+static func corners(rect: Rect2) -> PackedVector2Array:
 	var east := Vector2(rect.size.x, 0.0)
 	return [rect.position, rect.position + east, rect.end, rect.end - east]
 

@@ -2,28 +2,21 @@
 @warning_ignore_start("inferred_declaration", "return_value_discarded")
 @warning_ignore_start("shadowed_global_identifier")
 extends EditorPlugin
-## Adds the command that exports the edited scene as a map to Project > Tools.
+## Adds the commands that export the edited scene, or a folder of scenes, to Project > Tools.
 
 const COMMAND := "Export Marchland Map..."
+const FOLDER_COMMAND := "Export Marchland Map Folder..."
 const METADATA_SECTION := "marchland_maps"
-
-var _file_dialog: EditorFileDialog
 
 
 func _enter_tree() -> void:
-	_file_dialog = EditorFileDialog.new()
-	_file_dialog.title = "Export Marchland Map"
-	_file_dialog.access = EditorFileDialog.ACCESS_FILESYSTEM
-	_file_dialog.file_mode = EditorFileDialog.FILE_MODE_SAVE_FILE
-	_file_dialog.add_filter("*.tmx", "Tiled map")
-	_file_dialog.file_selected.connect(_export)
-	EditorInterface.get_base_control().add_child(_file_dialog)
 	add_tool_menu_item(COMMAND, _ask_for_path)
+	add_tool_menu_item(FOLDER_COMMAND, _ask_for_folder)
 
 
 func _exit_tree() -> void:
 	remove_tool_menu_item(COMMAND)
-	_file_dialog.queue_free()
+	remove_tool_menu_item(FOLDER_COMMAND)
 
 
 func _ask_for_path() -> void:
@@ -32,24 +25,62 @@ func _ask_for_path() -> void:
 		_show_error("Open and save the scene that you want to export.")
 		return
 	var beside := ProjectSettings.globalize_path(scene.scene_file_path.get_basename() + ".tmx")
+	_ask("Export Marchland Map", scene.scene_file_path, beside, _export)
+
+
+func _ask_for_folder() -> void:
+	var project := ProjectSettings.globalize_path("res://")
+	_ask("Choose the Folder of Scenes", "scenes", project, _ask_for_destination)
+
+
+func _ask_for_destination(folder: String) -> void:
+	_ask("Choose the Folder for the Maps", folder, folder, _export_folder.bind(folder))
+
+
+## Asks for a map's file if [param default] is one, or else for a folder. The dialog starts at the
+## last answer for [param key].
+func _ask(title: String, key: String, default: String, then: Callable) -> void:
 	var settings := EditorInterface.get_editor_settings()
-	var path: String = settings.get_project_metadata(
-		METADATA_SECTION, scene.scene_file_path, beside
-	)
-	_file_dialog.current_path = path
-	_file_dialog.popup_file_dialog()
+	var last: String = settings.get_project_metadata(METADATA_SECTION, key, default)
+	var dialog := EditorFileDialog.new()
+	EditorInterface.get_base_control().add_child(dialog)
+	dialog.access = EditorFileDialog.ACCESS_FILESYSTEM
+	if default.ends_with(".tmx"):
+		dialog.file_mode = EditorFileDialog.FILE_MODE_SAVE_FILE
+		dialog.add_filter("*.tmx", "Tiled map")
+		dialog.current_path = last
+	else:
+		dialog.file_mode = EditorFileDialog.FILE_MODE_OPEN_DIR
+		dialog.current_dir = last
+	dialog.title = title
+	var answer := func(path: String) -> void:
+		# Only one modal dialog can be open.
+		dialog.hide()
+		dialog.queue_free()
+		settings.set_project_metadata(METADATA_SECTION, key, path)
+		then.call(path)
+	dialog.file_selected.connect(answer)
+	dialog.dir_selected.connect(answer)
+	dialog.canceled.connect(dialog.queue_free)
+	dialog.popup_file_dialog()
 
 
 func _export(path: String) -> void:
-	var scene := EditorInterface.get_edited_scene_root()
-	var result := MarchlandMapExport.save(scene, path)
-	if result.error != OK:
-		_show_error(result.message)
+	var result := MarchlandMapExport.save(EditorInterface.get_edited_scene_root(), path)
+	_finish(result.error, result.message)
+
+
+func _export_folder(destination: String, folder: String) -> void:
+	var result := MarchlandFolderExport.save(folder, destination)
+	_finish(result.error, result.message)
+
+
+func _finish(error: Error, message: String) -> void:
+	if error != OK:
+		_show_error(message)
 		return
-	var settings := EditorInterface.get_editor_settings()
-	settings.set_project_metadata(METADATA_SECTION, scene.scene_file_path, path)
 	EditorInterface.get_resource_filesystem().scan()
-	print(result.message)
+	print(message)
 
 
 func _show_error(message: String) -> void:

@@ -37,19 +37,20 @@ var _marker_ids: Dictionary[int, bool] = {}
 var _last_shape_id := 0
 
 
-func _init(drawing: MarchlandDrawing, tile_m: float) -> void:
+## [param outside] lists the indexes of further solid tiles.
+func _init(drawing: MarchlandDrawing, tile_m: float, outside := PackedInt32Array()) -> void:
 	_drawing = drawing
-	var to_tiles := (
-		Transform2D(0.0, Vector2.ONE * drawing.tile_size, 0.0, drawing.origin).affine_inverse()
-	)
+	var to_tiles := drawing.grid().affine_inverse()
 	for layer in drawing.markers:
 		_lines.append(' <objectgroup name="%s">' % _escape(layer))
 		for marker: MarchlandMarker in drawing.markers[layer]:
-			_write_marker(marker, to_tiles * marker.position * TILE_PIXELS)
+			_write_marker(marker, to_tiles)
 		_lines.append(" </objectgroup>")
 	var gids := PackedInt32Array()
 	gids.resize(drawing.size.x * drawing.size.y)
 	gids.fill(GROUND_GID)
+	for tile in outside:
+		gids[tile] = WALL_GID
 	var outlines: Array[PackedVector2Array] = []
 	for wall in drawing.walls:
 		var outline := to_tiles * wall
@@ -94,38 +95,66 @@ func _write_shape(outline: PackedVector2Array) -> void:
 	_last_shape_id += 1
 	while _last_shape_id in _marker_ids:
 		_last_shape_id += 1
-	var points := PackedStringArray()
-	for point in outline:
-		var offset := (point - outline[0]) * TILE_PIXELS
-		points.append("%s,%s" % [String.num(offset.x, 3), String.num(offset.y, 3)])
-	var tag := "polyline" if outline.size() == 2 else "polygon"
-	var values := [_last_shape_id, _place(outline[0] * TILE_PIXELS), tag, " ".join(points)]
-	_lines.append('  <object id="%d" %s><%s points="%s"/></object>' % values)
+	var values := [_last_shape_id, _place(outline[0]), _polygon(outline, outline[0])]
+	_lines.append('  <object id="%d" %s>%s</object>' % values)
 
 
-func _write_marker(marker: MarchlandMarker, pixels: Vector2) -> void:
+func _write_marker(marker: MarchlandMarker, to_tiles: Transform2D) -> void:
 	_marker_ids[marker.id] = true
-	var values := [marker.id, _escape(marker.name), _escape(marker.type), _place(pixels)]
+	var place := _place(to_tiles * marker.position)
+	var form := "<point/>"
+	if not marker.outline.is_empty():
+		var outline := to_tiles * marker.outline
+		var box := MarchlandOutlines.bounds(outline)
+		var is_ellipse := outline.size() > 2 * MarchlandOutlines.ARC_STEPS and _is_at(outline, 1.0)
+		if is_ellipse or (outline.size() == 4 and _is_at(outline, sqrt(2.0))):
+			place = _place(box.position) + ' width="%s" height="%s"' % _pixels(box.size)
+			form = "<ellipse/>" if is_ellipse else ""
+		else:
+			form = _polygon(outline, to_tiles * marker.position)
+	var values := [marker.id, _escape(marker.name), _escape(marker.type), place]
 	_lines.append('  <object id="%d" name="%s" type="%s" %s>' % values)
 	if not marker.properties.is_empty():
 		_lines.append("   <properties>")
 		for key in marker.properties:
 			_lines.append("    " + _property(key, marker.properties[key]))
 		_lines.append("   </properties>")
-	_lines.append("   <point/>\n  </object>")
+	if form:
+		_lines.append("   " + form)
+	_lines.append("  </object>")
+
+
+## Whether all points are at [param distance] from the centre, if the bounding box spans -1 to 1.
+static func _is_at(outline: PackedVector2Array, distance: float) -> bool:
+	var box := MarchlandOutlines.bounds(outline)
+	for point in outline:
+		var found := ((point - box.get_center()) / box.size).length() * 2.0
+		if absf(found - distance) > MarchlandDrawing.TOLERANCE:
+			return false
+	return true
+
+
+static func _polygon(outline: PackedVector2Array, origin: Vector2) -> String:
+	var points := PackedStringArray()
+	for point in outline:
+		points.append("%s,%s" % _pixels(point - origin))
+	return (
+		'<%s points="%s"/>' % ["polyline" if outline.size() == 2 else "polygon", " ".join(points)]
+	)
 
 
 static func _property(key: String, value: Variant) -> String:
 	var is_typed := value is bool or value is int or value is float
 	var type := type_string(typeof(value)) if is_typed else "string"
-	if value is Resource:
-		var resource: Resource = value
-		value = resource.resource_path
 	return '<property name="%s" type="%s" value="%s"/>' % [_escape(key), type, _escape(str(value))]
 
 
-static func _place(pixels: Vector2) -> String:
-	return 'x="%s" y="%s"' % [String.num(pixels.x, 3), String.num(pixels.y, 3)]
+static func _place(tiles: Vector2) -> String:
+	return 'x="%s" y="%s"' % _pixels(tiles)
+
+
+static func _pixels(tiles: Vector2) -> Array[String]:
+	return [String.num(tiles.x * TILE_PIXELS, 3), String.num(tiles.y * TILE_PIXELS, 3)]
 
 
 ## XML has no way to write other control characters, so they become U+FFFD.
