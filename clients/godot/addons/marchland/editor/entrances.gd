@@ -72,11 +72,15 @@ func _check_inside(spawn: MarchlandMarker) -> void:
 ## The middle of the room that is most likely the level.
 func _choose() -> Vector2:
 	var occupied: Dictionary[int, bool] = {}
+	var exits: Dictionary[int, bool] = {}
 	var avoided: Array[PackedVector2Array] = []
 	for object in _drawing.objects():
 		occupied[_grid.tile_at(object.position)] = true
 		if object.is_portal() or object.type == MarchlandMarker.DOOR:
 			avoided.append(object.points())
+	for portal in _drawing.portals():
+		for tile in _free_tiles(portal):
+			exits[tile] = true
 	var seen := _grid.solid.duplicate()
 	var best: Array[int] = []
 	var best_rank: Array[int] = []
@@ -86,7 +90,9 @@ func _choose() -> Vector2:
 		var floors := room.filter(_grid.is_floor).size()
 		var objects := room.filter(func(tile: int) -> bool: return tile in occupied).size()
 		var weight := 1 if room.any(_grid.is_at_edge) else CLOSED_WEIGHT
-		var rank: Array[int] = [signi(floors), objects, floors, room.size() * weight]
+		var has_exit := room.any(func(tile: int) -> bool: return tile in exits)
+		var score := (floors if floors > 0 else room.size() * weight) * (1 + objects)
+		var rank: Array[int] = [signi(floors), int(has_exit), score]
 		if rank > best_rank:
 			best_rank = rank
 			best = room
@@ -110,13 +116,18 @@ func _check_portals() -> void:
 		if portal.to_map().is_empty():
 			starts.append_array(_drawing.named(portal.to_point()))
 	for start in starts:
-		_grid.flood(_grid.tile_at(start.position), seen)
+		for tile in _free_tiles(start):
+			_grid.flood(tile, seen)
 	for portal in portals:
-		var tiles := _grid.around(portal.points(), MarchlandDrawing.TOLERANCE).filter(_grid.is_free)
+		var tiles := _free_tiles(portal)
 		if tiles.is_empty():
 			_report.warn(portal.path, "walls cover this portal; enlarge it, or halve tile_size")
 		elif not tiles.any(func(tile: int) -> bool: return seen[tile] == 1):
 			_report.warn(portal.path, "no path leads from a spawn point to this portal")
+
+
+func _free_tiles(object: MarchlandMarker) -> Array[int]:
+	return _grid.around(object.points(), MarchlandDrawing.TOLERANCE).filter(_grid.is_free)
 
 
 func _prefer_floor(tiles: Array[int]) -> Array[int]:

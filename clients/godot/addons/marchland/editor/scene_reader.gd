@@ -108,6 +108,10 @@ func _read_own(node: Node, transform: Transform2D, path: String) -> void:
 func _read_collider(node: Node, transform: Transform2D, path: String) -> void:
 	var layers := (node.get_parent() as PhysicsBody2D).collision_layer
 	var outlines := MarchlandOutlines.of_collider(node)
+	# A world's size is fixed, so it must not depend on the mask.
+	if layers != 0:
+		for outline in outlines:
+			_drawing.extent.append_array(transform * outline)
 	if not _add_walls(outlines, transform, layers, path):
 		return
 	if node.get("shape") is WorldBoundaryShape2D:
@@ -117,8 +121,6 @@ func _read_collider(node: Node, transform: Transform2D, path: String) -> void:
 		_drawing.extent.append(transform * edge.origin)
 	elif outlines.is_empty():
 		_report.warn(path, "left out, because its shape is missing or has no outline")
-	for outline in outlines:
-		_drawing.extent.append_array(transform * outline)
 	if node.get("one_way_collision"):
 		_report.warn(path, ONE_WAY)
 
