@@ -53,6 +53,9 @@ func _initialize() -> void:
 		_steering_that_runs_during_a_pause_works,
 		_a_direction_that_is_set_once_stays_until_a_pause,
 		_a_key_that_is_down_is_forgotten_with_the_focus_or_the_scene,
+		_a_trip_is_cancelled_but_not_by_an_idle_stick,
+		_a_sign_in_announces_its_map,
+		_an_isometric_placement_turns_directions,
 		_the_time_scale_has_no_effect,
 		_turning_on_the_spot_keeps_to_the_tick_rate,
 		_the_client_works_outside_the_tree,
@@ -157,6 +160,57 @@ func _a_key_that_is_down_is_forgotten_with_the_focus_or_the_scene() -> void:
 	await _expect_standing("it stops in another scene")
 	Input.action_release("ui_right")
 	unload_current_scene()
+
+
+func _in_town(frame: MarchlandMessages.FrameMessage) -> void:
+	frame.full = true
+	frame.instance = MarchlandMessages.InstanceMessage.new()
+	frame.instance.serial = 3
+	frame.instance.template = "town"
+
+
+func _a_trip_is_cancelled_but_not_by_an_idle_stick() -> void:
+	var ends: Dictionary[String, Callable] = {
+		"steering": func() -> void: _client.walk = Vector2.UP,
+		"another target": func() -> void: await _client.walk_to(Vector2.ZERO),
+		"a pause": func() -> void: paused = true,
+		"another map": _edge.send_frame.bind(0, _in_town),
+		"leaving": _client.leave,
+		"freeing": _client.queue_free,
+	}
+	for how in ends:
+		_client.leave()
+		await _enter()
+		var outcomes: Array[int] = []
+		(func() -> void: outcomes.append(await _client.walk_to(Vector2(900, 20)))).call()
+		_client.walk = Vector2.ZERO
+		await _expect_walking("it walks before " + how)
+		ends[how].call()
+		await _until(5.0, how, outcomes.has.bind(MarchlandTrip.Outcome.CANCELLED))
+		paused = false
+
+
+func _a_sign_in_announces_its_map() -> void:
+	var maps: Array[String] = []
+	_client.map_changed.connect(func(map: String) -> void: maps.append(map))
+	await _enter()
+	_edge.send_frame(0, _in_town)
+	await _client.instance_changed
+	await _frames(1)
+	_client.leave()
+	_check(maps == ["", "town", ""], "the maps are %s" % [maps])
+
+
+func _an_isometric_placement_turns_directions() -> void:
+	_client.placement = MarchlandPlacement.new()
+	_client.placement.x_axis = Vector2(1, 0.5)
+	_client.placement.y_axis = Vector2(-1, 0.5)
+	await _enter()
+	_check(_client.position == Vector2(-10, 15), "it is at %v" % _client.position)
+	_client.walk = Vector2.RIGHT
+	await _expect_walking("it walks")
+	var way := _client.position - Vector2(-10, 15)
+	_check(absf(way.angle()) < 0.001, "it walks by %v on the screen" % way)
 
 
 func _the_time_scale_has_no_effect() -> void:

@@ -12,6 +12,9 @@ func _initialize() -> void:
 		_a_complete_frame_keeps_who_is_still_there,
 		_an_alias_is_given_anew_in_one_frame,
 		_others_move_evenly_though_frames_are_late,
+		_the_delay_follows_the_jitter,
+		_dashes_and_mounts_glide,
+		_a_view_holds_256_entities,
 		_nobody_moves_during_a_pause,
 		_a_teleported_entity_jumps,
 		_a_fast_entity_and_a_late_update_glide,
@@ -149,6 +152,49 @@ func _others_move_evenly_though_frames_are_late() -> void:
 		before = place
 	_check(before > 48.0, "it arrives at %.1f m" % before)
 	_check(fastest < 8.0, "it never runs: %.1f m/s" % fastest)
+
+
+## Plays 20 s of an even walk, and returns in how many pictures of the last 15 s the walker stands.
+func _stands_with(from_ms: int, late_ms: Callable) -> int:
+	var sent := from_ms
+	var stands := 0
+	for now in range(from_ms, from_ms + 20000, 10):
+		while sent + late_ms.call(sent - from_ms) <= now:
+			_world.apply(_frame(sent, _step_east()), now)
+			sent += 50
+		_world.advance(now)
+		stands += int(now > from_ms + 5000 and _world.entities[11].speed == 0.0)
+	return stands
+
+
+func _the_delay_follows_the_jitter() -> void:
+	var first := _frame(950)
+	_enter(first, 1, 11)
+	_world.apply(first, 950.0)
+	_stands_with(1000, func(ms: int) -> int: return 1000 if ms % 3000 == 0 else 0)
+	_check(_world.clock.delay_ms == 100.0, "stalls add a delay")
+	_check(_stands_with(21000, func(ms: int) -> int: return ms * 7 % 81) == 0, "it freezes")
+	_check(_world.clock.delay_ms <= 150.0, "the delay is %d ms" % _world.clock.delay_ms)
+	_check(_stands_with(41000, func(_ms: int) -> int: return 0) == 0, "it freezes on recovery")
+	_check(_world.clock.delay_ms == 100.0, "the delay stays")
+
+
+func _dashes_and_mounts_glide() -> void:
+	_check(_count_between(_drawn_along([0.0, 2.5, 5.0, 7.5]), 0.0, 2.5) > 5, "a dash jumps")
+	_check(_count_between(_drawn_along([1.0, 2.0, 2.0, 6.0]), 2.0, 6.0) > 5, "a burst jumps")
+	_check(_count_between(_drawn_along([1.0, 2.0, 22.0]), 2.0, 22.0) == 0, "a teleport slides")
+
+
+func _a_view_holds_256_entities() -> void:
+	var first := _frame(1000)
+	var motion := PackedByteArray()
+	for alias in 256:
+		_enter(first, alias, 1 + alias)
+		motion.append_array([0, 1, alias, 64, 0, 0])
+	_world.apply(first, 1000.0)
+	_world.apply(_frame(1050, motion), 1050.0)
+	_arrive(1050)
+	_check(_world.entities[256].position.x == 1.0, "the last alias moves")
 
 
 func _nobody_moves_during_a_pause() -> void:

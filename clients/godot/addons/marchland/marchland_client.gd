@@ -46,6 +46,9 @@ signal notice_received(text: String)
 ## [member position] and [member walls] are those of the new one. A session that ends inside an
 ## instance emits it with [code]null[/code].
 signal instance_changed(instance: MarchlandMessages.InstanceMessage)
+## [member map] has changed. It is also emitted before [signal entered], so one handler can load
+## every scene and set its [member placement].
+signal map_changed(map_name: String)
 
 const _NOTICE_EVENT := 1000002
 
@@ -92,6 +95,10 @@ var position_3d: Vector3:
 		return Vector3(on_ground.x, _height * units_per_metre, on_ground.y)
 ## The dungeon, room or match that the character is in, or [code]null[/code] in the world.
 var instance: MarchlandMessages.InstanceMessage
+## The name of the character's map: the template of [member instance], or empty in the world.
+var map: String:
+	get:
+		return instance.template if instance != null else ""
 ## The server's walls, of the world or of [member instance]. They are known before [signal entered],
 ## and movement is predicted against them.
 var walls: MarchlandWalls:
@@ -142,6 +149,8 @@ var _next_walls: MarchlandMessages.WallsMessage
 # Whether the newest walls that were sent describe their map.
 var _are_walls_described := false
 var _steering := MarchlandSteering.new()
+# Null until `map_changed` was emitted in this session.
+var _announced_map: Variant
 var _is_lost := false
 var _has_entered := false
 var _advanced_ms := 0.0
@@ -154,6 +163,7 @@ func _init() -> void:
 	# A paused game must keep polling, or it loses its connection.
 	process_mode = Node.PROCESS_MODE_ALWAYS
 	process_priority = -1
+	_steering.interrupted.connect(_walker.cancel_trip)
 	_session.began.connect(_on_began)
 	_session.queued.connect(queued.emit)
 	_session.resumed.connect(_restored)
@@ -203,6 +213,7 @@ func enter(credentials: Variant, character_name: String) -> Error:
 	trouble = ""
 	_is_lost = false
 	_has_entered = false
+	_announced_map = null
 	_session.tls_options = tls_options
 	_session.sign_in_within_ms = sign_in_timeout * 1000.0
 	_session.resume_within_ms = reconnect_timeout * 1000.0
@@ -226,6 +237,31 @@ func act(code: int, body := PackedByteArray(), reply := MarchlandReply.new()) ->
 	return reply
 
 
+## Walks around walls to within [param within] of [param target], both in units of the scene. A
+## [member walk] other than zero cancels the trip. Awaiting the outcome is optional.
+func walk_to(target: Vector2, within := 0.0) -> MarchlandTrip.Outcome:
+	stop_walking()
+	if not is_in_session() or not target.is_finite():
+		return MarchlandTrip.Outcome.CANCELLED
+	var trip := MarchlandTrip.new(_walker.prediction, to_world(target), within / units_per_metre)
+	_walker.trip = trip
+	_open_calls += 1
+	var outcome: MarchlandTrip.Outcome = await trip.ended
+	_open_calls -= 1
+	return outcome
+
+
+## Resets [member walk], and cancels [method walk_to].
+func stop_walking() -> void:
+	_steering.direction = Vector2.ZERO
+	_walker.cancel_trip()
+
+
+## Whether the character is shown in a dash or a knock-back. It does not walk meanwhile.
+func is_dashing() -> bool:
+	return _walker.prediction.is_dashing()
+
+
 ## Ends the session or cancels the sign-in. The character leaves the world at once.
 func leave() -> void:
 	_open_calls += 1
@@ -245,12 +281,12 @@ func is_connected_to_world() -> bool:
 
 ## Converts a position on the server's ground, in metres, to the space of [member position].
 func to_scene(metres: Vector2) -> Vector2:
-	return metres * units_per_metre + (placement.origin if placement != null else Vector2.ZERO)
+	return placement.to_scene(metres) if placement != null else metres * units_per_metre
 
 
 ## The reverse of [method to_scene].
 func to_world(scene_position: Vector2) -> Vector2:
-	return (scene_position - to_scene(Vector2.ZERO)) / units_per_metre
+	return placement.to_world(scene_position) if placement else scene_position / units_per_metre
 
 
 ## The total size of the messages received.
@@ -269,6 +305,7 @@ func figures() -> Dictionary[String, String]:
 		"acknowledged": "%d ms" % acknowledged if acknowledged >= 0.0 else unknown,
 		"region": "%d, tick %d" % [world.region, world.tick],
 		"in view": str(world.entities.size()),
+		"interpolation": "%d ms" % world.clock.delay_ms,
 		"corrections": str(_walker.prediction.corrections),
 		"reconnected": str(_session.resumes),
 	}
@@ -294,25 +331,34 @@ static func _before_processing(client: MarchlandClient) -> void:
 static func _poll(client: MarchlandClient) -> void:
 	client._open_calls += 1
 	client._session.edges.given = client.edges
+	# Before the frames, so that a dash which they begin is shown from its start.
+	client._fade()
 	client._session.poll(_now_ms())
 	client._advance()
 	client._open_calls -= 1
+
+
+func _fade() -> void:
+	var now_ms := _now_ms()
+	_walker.prediction.fade(now_ms - _advanced_ms, _walker.time_rate)
+	_advanced_ms = now_ms
 
 
 func _advance() -> void:
 	# Real time, which Engine.time_scale does not affect.
 	var now_ms := _now_ms()
 	_steering.expire()
-	if looks_where_it_walks and not walk.is_zero_approx():
-		facing = walk.angle()
-	_walker.hold(walk, now_ms)
-	_walker.prediction.fade(now_ms - _advanced_ms)
-	_advanced_ms = now_ms
+	var direction := placement.direction_to_world(walk) if placement != null else walk
+	var heading := _walker.heading() if _walker.trip != null else direction
+	if looks_where_it_walks and not heading.is_zero_approx():
+		facing = heading.angle()
+	_walker.hold(direction, now_ms)
 	world.advance(now_ms)
 
 
 func _close_calls_and_free() -> void:
 	trouble = "The client was freed."
+	_walker.cancel_trip()
 	_session.fail_replies()
 	queue_free()
 
@@ -344,11 +390,14 @@ func _on_ended(code: int, reason: String) -> void:
 	trouble = reason
 	world.clear()
 	own.clear()
+	_walker.cancel_trip()
+	walls.obstacles = []
 	_next_walls = null
 	if instance != null:
 		instance = null
 		walls.forget()
 		instance_changed.emit(null)
+		_announce_map()
 	session_ended.emit(code, reason)
 
 
@@ -375,12 +424,19 @@ func _is_on_other_map(frame: MarchlandMessages.FrameMessage) -> bool:
 func _change_map(to: MarchlandMessages.InstanceMessage) -> void:
 	var is_same_template := instance != null and to != null and instance.template == to.template
 	instance = to
+	_walker.cancel_trip()
 	_walker.prediction.is_known = false
 	# All maps of a world have one content hash, so the old map's walls would pass for the new one's.
 	if not _are_walls_described and not is_same_template:
 		walls.forget()
 	# Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
 	world.clear()
+
+
+func _announce_map() -> void:
+	if _announced_map != map:
+		_announced_map = map
+		map_changed.emit(map)
 
 
 func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
@@ -401,14 +457,18 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 		world.clear()
 		return
 	_walker.time_rate = world.clock.rate
+	var has_other_obstacles := walls.take_obstacles(frame)
 	if frame.self_value != null:
 		if self_state == null:
 			_walker.begin(frame.self_value.yaw)
 		self_state = frame.self_value
 		_height = self_state.y
 		_walker.prediction.correct(self_state)
+	elif has_other_obstacles and _walker.prediction.is_known:
+		_walker.prediction.correct(self_state)
 	if is_on_other_map:
 		instance_changed.emit(instance)
+	_announce_map()
 	if not _has_entered and self_state != null and is_connected_to_world():
 		_has_entered = true
 		entered.emit()

@@ -65,17 +65,21 @@ func node_of(entity: MarchlandEntity) -> Node:
 
 func _place(node: Node, entity: MarchlandEntity) -> void:
 	var place := client.to_scene(Vector2(entity.position.x, entity.position.z))
+	var facing := entity.facing
+	if turns and client.placement != null:
+		facing = client.placement.direction_to_scene(Vector2.from_angle(facing)).angle()
+		facing = fposmod(facing, TAU)
 	if node is Node2D:
 		var flat: Node2D = node
 		flat.position = place
 		if turns:
-			flat.rotation = entity.facing
+			flat.rotation = facing
 	elif node is Node3D:
 		var solid: Node3D = node
 		solid.position = Vector3(place.x, entity.position.y * client.units_per_metre, place.y)
 		if turns:
 			# Models face -Z, which is north.
-			solid.rotation.y = -entity.facing - PI / 2.0
+			solid.rotation.y = -facing - PI / 2.0
 
 
 ## The rebuild is deferred, because the parent may be busy adding or removing its children.
@@ -110,6 +114,8 @@ func _spawn(entity: MarchlandEntity) -> void:
 	if scene == null or _is_stale or not is_instance_valid(client) or not has_node(spawn_path):
 		return
 	var node := scene.instantiate()
+	# The node moves in every drawn frame. Godot would interpolate it again, also across teleports.
+	node.physics_interpolation_mode = Node.PHYSICS_INTERPOLATION_MODE_OFF
 	if "entity" in node:
 		node.set("entity", entity)
 	_place(node, entity)

@@ -9,6 +9,8 @@ extends Node2D
 @export var client: MarchlandClient
 @export var ground_color := Color("7fae6b")
 @export var wall_color := Color("3d4f45")
+## For closed doors and other walls that rules have placed.
+@export var obstacle_color := Color("8a5a36")
 
 var _walls: MarchlandWalls
 # Only the tiles on screen are drawn, because a world can have millions.
@@ -20,8 +22,9 @@ func _process(_delta: float) -> void:
 	var tiles := Rect2i()
 	if walls != null:
 		var screen := get_global_transform_with_canvas().affine_inverse() * get_viewport_rect()
-		var first := Vector2i((client.to_world(screen.position) / walls.tile_m).floor())
-		var last := Vector2i((client.to_world(screen.end) / walls.tile_m).ceil())
+		var area := _tiles_to_scene().affine_inverse() * screen
+		var first := Vector2i(area.position.floor())
+		var last := Vector2i(area.end.ceil())
 		tiles = Rect2i(first, last - first).grow(2).intersection(Rect2i(Vector2i.ZERO, walls.size))
 	if walls != _walls or tiles != _tiles:
 		_watch(walls)
@@ -32,16 +35,23 @@ func _process(_delta: float) -> void:
 func _watch(walls: MarchlandWalls) -> void:
 	if _walls != null:
 		_walls.changed.disconnect(queue_redraw)
+		_walls.obstacles_changed.disconnect(queue_redraw)
 	_walls = walls
 	if _walls != null:
 		_walls.changed.connect(queue_redraw)
+		_walls.obstacles_changed.connect(queue_redraw)
+
+
+func _tiles_to_scene() -> Transform2D:
+	var plain := Transform2D.IDENTITY.scaled(Vector2.ONE * client.units_per_metre)
+	var metres := client.placement.transform() if client.placement != null else plain
+	return metres.scaled_local(Vector2.ONE * client.walls.tile_m)
 
 
 func _draw() -> void:
 	if _walls == null or not is_instance_valid(client):
 		return
-	var tile_size := Vector2.ONE * _walls.tile_m * client.units_per_metre
-	draw_set_transform(client.to_scene(Vector2.ZERO), 0.0, tile_size)
+	draw_set_transform_matrix(_tiles_to_scene())
 	draw_rect(_tiles, ground_color)
 	for y in range(_tiles.position.y, _tiles.end.y):
 		for x in range(_tiles.position.x, _tiles.end.x):
@@ -50,3 +60,5 @@ func _draw() -> void:
 			elif (x + y) % 2 == 0:
 				# A pattern makes movement visible on open ground.
 				draw_rect(Rect2(x, y, 1, 1), ground_color.darkened(0.04))
+	for box in _walls.obstacles:
+		draw_rect(Rect2(box.position / _walls.tile_m, box.size / _walls.tile_m), obstacle_color)

@@ -9,8 +9,8 @@ signal look_changed
 ## The entity has left the view.
 signal left
 
-## How many positions are kept: enough for a delay of 300 ms.
-const KEPT := 8
+## How many positions are kept: enough for the longest delay of [MarchlandClock].
+const KEPT := 12
 ## The time constant with which an entity catches up after late frames.
 const CATCH_UP_MS := 100.0
 ## An entity that is further behind than this jumps instead.
@@ -22,6 +22,8 @@ const JUMP_SLACK_MS := 250.0
 const LATE_MAX_MS := 500.0
 ## A step up to this length is no teleport if the previous one was similar, as for an arrow.
 const FLIGHT_STEP_MAX_M := 5.0
+## The longest step of a mount or a dash in one tick, at 50 m/s, with a margin for rounding.
+const RUN_STEP_MAX_M := 2.6
 ## Packed positions are multiples of this part of a metre.
 const QUANTUM_M := 1.0 / 64.0
 
@@ -173,9 +175,19 @@ func _is_jump(by: Vector3i, since_ms: float, server_ms: float) -> bool:
 		passed_ms = maxf(passed_ms, _unseen_ms)
 	if length_m <= _walk_m_per_ms * (passed_ms + JUMP_SLACK_MS):
 		return false
-	var previous_m := _places[_newest].distance_to(_places[(_newest + KEPT - 1) % KEPT])
-	var is_flying := _times[_newest] >= since_ms and length_m <= previous_m * 2.0
-	return not is_flying or length_m > FLIGHT_STEP_MAX_M
+	var previous := (_newest + KEPT - 1) % KEPT
+	var previous_m := _places[_newest].distance_to(_places[previous])
+	var previous_ms := _times[_newest] - _times[previous]
+	if _times[_newest] >= since_ms and length_m <= minf(previous_m * 2.0, FLIGHT_STEP_MAX_M):
+		if previous_ms == 0.0 and previous_m <= length_m * 2.0:
+			# The previous step began a dash. It looked like a teleport, but is not drawn yet.
+			var earliest_ms := _times[(previous + KEPT - 1) % KEPT]
+			_times[previous] = maxf(earliest_ms, since_ms - (server_ms - since_ms))
+		return false
+	if previous_ms <= 0.0 or previous_m > RUN_STEP_MAX_M or server_ms - _times[_newest] > passed_ms:
+		return true
+	# A mount is measured by its own speed.
+	return length_m > previous_m / previous_ms * (passed_ms + JUMP_SLACK_MS)
 
 
 ## On the line between two known positions, or at the newest.

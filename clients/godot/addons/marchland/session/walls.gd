@@ -8,6 +8,8 @@ extends RefCounted
 
 ## The walls arrived, or an upgrade or a change of map replaced them.
 signal changed
+## A door opened or closed, or [member obstacles] changed in another way.
+signal obstacles_changed
 
 ## Half the side of the square that a character occupies.
 const WALKER_M: float = 0.3
@@ -19,6 +21,12 @@ const SIDE_MAX: int = 4096
 var size: Vector2i = Vector2i.ZERO
 ## Side of a tile. A world without a map is one large tile.
 var tile_m: float = 1.0
+## The closed doors and other walls that rules have placed near the character.
+var obstacles: Array[Rect2] = []:
+	set(value):
+		if value != obstacles:
+			obstacles = value
+			obstacles_changed.emit()
 
 var _content_hash: int = 0
 var _copy: Vector2i = Vector2i.ONE
@@ -36,13 +44,50 @@ func is_solid(tile: Vector2i) -> bool:
 	return (_bits[index >> 3] >> (index & 7)) & 1 == 1
 
 
+## Whether a character fits at a position.
+func is_free(at: Vector2) -> bool:
+	for box: Rect2 in obstacles:
+		if box.grow(WALKER_M).has_point(at):
+			return false
+	for y: int in range(_tile(at.y - WALKER_M), _tile(at.y + WALKER_M) + 1):
+		for x: int in range(_tile(at.x - WALKER_M), _tile(at.x + WALKER_M) + 1):
+			if size != Vector2i.ZERO and is_solid(Vector2i(x, y)):
+				return false
+	return true
+
+
 ## Where a character at [param from] ends up when it moves by [param way]. Like the server, this
-## moves along x and then along y, so that the character slides along walls.
-func walk(from: Vector2, way: Vector2) -> Vector2:
-	if size == Vector2i.ZERO:
-		return from + way
-	var east: float = _slide(from.x, way.x, from.y, false)
-	return Vector2(east, _slide(from.y, way.y, east, true))
+## moves along x and then along y, so that the character slides along walls. [param movement]
+## replaces the tiles, but not the obstacles.
+func walk(from: Vector2, way: Vector2, movement: Callable = Callable()) -> Vector2:
+	var ground: Callable = movement if movement.is_valid() else _walk_on_tiles
+	var swept: Rect2 = Rect2(from, way).abs().grow(WALKER_M + GAP_M)
+	var near: Array[Rect2] = []
+	for box: Rect2 in obstacles:
+		if swept.intersects(box):
+			near.append(box)
+	if near.is_empty():
+		return ground.call(from, way)
+	for axis: int in 2:
+		var to: Vector2 = ground.call(from, way * Vector2(1 - axis, axis))
+		for box: Rect2 in near:
+			to[axis] = _stop_at(box.grow(WALKER_M), from, to[axis], axis)
+		from = to
+	return from
+
+
+## Takes the obstacles of a frame, and returns whether they have changed.
+func take_obstacles(frame: MarchlandMessages.FrameMessage) -> bool:
+	var boxes: Array[Rect2] = []
+	if frame.obstacles != null:
+		for box: MarchlandMessages.ObstacleMessage in frame.obstacles.boxes:
+			var half: Vector2 = Vector2(box.half_x, box.half_z) * MarchlandEntity.QUANTUM_M
+			boxes.append(Rect2(Vector2(box.x, box.z) * MarchlandEntity.QUANTUM_M - half, 2 * half))
+	elif not frame.full:
+		return false
+	var have_changed: bool = boxes != obstacles
+	obstacles = boxes
+	return have_changed
 
 
 ## Takes the walls that the server sent.
@@ -73,6 +118,13 @@ func forget() -> void:
 		changed.emit()
 
 
+func _walk_on_tiles(from: Vector2, way: Vector2) -> Vector2:
+	if size == Vector2i.ZERO:
+		return from + way
+	var east: float = _slide(from.x, way.x, from.y, false)
+	return Vector2(east, _slide(from.y, way.y, east, true))
+
+
 func _slide(from: float, by: float, across: float, is_south: bool) -> float:
 	if by == 0.0:
 		return from
@@ -89,6 +141,16 @@ func _slide(from: float, by: float, across: float, is_south: bool) -> float:
 
 func _tile(metres: float) -> int:
 	return floori(metres / tile_m)
+
+
+## A box does not hold a character that is inside it.
+static func _stop_at(box: Rect2, from: Vector2, to: float, axis: int) -> float:
+	if box.position[1 - axis] < from[1 - axis] and from[1 - axis] < box.end[1 - axis]:
+		if from[axis] <= box.position[axis] and to > box.position[axis]:
+			return maxf(from[axis], box.position[axis] - GAP_M)
+		if from[axis] >= box.end[axis] and to < box.end[axis]:
+			return minf(from[axis], box.end[axis] + GAP_M)
+	return to
 
 
 static func _is_on_rim(tile: Vector2i, tiles: Vector2i) -> bool:
