@@ -11,7 +11,8 @@ import { groundFrom, groundFromWalls } from './ground.js';
 import { Codec, splitComponents } from './schema.js';
 import { Session } from './session.js';
 import { developmentToken, fetchPage, reachable } from './sign-in.js';
-import { ARRIVED_M, INPUT_MS, Walker } from './walker.js';
+import { ARRIVED_M } from './trip.js';
+import { INPUT_MS, Walker } from './walker.js';
 import { World, metres } from './world.js';
 
 /** @import { ClientOptions, GameEvent, Ground, Instance, Listeners, Schema, State, Vec2, Walls } from './index.js' */
@@ -43,7 +44,7 @@ export class Client {
   #instance = null;
   /** @type {Walls|undefined} */
   #instanceWalls;
-  /** @type {client_Walls|undefined} what `#instanceWalls` is, or is being, unpacked from */
+  /** @type {client_Walls|undefined} what the current walls are, or are being, unpacked from */
   #packedWalls;
   /** @type {Map<bigint, Entity>} */
   #entities = new Map();
@@ -127,6 +128,14 @@ export class Client {
     return this.#instanceWalls;
   }
 
+  get nearbyObstacles() {
+    return this.#walker.prediction.obstacles;
+  }
+
+  get isDashing() {
+    return this.#walker.prediction.isDashing;
+  }
+
   get statistics() {
     const [session, world, { prediction }] = [this.#session, this.#world, this.#walker];
     return {
@@ -134,6 +143,7 @@ export class Client {
       ackMs: session?.ackMs,
       stalledMs: session?.standsStillMs ?? 0,
       timeRate: world.clock.rate,
+      interpolationMs: world.clock.delayMs,
       region: world.region ?? 0,
       tick: world.tick,
       frames: world.frames,
@@ -339,6 +349,7 @@ export class Client {
     this.#calls = this.#entering = this.#ownBytes = undefined;
     this.#own = {};
     this.#walker.walk({ x: 0, y: 0 });
+    this.#walker.prediction.obstacles = [];
     this.#world = new World();
     this.#updateEntities();
     if (this.#instance) {
@@ -375,9 +386,10 @@ export class Client {
     if (isOtherMap) this.#changeMap(instance);
     // A listener may have ended the session.
     if (!this.#calls) return;
-    if (instance && walls && walls !== this.#packedWalls) this.#unpack(walls);
+    const needsWalls = instance || this.#worldGround === NO_OBSTACLES;
+    if (needsWalls && walls && walls !== this.#packedWalls) this.#unpack(walls);
     this.#world.apply(frame, performance.now());
-    if (frame.self) this.#walker.prediction.reconcile(frame.self);
+    this.#walker.apply(frame);
     if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
     if (isOtherMap && this.#calls) this.#emit('instance', instance);
     for (const { kind, body, x, z } of frame.area_events) this.#onEvent(kind, body, { x: metres(x), y: metres(z) });
@@ -410,7 +422,9 @@ export class Client {
       this.#emit('error', new CodecError(`the server's walls cannot be read: ${error.message}`));
       return undefined;
     });
-    if (packed !== this.#packedWalls || instance !== this.#instance || walls === this.#instanceWalls) return;
+    if (packed !== this.#packedWalls || instance !== this.#instance) return;
+    if (!instance) return this.#walker.useGround(walls ?? NO_OBSTACLES);
+    if (walls === this.#instanceWalls) return;
     this.#instanceWalls = walls;
     this.#walker.useGround(walls ?? NO_OBSTACLES);
     this.#emit('walls', walls);

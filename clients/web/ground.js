@@ -4,8 +4,13 @@
 // so slides along it. Everything outside the map is solid.
 
 export const WALKER_RADIUS_M = 0.3;
-const GAP_M = 1 / 1024;
+export const GAP_M = 1 / 1024;
 const SIDE_MAX = 4096;
+
+/** @type {(a: number[], b: number[]) => number} */
+export const distance = (a, b) => Math.hypot(a[0] - b[0], a[1] - b[1]);
+/** @type {(a: number[], b: number[]) => number[]} */
+export const minus = (a, b) => [a[0] - b[0], a[1] - b[1]];
 
 // From what `/play/map.json` says: `{ open: true, side_m }`, or `{ width, height, tile_m, solid, kinds, kind_names }` and how often
 // that lies side by side: `columns` and `rows`. Where two copies meet, the outermost tiles of both are free.
@@ -27,7 +32,7 @@ export async function groundFromWalls({ width, height, tile_m, columns, rows, so
   if (Math.max(width, height) > SIDE_MAX || bits.length !== Math.ceil((width * height) / 8)) {
     throw new Error(`${width} × ${height} tiles with ${bits.length} bytes in solid`);
   }
-  const solid = Array.from({ length: width * height }, (_, at) => (bits[at >> 3] >> (at & 7)) & 1);
+  const solid = new Uint8Array(width * height).map((_, at) => (bits[at >> 3] >> (at & 7)) & 1);
   return new TileGround({ width, height, tile_m, columns, rows, solid });
 }
 
@@ -46,8 +51,8 @@ export class OpenGround {
 
 export class TileGround {
   /**
-   * @param {{ width: number, height: number, tile_m: number, solid: (number|boolean)[], kinds?: (number|string)[],
-   *   kind_names?: string[], columns?: number, rows?: number }} map
+   * @param {{ width: number, height: number, tile_m: number, solid: (number|boolean)[]|Uint8Array,
+   *   kinds?: (number|string)[], kind_names?: string[], columns?: number, rows?: number }} map
    */
   constructor({ width, height, tile_m: tileM, solid, kinds = [], kind_names: kindNames = [], columns = 1, rows = 1 }) {
     if (!(width > 0 && height > 0 && tileM > 0) || solid?.length !== width * height) {

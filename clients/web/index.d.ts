@@ -27,7 +27,7 @@ export interface ClientOptions {
   url?: string;
   /** Gets a token: `accounts.credentials`, or your own. It is called again whenever the session cannot be resumed. */
   signIn?: () => Promise<{ token: string; edges: string[] }>;
-  /** Predicts collisions outside instances. The default is the map at `url`, or else a ground without obstacles. */
+  /** Predicts collisions outside instances. The default is the map at `url`, or else the server's walls. */
   ground?: Ground;
   /** Time for `enter`, not counting time in the server's sign-in queue. The default is 15,000. */
   enterTimeoutMs?: number;
@@ -47,7 +47,7 @@ export interface Entity<Components = Untyped['components']> {
   readonly kind: number;
   /** Empty for most objects. */
   readonly name: string;
-  /** Where to draw it now: interpolated, about 100 ms in the past. */
+  /** Where to draw it now: interpolated, `Statistics.interpolationMs` in the past. */
   readonly position: Vec2;
   /** Its position in the latest frame. */
   readonly serverPosition: Vec2;
@@ -59,7 +59,13 @@ export interface Entity<Components = Untyped['components']> {
   readonly look: Uint8Array;
 }
 
-/** A dungeon, a room or a match. It has its own map and its own coordinates. */
+/** A rectangle that blocks movement, from its north-west corner to its south-east corner. */
+export interface Obstacle {
+  readonly min: Vec2;
+  readonly max: Vec2;
+}
+
+/** A dungeon, a room, a match, or one of the game's further maps. It has its own walls and its own coordinates. */
 export interface Instance {
   /** Differs between any two instances of a world. The route `instance.ready` takes it. */
   readonly serial: bigint;
@@ -118,6 +124,8 @@ export interface Statistics {
   stalledMs: number;
   /** Speed of the world's clock, in percent. */
   timeRate: number;
+  /** How far in the past other entities are drawn: 100 ms, and up to 300 ms more on a link with jitter. */
+  interpolationMs: number;
   /** The region that the character is in; 0 before the first frame. */
   region: number;
   tick: number;
@@ -159,6 +167,10 @@ export class Client<G extends GameTypes = Untyped> {
   readonly currentInstance: Instance | null;
   /** The walls that movement in an instance is predicted against. Undefined in the world and while they are unknown. */
   readonly instanceWalls: Walls | undefined;
+  /** The closed doors and other walls that rules have placed near the character. A change replaces the array. */
+  readonly nearbyObstacles: readonly Obstacle[];
+  /** Whether the character is shown in a dash or a knock-back. It does not walk meanwhile. */
+  readonly isDashing: boolean;
   readonly statistics: Statistics;
 
   /** Signs in. Resolves when `position` and `own` are known, or rejects with a `SessionError`. */
@@ -170,8 +182,9 @@ export class Client<G extends GameTypes = Untyped> {
   /** Walks until told otherwise. A length of 1 is full speed, and 0 stops. */
   walk(direction: Vec2): void;
   /**
-   * Walks in a straight line. Resolves to true once the server has the character within `withinM` metres, and to false
-   * if the way is blocked, another walk begins, the map changes or the session ends.
+   * Walks around walls. Resolves to true once the server has the character within `withinM` metres, and to false
+   * if another walk begins, the map changes or the session ends. Without a path, the character walks as near as it
+   * can, and the result is false.
    */
   walkTo(target: Vec2, withinM?: number): Promise<boolean>;
   /** Calls a route. Rejects with `RefusedError`, `UnknownOutcomeError` or `CodecError`. */

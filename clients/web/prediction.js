@@ -2,6 +2,10 @@
 //
 // `position` is the server's last position advanced by every input that it has not used up. `shown` is that plus an error that
 // fades, so that a correction glides instead of jumping; after a discontinuity (a teleport) nothing glides.
+// A dash runs before the pending inputs, so `position` includes all of it at once. Only `shown` plays it over time.
+
+import { distance, minus } from './ground.js';
+import { walkAmong } from './obstacles.js';
 
 const GLIDE_MS = 100;
 // A correction larger than this is shown at once: gliding over it would show the character where it never was.
@@ -10,8 +14,24 @@ const GLIDE_MAX_M = 3;
 // caught up: after a stall it would stay behind its player.
 const WAITING_MAX_MS = 100;
 const CATCHING_UP = 0.85;
+// Moves that are overdue by less are put down to jitter. Slowing down for them would empty the server's queue, and
+// other players would see the character stop.
+const STALL_MS = 250;
+// A smaller difference from the server does not count as a correction.
+const TOLERANCE_M = 0.05;
+// The server runs a dash in steps of one tick.
+const DASH_STEP_MS = 50;
+const DASH_MAX_MS = 2000;
+
+const dashLeftMs = (self) => Math.min(self?.gait?.dash_left_ms ?? 0, DASH_MAX_MS);
 
 export class Prediction {
+  /** @type {readonly import('./index.js').Obstacle[]} */
+  obstacles = [];
+  // Where the character is shown after each step of a dash, relative to `position`.
+  #dash = [];
+  #dashedMs = 0;
+
   constructor(ground, speed) {
     this.ground = ground;
     this.speed = speed;
@@ -22,6 +42,14 @@ export class Prediction {
     this.corrections = 0;
   }
 
+  get currentSpeed() {
+    return this.server?.gait?.speed ?? this.speed;
+  }
+
+  get isDashing() {
+    return this.#dashedMs < (this.#dash.length - 1) * DASH_STEP_MS;
+  }
+
   advance(at, direction, ms) {
     let [x, z] = direction;
     const length = Math.hypot(x, z);
@@ -30,8 +58,8 @@ export class Prediction {
       x /= length;
       z /= length;
     }
-    const way = (this.speed * ms) / 1000;
-    return this.ground.walk(at, [x * way, z * way]);
+    const way = (this.currentSpeed * ms) / 1000;
+    return walkAmong(this.ground, this.obstacles, at, [x * way, z * way]);
   }
 
   // An input of the player that was just numbered.
@@ -45,23 +73,63 @@ export class Prediction {
     return input.seq === this.server?.move_seq ? Math.min(this.server.move_left_ms, input.ms) : input.ms;
   }
 
-  // The server's word: `Frame.self`.
+  // How much of the inputs up to `seq` the server has yet to run.
+  leftMs(seq = Infinity) {
+    return this.pending.reduce((sum, input) => sum + (input.seq <= seq ? this.left(input) : 0), 0);
+  }
+
+  // Takes `Frame.self`. Returns whether the character was teleported or began a dash.
   reconcile(self) {
     const jumped = this.server === undefined || this.server.discontinuity !== self.discontinuity;
+    const isNewDash = dashLeftMs(self) > dashLeftMs(this.server);
     const before = this.position;
     this.server = self;
     this.pending = this.pending.filter((input) => input.seq >= self.move_seq);
-    let at = [self.x, self.z];
-    for (const input of this.pending) at = this.advance(at, input.direction, this.left(input));
-    this.position = at;
-    if (jumped || before === undefined) {
-      this.error = [0, 0];
-      return;
+    const steps = this.#dashSteps();
+    const from = jumped ? this.#replay(steps[0]) : this.#inDash(before);
+    this.position = this.#replay(steps.at(-1));
+    const isWrong = !jumped && distance(before, this.position) > TOLERANCE_M;
+    if (isWrong) this.corrections++;
+    if (jumped || isWrong || isNewDash) this.#showDash(steps, from);
+    if (jumped) this.error = [0, 0];
+    else this.glide(from, this.#inDash(this.position));
+    return jumped || isNewDash;
+  }
+
+  // Smooths a step of the shown position.
+  glide(from, to) {
+    const error = minus(this.error, minus(to, from));
+    this.error = Math.hypot(...error) > GLIDE_MAX_M ? [0, 0] : error;
+  }
+
+  // The server's position now, and after each remaining step of its dash.
+  #dashSteps() {
+    const { x, z, gait } = this.server;
+    const steps = [[x, z]];
+    for (let left = dashLeftMs(this.server); left > 0; left -= DASH_STEP_MS) {
+      const seconds = Math.min(left, DASH_STEP_MS) / 1000;
+      steps.push(walkAmong(this.ground, this.obstacles, steps.at(-1), [gait.dash_x * seconds, gait.dash_z * seconds]));
     }
-    const error = [this.error[0] + before[0] - at[0], this.error[1] + before[1] - at[1]];
-    const size = Math.hypot(error[0], error[1]);
-    if (Math.hypot(before[0] - at[0], before[1] - at[1]) > 0.05) this.corrections++;
-    this.error = size > GLIDE_MAX_M ? [0, 0] : error;
+    return steps;
+  }
+
+  #showDash(steps, from) {
+    const places = steps.map((step) => this.#replay(step));
+    // The server has usually run the first step already.
+    if (steps.length > 1 && distance(places[0], from) > TOLERANCE_M) places.unshift(from);
+    this.#dash = places.map((place) => minus(place, this.position));
+    this.#dashedMs = 0;
+  }
+
+  #inDash(at) {
+    if (!this.isDashing) return at;
+    const steps = this.#dashedMs / DASH_STEP_MS;
+    const [a, b] = this.#dash.slice(Math.floor(steps));
+    return at.map((part, axis) => part + a[axis] + (b[axis] - a[axis]) * (steps % 1));
+  }
+
+  #replay(from) {
+    return this.pending.reduce((at, input) => this.advance(at, input.direction, this.left(input)), from);
   }
 
   /**
@@ -69,9 +137,8 @@ export class Prediction {
    *
    * @param {number} ackMs time from an input to its acknowledgement
    */
-  pace(ackMs) {
-    const waiting = this.pending.reduce((sum, input) => sum + this.left(input), 0);
-    return waiting > ackMs + WAITING_MAX_MS ? CATCHING_UP : 1;
+  pace(ackMs, appliedSeq = Infinity) {
+    return this.leftMs() > ackMs + STALL_MS || this.leftMs(appliedSeq) > WAITING_MAX_MS ? CATCHING_UP : 1;
   }
 
   // The session starts anew: inputs below `nextSeq` are gone, and the server's next word is taken as it is.
@@ -84,11 +151,12 @@ export class Prediction {
   shown(direction, ms) {
     if (!this.position) return undefined;
     const at = direction[0] === 0 && direction[1] === 0 ? this.position : this.advance(this.position, direction, ms);
-    return [at[0] + this.error[0], at[1] + this.error[1]];
+    return this.#inDash([at[0] + this.error[0], at[1] + this.error[1]]);
   }
 
-  // Lets the error fade by the time between two pictures.
-  fade(ms) {
+  // Lets the error fade and a dash continue by the time between two pictures.
+  fade(ms, timeRate = 100) {
+    this.#dashedMs += (ms * timeRate) / 100;
     const left = Math.exp((-3 * ms) / GLIDE_MS);
     this.error = [this.error[0] * left, this.error[1] * left];
   }

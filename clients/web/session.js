@@ -10,6 +10,7 @@ const SUBPROTOCOL = 'marchland.v1';
 const UNACKED_MAX = 120; // of the 128 that are allowed: room for actions while movement waits
 const INPUTS_PER_MESSAGE_MAX = 64;
 const MESSAGE_BYTES = 2500; // of the 4,096 that are allowed
+const VISIBLE_MAX = 256; // an alias is one byte
 const PING_EVERY_MS = 2000;
 const QUIET_MS = 500; // after so long without a word, the edge is asked whether it is there, this often
 const SILENCE_MS = 2500; // without a frame or a pong for so long the socket is taken for lost
@@ -146,7 +147,7 @@ export class Session {
       this.become('joining');
       this.heardAt = this.now();
       const hello = { protocol_version: PROTOCOL_VERSION, client_name: this.clientName, ...how };
-      this.sendMessage({ hello: { ...hello, can_wait: true, wants_walls: true } });
+      this.sendMessage({ hello: { ...hello, can_wait: true, wants_walls: true, visible_max: VISIBLE_MAX } });
     };
     socket.onmessage = (event) => {
       if (socket !== this.socket) return;

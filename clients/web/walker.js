@@ -1,26 +1,18 @@
 // @ts-check
 // Turns a direction or a destination into move inputs, and predicts where they lead.
 
+import { obstacleFrom } from './obstacles.js';
 import { Prediction } from './prediction.js';
+import { Trip } from './trip.js';
 
 /** @import { Ground, Vec2 } from './index.js' */
 /** @import { Session } from './session.js' */
 
 export const INPUT_MS = 50;
 const INPUT_MAX_MS = 250;
-export const ARRIVED_M = 0.12;
-/** A destination is abandoned after this much walking that got no nearer. */
-const STUCK_MS = 600;
-const PROGRESS_M = 0.02;
-
-/**
- * @typedef {object} Trip
- * @property {Vec2} target
- * @property {number} withinM
- * @property {number} nearestM
- * @property {number} stuckMs
- * @property {(arrived: boolean) => void} resolve
- */
+/** A region queues 32 moves and drops the rest, so moves get longer when this many are pending. */
+const LONG_MOVES_FROM = 24;
+const LONG_MOVE_MS = 125;
 
 export class Walker {
   /** @type {Trip|undefined} */
@@ -30,11 +22,14 @@ export class Walker {
   #direction = { x: 0, y: 0 };
   /** The direction of the last input, if the next one is likely to continue it. */
   #walking = [0, 0];
+  /** For how long it can continue. A move of a trip ends at the next corner of its path. */
+  #walkingMs = 0;
   #steppedAt = performance.now();
   #fadedAt = performance.now();
   #leftoverMs = 0;
   /** Movement time per unit of real time. */
   #pace = 1;
+  #timeRate = 100;
 
   /** @param {Ground} ground */
   constructor(ground) {
@@ -43,18 +38,14 @@ export class Walker {
 
   /** @returns {Vec2} */
   get position() {
-    const now = performance.now();
-    this.prediction.fade(now - this.#fadedAt);
-    this.#fadedAt = now;
-    const aheadMs = Math.min(now - this.#steppedAt, INPUT_MAX_MS) * this.#pace;
-    const [x, y] = this.prediction.shown(this.#walking, aheadMs) ?? [0, 0];
+    const [x, y] = this.#shown(performance.now());
     return { x, y };
   }
 
   /** @param {Vec2} direction */
   walk({ x, y }) {
     if (!Number.isFinite(x) || !Number.isFinite(y)) throw new RangeError(`(${x}, ${y}) is not a direction`);
-    this.#endTrip(false);
+    this.trip?.end(false);
     this.#direction = { x, y };
   }
 
@@ -67,13 +58,16 @@ export class Walker {
     if (!Number.isFinite(x) || !Number.isFinite(y)) throw new RangeError(`(${x}, ${y}) is not a position`);
     this.walk({ x: 0, y: 0 });
     return new Promise((resolve) => {
-      this.trip = { target: { x, y }, withinM: Math.max(withinM, ARRIVED_M), nearestM: Infinity, stuckMs: 0, resolve };
+      this.trip = new Trip({ x, y }, withinM, (arrived) => {
+        this.trip = undefined;
+        resolve(arrived);
+      });
     });
   }
 
   /** Forgets what refers to the old map. Pending moves stay, because the server runs them on the new one. */
   changeMap() {
-    this.#endTrip(false);
+    this.trip?.end(false);
     this.prediction.restart(0);
   }
 
@@ -81,7 +75,19 @@ export class Walker {
   useGround(ground) {
     const { prediction } = this;
     prediction.ground = ground;
+    this.trip?.planAgain();
     if (prediction.server) prediction.reconcile(prediction.server);
+  }
+
+  /** @param {import('./codec.js').client_Frame} frame */
+  apply({ full, obstacles, self }) {
+    const { prediction } = this;
+    const hasObstacles = full || Boolean(obstacles);
+    if (hasObstacles) prediction.obstacles = obstacles?.boxes.map(obstacleFrom) ?? [];
+    // A dash that this frame begins is shown from its start.
+    this.#fade(performance.now());
+    const state = self ?? (hasObstacles && prediction.server);
+    if ((state && prediction.reconcile(state)) || hasObstacles) this.trip?.planAgain();
   }
 
   /**
@@ -95,7 +101,7 @@ export class Walker {
   }
 
   /**
-   * Sends one input that covers the time since the last step.
+   * Sends the inputs that cover the time since the last step.
    * @param {Session} session
    * @param {number} timeRate - speed of the world's clock, in percent
    */
@@ -104,49 +110,59 @@ export class Walker {
     const now = performance.now();
     const passed = Math.min(now - this.#steppedAt, INPUT_MAX_MS) * this.#pace + this.#leftoverMs;
     const ms = Math.min(Math.floor(passed), INPUT_MAX_MS);
+    const wasWalking = this.#walkingMs > 0;
+    if (wasWalking && prediction.pending.length >= LONG_MOVES_FROM && ms < LONG_MOVE_MS) return;
+    const before = this.#shown(now);
     this.#steppedAt = now;
     this.#leftoverMs = passed % 1;
-    this.#pace = (timeRate / 100) * prediction.pace(session.ackMs ?? 0);
-    this.#walking = [0, 0];
-    if (session.state !== 'playing' || !prediction.server || ms === 0) return;
+    this.#timeRate = timeRate;
+    this.#pace = (timeRate / 100) * prediction.pace(session.ackMs ?? 0, session.appliedSeq);
+    this.#walkingMs = 0;
+    // The server runs no moves during a dash, so they would pile up. Only the one that was shown is completed.
+    if (session.state !== 'playing' || !prediction.server || (prediction.isDashing && !wasWalking)) return;
+    const restMs = this.#move(session, ms);
+    this.#move(session, restMs);
+    if (prediction.isDashing) this.#walkingMs = 0;
+    prediction.glide(before, this.#shown(now));
+  }
 
-    const wanted = this.trip ? this.#steer(this.trip, ms) : { ...this.#direction, ms };
-    if (!wanted || (wanted.x === 0 && wanted.y === 0)) return;
+  /**
+   * Sends a move of up to `ms`. Returns the time that is left if the move ends at a corner of a path.
+   * @type {(session: Session, ms: number) => number}
+   */
+  #move(session, ms) {
+    const wanted = ms > 0 && (this.trip ? this.#follow(this.trip) : { ...this.#direction, ms: Infinity });
+    if (!wanted || (wanted.x === 0 && wanted.y === 0)) return 0;
     this.yaw = Math.round((Math.atan2(wanted.y, wanted.x) / (2 * Math.PI)) * 256) & 255;
     // Predict with the same rounding as the wire format.
-    const [x, z] = [Math.fround(wanted.x), Math.fround(wanted.y)];
-    const seq = session.input({ move: { x, z, yaw: this.yaw }, duration_ms: wanted.ms });
-    if (seq === undefined) return;
-    prediction.move(seq, [x, z], wanted.ms);
-    if (this.trip) this.trip.stuckMs += wanted.ms;
-    if (wanted.ms === ms) this.#walking = [x, z];
+    const [x, z, usedMs] = [Math.fround(wanted.x), Math.fround(wanted.y), Math.min(ms, wanted.ms)];
+    const seq = session.input({ move: { x, z, yaw: this.yaw }, duration_ms: usedMs });
+    if (seq === undefined) return 0;
+    this.prediction.move(seq, [x, z], usedMs);
+    [this.#walking, this.#walkingMs] = [[x, z], wanted.ms - usedMs];
+    return ms - usedMs;
   }
 
-  /**
-   * The next move of a trip, if it needs one.
-   * @param {Trip} trip
-   * @param {number} ms
-   */
-  #steer(trip, ms) {
-    const { prediction } = this;
-    const [x, y] = [trip.target.x - prediction.position[0], trip.target.y - prediction.position[1]];
-    const leftM = Math.hypot(x, y);
-    if (leftM < trip.nearestM - PROGRESS_M) Object.assign(trip, { nearestM: leftM, stuckMs: 0 });
-    if (leftM <= trip.withinM) {
-      // Until the server has run every move, it could still refuse an action as out of reach.
-      if (prediction.pending.every((input) => prediction.left(input) === 0)) this.#endTrip(true);
-      return undefined;
-    }
-    if (trip.stuckMs > STUCK_MS) return this.#endTrip(false);
-    return { x: x / leftM, y: y / leftM, ms: Math.min(ms, Math.max(1, Math.round((leftM / prediction.speed) * 1000))) };
+  /** @param {Trip} trip */
+  #follow(trip) {
+    const leg = trip.nextLeg(this.prediction);
+    if (!leg) return undefined;
+    // Durations are whole milliseconds, so a slightly lower speed ends exactly at the corner.
+    const perMs = this.prediction.currentSpeed / 1000;
+    const ms = Math.ceil(Math.hypot(...leg) / perMs);
+    return { x: leg[0] / perMs / ms, y: leg[1] / perMs / ms, ms };
   }
 
-  /**
-   * @param {boolean} arrived
-   * @returns {undefined}
-   */
-  #endTrip(arrived) {
-    this.trip?.resolve(arrived);
-    this.trip = undefined;
+  /** @type {(now: number) => number[]} */
+  #shown(now) {
+    this.#fade(now);
+    const aheadMs = Math.min(now - this.#steppedAt, INPUT_MAX_MS) * this.#pace;
+    return this.prediction.shown(this.#walking, Math.min(aheadMs, this.#walkingMs)) ?? [0, 0];
+  }
+
+  /** @param {number} now */
+  #fade(now) {
+    this.prediction.fade(now - this.#fadedAt, this.#timeRate);
+    this.#fadedAt = now;
   }
 }

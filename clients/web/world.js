@@ -4,39 +4,20 @@
 // names (full, leaves, enters, motion, looks). Motion that cannot be read throws: the caller closes the socket and resumes.
 // Regions count their ticks for themselves: all that is drawn goes by `server_ms`, which does not go back from one to the next.
 
+import { Clock } from './clock.js';
+
 const QUANTA_PER_M = 64;
-const BEHIND_MS = 100;
-const OFFSETS_MS = 2000;
 const GAP_MS = 250;
 const HISTORY_MS = 1500;
-// A move that is both longer and faster than this is a teleport.
+// A move that is both longer and faster than this is a teleport. Mounts and dashes reach 50 m/s.
 const JUMP_M = 2;
-const JUMP_M_PER_S = 30;
+const JUMP_M_PER_S = 52;
+// The server can run five ticks of late moves at once. One more is a margin.
+const BURST_TICKS = 6;
 // No honest server sends more; beyond it the alias would not be a byte.
 const RECORD_BYTES = [4, 5, 8, 10];
 
 export const metres = (quanta) => quanta / QUANTA_PER_M;
-
-// The server's time, as far as it can be told from the frames that were delayed least.
-export class Clock {
-  constructor() {
-    this.samples = [];
-    this.rate = 100;
-  }
-
-  hear(serverMs, now, rate) {
-    this.rate = rate || 100;
-    this.samples.push({ at: now, offset: serverMs - now });
-    while (this.samples[0].at < now - OFFSETS_MS) this.samples.shift();
-  }
-
-  // The moment at which others are drawn.
-  drawn(now) {
-    if (this.samples.length === 0) return 0;
-    const offset = Math.max(...this.samples.map((sample) => sample.offset));
-    return now + offset - (BEHIND_MS * 100) / this.rate;
-  }
-}
 
 export class World {
   constructor(onEvent = () => {}) {
@@ -115,7 +96,8 @@ function between(history, t) {
   while (i > 0 && history[i].t > t) i--;
   const a = history[i];
   const b = history[i + 1];
-  if (b === undefined || t <= a.t || isJump(a, b)) return { x: metres(a.x), z: metres(a.z), yaw: a.yaw };
+  const stands = b === undefined || t <= a.t || (isJump(a, b) && !isBurst(history, i));
+  if (stands) return { x: metres(a.x), z: metres(a.z), yaw: a.yaw };
   const share = (t - a.t) / (b.t - a.t);
   const turn = ((b.yaw - a.yaw + 384) % 256) - 128;
   return {
@@ -125,8 +107,19 @@ function between(history, t) {
   };
 }
 
+const distance = (a, b) => metres(Math.hypot(b.x - a.x, b.z - a.z));
+
 function isJump(a, b) {
-  return metres(Math.hypot(b.x - a.x, b.z - a.z)) > Math.max(JUMP_M, (JUMP_M_PER_S * (b.t - a.t)) / 1000);
+  return distance(a, b) > Math.max(JUMP_M, (JUMP_M_PER_S * (b.t - a.t)) / 1000);
+}
+
+// Whether the step after `history[i]` fits the entity's recent speed. A burst often follows a short rest.
+function isBurst(history, i) {
+  return [i, i - 1].some((end) => {
+    const [a, b] = [history[end - 1], history[end]];
+    const isRecent = a !== undefined && history[i].t - b.t <= GAP_MS;
+    return isRecent && !isJump(a, b) && distance(history[i], history[i + 1]) <= BURST_TICKS * distance(a, b);
+  });
 }
 
 // Reads `Frame.motion`. Gives each record as an alias and a function that changes an entity `{ x, y, z, yaw }` in quanta.

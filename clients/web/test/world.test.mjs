@@ -113,3 +113,35 @@ test('a teleported entity is never shown between its two places, but a walking o
   assert.deepEqual(places(1), [0, 0, 20]);
   assert.deepEqual(places(2), [0, 0.125, 0.25]);
 });
+
+test('a dash and the burst of a mount are no teleports', () => {
+  const isSmooth = (...xs) => {
+    const world = new World();
+    apply(world, { tick: 0, full: true, enters: [enter(255)] });
+    const motion = (x) => Uint8Array.of(2, 0, 2, 1, 255, (x * 64) & 255, x >> 2, 0, 0, 0, 0, 0);
+    xs.forEach((x, i) => apply(world, { tick: i + 1, motion: motion(x) }));
+    return world.at(50 * xs.length + 75)[0].x === (xs.at(-1) + xs.at(-2)) / 2;
+  };
+  assert.deepEqual([isSmooth(0, 2.5), isSmooth(1, 2, 2, 6), isSmooth(1, 2, 22)], [true, true, false]);
+});
+
+test('the delay follows the jitter, ignores stalls, and changes without a jump', () => {
+  const { clock } = new World();
+  let [now, sent] = [0, 0];
+  // Plays 20 s, and returns in how many pictures of the last 15 s there was no newer position to move to.
+  const freezesWith = (lateMs) => {
+    let freezes = 0;
+    for (const from = now; now < from + 20_000; now += 10) {
+      const before = clock.drawn(now - 10);
+      for (; sent + lateMs(sent) <= now; sent += 50) clock.hear(sent, now, 100);
+      assert.ok(now === 0 || Math.abs(clock.drawn(now) - before - 10) < 1.01, `time jumps at ${now}`);
+      freezes += now > from + 5000 && clock.drawn(now) > sent - 50;
+    }
+    return freezes;
+  };
+  freezesWith((ms) => (ms % 3000 === 500 ? 1000 : 0));
+  assert.equal(clock.delayMs, 100);
+  assert.equal(freezesWith((ms) => (ms * 7) % 81), 0);
+  assert.ok(clock.delayMs <= 150);
+  assert.deepEqual([freezesWith(() => 0), clock.delayMs], [0, 100]);
+});

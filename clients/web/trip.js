@@ -1,0 +1,66 @@
+// @ts-check
+// One call of `walkTo`: follows a path, and plans again when necessary.
+
+import { GAP_M, distance, minus } from './ground.js';
+import { EXACT_M, STEP_M, findPath, isClear } from './path.js';
+
+export const ARRIVED_M = 0.12;
+/** A path is abandoned after this many moves that got no nearer to its next point. */
+const STUCK_MOVES = 12;
+/** How many points of the path a straight line may skip. */
+const SHORTCUT_MAX = 32;
+
+export class Trip {
+  #withinM;
+  /** @type {number[][]|undefined} */
+  #path;
+  #aim = [0, 0];
+  #nearestM = Infinity;
+  #stuckMoves = 0;
+  /** The distance from the target at which the previous path ended. */
+  #missedM = Infinity;
+
+  /**
+   * @param {import('./index.js').Vec2} target
+   * @param {number} withinM
+   * @param {(arrived: boolean) => void} end
+   */
+  constructor(target, withinM, end) {
+    this.target = target;
+    this.#withinM = Math.max(withinM, ARRIVED_M);
+    this.end = end;
+  }
+
+  planAgain(missedM = Infinity) {
+    this.#missedM = missedM;
+    this.#path = undefined;
+  }
+
+  /**
+   * The straight line that the next move follows, unless the character must stand.
+   * @param {import('./prediction.js').Prediction} prediction
+   */
+  nextLeg(prediction) {
+    const [at, target] = [prediction.position, [this.target.x, this.target.y]];
+    const leftM = distance(at, target);
+    // Until the server has run every move, it could still refuse an action as out of reach.
+    if (leftM <= this.#withinM && prediction.leftMs() === 0) this.end(true);
+    if (leftM <= this.#withinM || prediction.currentSpeed === 0) return undefined;
+    if (!this.#path) this.#aim = at;
+    const path = (this.#path ??= findPath(prediction, at, target));
+    while (distance(at, this.#aim) < EXACT_M && path.length > 0) {
+      let skipped = Math.min(SHORTCUT_MAX, path.length - 1);
+      while (skipped > 0 && !isClear(prediction, at, path[skipped])) skipped = Math.floor(skipped * 0.75);
+      this.#aim = path.splice(0, skipped + 1)[skipped];
+      this.#nearestM = Infinity;
+    }
+    const legM = distance(at, this.#aim);
+    this.#stuckMoves = legM < this.#nearestM - GAP_M ? 0 : this.#stuckMoves + 1;
+    this.#nearestM = Math.min(this.#nearestM, legM);
+    if (legM >= EXACT_M && this.#stuckMoves <= STUCK_MOVES) return minus(this.#aim, at);
+    // A search is bounded, so the next one may get further.
+    if (leftM < this.#missedM - STEP_M) this.planAgain(leftM);
+    else this.end(false);
+    return undefined;
+  }
+}
