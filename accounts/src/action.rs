@@ -169,11 +169,15 @@ pub enum Action {
         #[command(flatten)]
         target: Target,
         /// Metres east.
-        #[arg(long, allow_negative_numbers = true, value_parser = metres)]
-        x: f32,
+        #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "z", required_unless_present = "map")]
+        x: Option<f32>,
         /// Metres south.
-        #[arg(long, allow_negative_numbers = true, value_parser = metres)]
-        z: f32,
+        #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "x")]
+        z: Option<f32>,
+        /// One of the game's maps, or `world`. Without a position, its spawn point. [default: the character's map]
+        #[arg(long, value_name = "NAME")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        map: Option<String>,
     },
     /// Show a notice to every player in the world.
     Announce {
@@ -287,7 +291,11 @@ impl fmt::Display for Action {
             Self::Unmute { target } => write!(f, "unmute {target}"),
             Self::Ban { target, period, .. } => write!(f, "ban {target} --for {period}"),
             Self::Unban { target } => write!(f, "unban {target}"),
-            Self::Move { target, x, z } => write!(f, "move {target} --x {x} --z {z}"),
+            Self::Move { target, x, z, map } => {
+                write!(f, "move {target}")?;
+                map.iter().try_for_each(|map| write!(f, " --map {map:?}"))?;
+                x.zip(*z).map_or(Ok(()), |(x, z)| write!(f, " --x {x} --z {z}"))
+            }
             Self::Announce { text } => write!(f, "announce {text:?}"),
             Self::Rename { target, to } => write!(f, "rename {target} --to {to:?}"),
             Self::Undelete { target } => write!(f, "undelete {target}"),

@@ -549,13 +549,14 @@ function write_client_ClientMessage(w, m) {
  * @property {string} client_name - free text for logs, at most 64 bytes
  * @property {boolean} can_wait - the client knows Waiting, and stays in the queue for as long as it takes
  * @property {boolean} wants_walls - the client predicts movement, and wants Walls
+ * @property {number} visible_max - how many entities the client can have in view, up to 256; 0 means 64
  * @property {'sign_in'|'resume'|undefined} how - which is set
  */
 function new_client_Hello() {
-  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, wants_walls: false, how: undefined };
+  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, wants_walls: false, visible_max: 0, how: undefined };
 }
 
-const known_client_Hello = new Set([1, 2, 3, 4, 5, 6]);
+const known_client_Hello = new Set([1, 2, 3, 4, 5, 6, 7]);
 
 function read_client_Hello(r, m) {
   while (r.pos < r.limit) {
@@ -588,6 +589,9 @@ function read_client_Hello(r, m) {
         break;
       case 48:
         m.wants_walls = r.bool();
+        break;
+      case 56:
+        m.visible_max = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Hello);
@@ -625,6 +629,10 @@ function write_client_Hello(w, m) {
   if (m.wants_walls) {
     w.tag(48);
     w.bool(m.wants_walls);
+  }
+  if (m.visible_max !== undefined && m.visible_max !== 0) {
+    w.tag(56);
+    w.uint32(m.visible_max);
   }
 }
 
@@ -1388,12 +1396,13 @@ function write_client_Welcome(w, m) {
  * @property {client_Push[]} pushes - events from services; at most once
  * @property {boolean} resync - pushes may be missing before this frame: fetch the state that they describe
  * @property {client_Instance|undefined} instance - only in a full frame: the instance that the character is in; absent in the world
+ * @property {client_Obstacles|undefined} obstacles - replaces the earlier ones; absent if they are unchanged, or in a full frame if none
  */
 function new_client_Frame() {
-  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false, instance: undefined };
+  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false, instance: undefined, obstacles: undefined };
 }
 
-const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
+const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18]);
 
 function read_client_Frame(r, m) {
   while (r.pos < r.limit) {
@@ -1475,6 +1484,13 @@ function read_client_Frame(r, m) {
         {
           const outer = r.enter();
           m.instance = read_client_Instance(r, m.instance ?? new_client_Instance());
+          r.leave(outer);
+        }
+        break;
+      case 146:
+        {
+          const outer = r.enter();
+          m.obstacles = read_client_Obstacles(r, m.obstacles ?? new_client_Obstacles());
           r.leave(outer);
         }
         break;
@@ -1568,10 +1584,110 @@ function write_client_Frame(w, m) {
     write_client_Instance(w, m.instance);
     w.end(start);
   }
+  if (m.obstacles !== undefined) {
+    w.tag(146);
+    const start = w.begin();
+    write_client_Obstacles(w, m.obstacles);
+    w.end(start);
+  }
 }
 
 /**
- * A dungeon, a room or a match. It has its own map and its own coordinates.
+ * The closed doors and other walls that rules have placed near the character.
+ * @typedef {object} client_Obstacles
+ * @property {client_Obstacle[]} boxes - the nearest 256
+ */
+function new_client_Obstacles() {
+  return { boxes: [] };
+}
+
+const known_client_Obstacles = new Set([1]);
+
+function read_client_Obstacles(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 10:
+        {
+          const outer = r.enter();
+          m.boxes.push(read_client_Obstacle(r, new_client_Obstacle()));
+          r.leave(outer);
+        }
+        break;
+      default:
+        r.skip(tag, known_client_Obstacles);
+    }
+  }
+  return m;
+}
+
+function write_client_Obstacles(w, m) {
+  for (const value of m.boxes ?? []) {
+    w.tag(10);
+    const start = w.begin();
+    write_client_Obstacle(w, value);
+    w.end(start);
+  }
+}
+
+/**
+ * A rectangle that blocks movement, in 1/64 m.
+ * @typedef {object} client_Obstacle
+ * @property {number} x - its centre
+ * @property {number} z
+ * @property {number} half_x - from its centre to its east side
+ * @property {number} half_z
+ */
+function new_client_Obstacle() {
+  return { x: 0, z: 0, half_x: 0, half_z: 0 };
+}
+
+const known_client_Obstacle = new Set([1, 2, 3, 4]);
+
+function read_client_Obstacle(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.x = r.sint32();
+        break;
+      case 16:
+        m.z = r.sint32();
+        break;
+      case 24:
+        m.half_x = r.uint32();
+        break;
+      case 32:
+        m.half_z = r.uint32();
+        break;
+      default:
+        r.skip(tag, known_client_Obstacle);
+    }
+  }
+  return m;
+}
+
+function write_client_Obstacle(w, m) {
+  if (m.x !== undefined && m.x !== 0) {
+    w.tag(8);
+    w.sint32(m.x);
+  }
+  if (m.z !== undefined && m.z !== 0) {
+    w.tag(16);
+    w.sint32(m.z);
+  }
+  if (m.half_x !== undefined && m.half_x !== 0) {
+    w.tag(24);
+    w.uint32(m.half_x);
+  }
+  if (m.half_z !== undefined && m.half_z !== 0) {
+    w.tag(32);
+    w.uint32(m.half_z);
+  }
+}
+
+/**
+ * A dungeon, a room, a match, or one of the game's further maps. It has its own walls and coordinates.
  * @typedef {object} client_Instance
  * @property {number|bigint} serial - differs between any two instances of a world
  * @property {string} template - the game's name for it, by which a client chooses the map to load
@@ -1663,12 +1779,13 @@ function write_client_Push(w, m) {
  * @property {number} discontinuity - changes when the position jumped: do not smooth
  * @property {number|bigint} move_seq - input whose movement time was used last
  * @property {number} move_left_ms - how much of it is still to come
+ * @property {client_Gait|undefined} gait - absent: the character walks at Welcome.max_speed, and does not dash
  */
 function new_client_SelfState() {
-  return { x: 0, y: 0, z: 0, vx: 0, vy: 0, vz: 0, yaw: 0, flags: 0, discontinuity: 0, move_seq: 0, move_left_ms: 0 };
+  return { x: 0, y: 0, z: 0, vx: 0, vy: 0, vz: 0, yaw: 0, flags: 0, discontinuity: 0, move_seq: 0, move_left_ms: 0, gait: undefined };
 }
 
-const known_client_SelfState = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+const known_client_SelfState = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
 
 function read_client_SelfState(r, m) {
   while (r.pos < r.limit) {
@@ -1706,6 +1823,13 @@ function read_client_SelfState(r, m) {
         break;
       case 88:
         m.move_left_ms = r.uint32();
+        break;
+      case 98:
+        {
+          const outer = r.enter();
+          m.gait = read_client_Gait(r, m.gait ?? new_client_Gait());
+          r.leave(outer);
+        }
         break;
       default:
         r.skip(tag, known_client_SelfState);
@@ -1759,11 +1883,73 @@ function write_client_SelfState(w, m) {
     w.tag(88);
     w.uint32(m.move_left_ms);
   }
+  if (m.gait !== undefined) {
+    w.tag(98);
+    const start = w.begin();
+    write_client_Gait(w, m.gait);
+    w.end(start);
+  }
+}
+
+/**
+ * What the rules do to the character's movement.
+ * @typedef {object} client_Gait
+ * @property {number} speed - m/s for the moves that are still to come; 0 roots the character
+ * @property {number} dash_x - the velocity of a dash or a knock-back, in m/s
+ * @property {number} dash_z
+ * @property {number} dash_left_ms - it runs in steps of tick_ms, before the moves that are still to come
+ */
+function new_client_Gait() {
+  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0 };
+}
+
+const known_client_Gait = new Set([1, 2, 3, 4]);
+
+function read_client_Gait(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 13:
+        m.speed = r.float();
+        break;
+      case 21:
+        m.dash_x = r.float();
+        break;
+      case 29:
+        m.dash_z = r.float();
+        break;
+      case 32:
+        m.dash_left_ms = r.uint32();
+        break;
+      default:
+        r.skip(tag, known_client_Gait);
+    }
+  }
+  return m;
+}
+
+function write_client_Gait(w, m) {
+  if (m.speed !== undefined && m.speed !== 0) {
+    w.tag(13);
+    w.float(m.speed);
+  }
+  if (m.dash_x !== undefined && m.dash_x !== 0) {
+    w.tag(21);
+    w.float(m.dash_x);
+  }
+  if (m.dash_z !== undefined && m.dash_z !== 0) {
+    w.tag(29);
+    w.float(m.dash_z);
+  }
+  if (m.dash_left_ms !== undefined && m.dash_left_ms !== 0) {
+    w.tag(32);
+    w.uint32(m.dash_left_ms);
+  }
 }
 
 /**
  * @typedef {object} client_Enter
- * @property {number} alias - 0 to 127
+ * @property {number} alias - 0 to 127, or to 255 if Hello.visible_max is above 64
  * @property {number|bigint} entity
  * @property {number} kind - the game's
  * @property {string} name
@@ -2134,9 +2320,12 @@ export const client = Object.freeze({
   Walls: codec(new_client_Walls, read_client_Walls, write_client_Walls),
   Welcome: codec(new_client_Welcome, read_client_Welcome, write_client_Welcome),
   Frame: codec(new_client_Frame, read_client_Frame, write_client_Frame),
+  Obstacles: codec(new_client_Obstacles, read_client_Obstacles, write_client_Obstacles),
+  Obstacle: codec(new_client_Obstacle, read_client_Obstacle, write_client_Obstacle),
   Instance: codec(new_client_Instance, read_client_Instance, write_client_Instance),
   Push: codec(new_client_Push, read_client_Push, write_client_Push),
   SelfState: codec(new_client_SelfState, read_client_SelfState, write_client_SelfState),
+  Gait: codec(new_client_Gait, read_client_Gait, write_client_Gait),
   Enter: codec(new_client_Enter, read_client_Enter, write_client_Enter),
   Look: codec(new_client_Look, read_client_Look, write_client_Look),
   Reply: codec(new_client_Reply, read_client_Reply, write_client_Reply),

@@ -15,6 +15,7 @@ export const schema = {
     {"code": 47958949, "name": "SocialMuted", "seen_by": "server"},
     {"code": 3911402, "name": "Trading", "seen_by": "owner", "type": "Trading"},
     {"code": 245644915, "colour": "#5b8fb9", "name": "Vendor", "seen_by": "everyone", "type": "Vendor"},
+    {"code": 167567925, "colour": "#8a6a45", "name": "Wall", "seen_by": "everyone", "type": "Wall"},
     {"code": 26364108, "name": "Wallet", "seen_by": "owner", "type": "Wallet"},
   ],
   "events": [
@@ -53,6 +54,7 @@ export const schema = {
     {"code": 108202634, "name": "chat.leave", "notify": false, "reply": "Empty", "request": "ByName"},
     {"code": 263464609, "name": "chat.report", "notify": false, "reply": "Empty", "request": "SocialReportRequest"},
     {"code": 32296242, "name": "chat.say", "notify": false, "reply": "Empty", "request": "ChatSay"},
+    {"code": 256614213, "name": "door.toggle", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 266774044, "name": "fight.show", "notify": false, "reply": "FightState", "request": "Empty"},
     {"code": 61307439, "name": "fight.strike", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 9113159, "name": "friends.add", "notify": false, "reply": "Empty", "request": "ByName"},
@@ -97,6 +99,8 @@ export const schema = {
     {"code": 125022100, "name": "market.terms", "notify": false, "reply": "MarketTerms", "request": "Empty"},
     {"code": 208355170, "name": "match.cancel", "notify": false, "reply": "Empty", "request": "Empty"},
     {"code": 142610968, "name": "match.join", "notify": false, "reply": "Empty", "request": "MatchJoin"},
+    {"code": 213168790, "name": "move.dash", "notify": false, "reply": "Empty", "request": "Empty"},
+    {"code": 26435198, "name": "move.sprint", "notify": false, "reply": "Empty", "request": "Sprint"},
     {"code": 176853855, "name": "party.accept", "notify": false, "reply": "Empty", "request": "GroupAccept"},
     {"code": 73692799, "name": "party.info", "notify": false, "reply": "GroupInfo", "request": "Empty"},
     {"code": 120919590, "name": "party.invite", "notify": false, "reply": "Empty", "request": "ByName"},
@@ -673,6 +677,12 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "Sprint": {
+      "fields": [
+        {"name": "is_on", "number": 1, "type": "bool"},
+      ],
+      "kind": "struct",
+    },
     "Tally": {
       "fields": [
         {"name": "calls", "number": 1, "type": "u64"},
@@ -736,6 +746,13 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "Vec2": {
+      "fields": [
+        {"name": "x", "number": 1, "type": "f32"},
+        {"name": "y", "number": 2, "type": "f32"},
+      ],
+      "kind": "struct",
+    },
     "Vendor": {
       "fields": [
         {"name": "name", "number": 1, "type": "string"},
@@ -769,6 +786,13 @@ export const schema = {
       "fields": [
         {"name": "offers", "number": 1, "type": {"list": {"named": "VendorOffer"}}},
         {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "Wall": {
+      "fields": [
+        {"name": "size", "number": 1, "type": {"named": "Vec2"}},
+        {"name": "is_open", "number": 2, "type": "bool"},
       ],
       "kind": "struct",
     },

@@ -661,6 +661,12 @@ export interface SocialReportRequest {
   line?: ChatLine | undefined;
 }
 
+/** The request of `move.sprint`. */
+export interface Sprint {
+  /** It ends with the session. */
+  is_on: boolean;
+}
+
 /** The state of one character's key, and the reply of `tally.add`. */
 export interface Tally {
   /** The calls so far. */
@@ -733,6 +739,12 @@ export interface Trading {
   theirs: TradeSide;
 }
 
+/** Metres east and south. */
+export interface Vec2 {
+  x: number;
+  y: number;
+}
+
 /** Makes an entity a merchant, or a place for crafting. */
 export interface Vendor {
   /** It offers the rows with this value in the column `vendor`. */
@@ -775,6 +787,14 @@ export interface VendorOffers {
   next: string;
 }
 
+/** Blocks movement, paths and sight in a rectangle around its entity. */
+export interface Wall {
+  /** In metres, to the east and to the south. */
+  size: Vec2;
+  /** An open door blocks nothing. */
+  is_open: boolean;
+}
+
 /** A character's currencies and stacks, for its player. It is a copy: changing it moves no goods. */
 export interface Wallet {
   /** By the asset's id. An amount of zero is left out. */
@@ -789,6 +809,7 @@ export interface Components {
   Pile?: Pile;
   Trading?: Trading;
   Vendor?: Vendor;
+  Wall?: Wall;
   Wallet?: Wallet;
 }
 
@@ -807,6 +828,7 @@ export const EntityKind = {
   SocialMuted: 47958949,
   Trading: 3911402,
   Vendor: 245644915,
+  Wall: 167567925,
   Wallet: 26364108,
 } as const;
 
@@ -827,6 +849,7 @@ export interface GameTypes {
     'chat.leave': { request: ByName; reply: Empty };
     'chat.report': { request: SocialReportRequest; reply: Empty };
     'chat.say': { request: ChatSay; reply: Empty };
+    'door.toggle': { request: Empty; reply: Empty };
     'fight.show': { request: Empty; reply: FightState };
     'fight.strike': { request: Empty; reply: Empty };
     'friends.add': { request: ByName; reply: Empty };
@@ -871,6 +894,8 @@ export interface GameTypes {
     'market.terms': { request: Empty; reply: MarketTerms };
     'match.cancel': { request: Empty; reply: Empty };
     'match.join': { request: MatchJoin; reply: Empty };
+    'move.dash': { request: Empty; reply: Empty };
+    'move.sprint': { request: Sprint; reply: Empty };
     'party.accept': { request: GroupAccept; reply: Empty };
     'party.info': { request: Empty; reply: GroupInfo };
     'party.invite': { request: ByName; reply: Empty };

@@ -158,9 +158,16 @@ fn unequip(ctx: &mut Ctx<'_>, who: Entity, BagItem { item }: BagItem) -> Result 
 
 fn pick_up(ctx: &mut Ctx<'_>, who: Entity, BagPickUp { pile, lots }: BagPickUp) -> Result {
     let reach_m = ctx.setting::<Inventory>()?.reach_m;
-    let is_near = |pile: &Entity| ctx.has::<Pile>(*pile) && ctx.distance(who, *pile).is_ok_and(|it| it <= reach_m);
+    let is_near = |pile: &Entity| {
+        ctx.has::<Pile>(*pile) && ctx.notices(who, *pile) && ctx.distance(who, *pile).is_ok_and(|it| it <= reach_m)
+    };
+    // A hidden pile must not cover a visible one.
+    let seen = |nearest| match ctx.notices(who, nearest) {
+        true => Some(nearest),
+        false => ctx.near(ctx.position(who).ok()?, reach_m).into_iter().find(is_near),
+    };
     let pile = pile
-        .or_else(|| ctx.nearest_with::<Pile>(who, reach_m))
+        .or_else(|| ctx.nearest_with::<Pile>(who, reach_m).and_then(seen))
         .filter(is_near)
         .or_refuse("there is nothing within reach")?;
     ctx.transfer(pile, who, if lots.is_empty() { ctx.goods(pile)? } else { Goods { lots } }, "picked up")?;

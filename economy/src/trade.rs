@@ -159,7 +159,7 @@ fn open(ctx: &mut Ctx<'_>, who: Entity, TradeOpen { partner: other }: TradeOpen)
     (!ctx.has::<Trading>(who)).or_refuse("you are trading already")?;
     let reach_m = ctx.setting::<Trade>()?.reach_m;
     let partner = ctx.character_id(other).filter(|_| ctx.distance(who, other).is_ok_and(|it| it <= reach_m));
-    let partner = partner.or_refuse("there is no such player within reach")?;
+    let partner = partner.filter(|_| ctx.notices(who, other)).or_refuse("there is no such player within reach")?;
     ctx.insert(who, Trading { partner, name: ctx.name(other)?.to_owned(), ..Trading::default() })?;
     Ok(step(ctx, who, Step::Join { partner })?.or_undo(TradeEnded { is_done: false }))
 }

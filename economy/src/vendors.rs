@@ -126,7 +126,12 @@ impl Deal {
 /// The values of the column `vendor` that a character can reach.
 fn within_reach(ctx: &Ctx<'_>, who: Entity) -> Result<BTreeSet<Option<String>>> {
     let near = ctx.near(ctx.position(who)?, ctx.setting::<Vendors>()?.reach_m);
-    Ok(near.into_iter().map(|it| Some(ctx.get::<Vendor>(it).ok()?.name.clone())).chain([None]).collect())
+    Ok(near
+        .into_iter()
+        .filter(|it| ctx.notices(who, *it))
+        .map(|it| Some(ctx.get::<Vendor>(it).ok()?.name.clone()))
+        .chain([None])
+        .collect())
 }
 
 fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -> Result<VendorOffers> {

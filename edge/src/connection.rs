@@ -56,6 +56,8 @@ pub(crate) struct Conn<S> {
     pub(crate) viewer: Option<Viewer>,
     /// What it must be shown, until there is a viewer.
     pub(crate) pinned: Vec<u64>,
+    /// The same for the groups that the character is in.
+    pub(crate) groups: Vec<u64>,
     /// Where its session is listed.
     pub(crate) place: Option<(GroupId, SessionKey)>,
     /// The region whose ticks its frames follow.
@@ -246,6 +248,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         own_instance: None,
         viewer: None,
         pinned: Vec::new(),
+        groups: Vec::new(),
         place: None,
         home: None,
         misplaced_since: None,

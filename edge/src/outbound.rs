@@ -7,11 +7,11 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
 
-use marchland_types::limits::{SERVER_MESSAGE_MAX_BYTES, WALLS_MAX_BYTES};
+use marchland_types::limits::{WALLS_MAX_BYTES, WIDE_MESSAGE_MAX_BYTES};
 use tokio::io::AsyncWrite;
 
 /// Room for the largest message and for the walls, which do not wait until the socket is writable.
-const UNSENT_MAX_BYTES: usize = SERVER_MESSAGE_MAX_BYTES + WALLS_MAX_BYTES + 2048;
+const UNSENT_MAX_BYTES: usize = WIDE_MESSAGE_MAX_BYTES + WALLS_MAX_BYTES + 2048;
 /// Written before a message, for [`frame`] to fill in.
 pub(crate) const HEADER_ROOM: [u8; 10] = [0; 10];
 

@@ -159,8 +159,13 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 conn_mut.session.handle_batch(now, group, session, &mut effects);
                 if conn_mut.session.is_at(group) {
                     match &mut conn_mut.viewer {
-                        Some(viewer) => viewer.pin(&session.pinned),
-                        None => session.pinned.clone_into(&mut conn_mut.pinned),
+                        Some(viewer) => {
+                            viewer.pin(&session.pinned);
+                            viewer.set_groups(&session.audiences);
+                        }
+                        None => {
+                            (conn_mut.pinned, conn_mut.groups) = (session.pinned.clone(), session.audiences.clone())
+                        }
                     }
                 }
                 after(conn, effects);

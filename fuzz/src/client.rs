@@ -29,6 +29,7 @@ pub(crate) fn hello(how: How) -> Vec<u8> {
         client_name: "fuzz".into(),
         can_wait: true,
         wants_walls: true,
+        visible_max: 256,
     }))
 }
 

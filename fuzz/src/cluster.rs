@@ -30,7 +30,13 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         attaches: vec![AttachOrder { character: 1, epoch: 1, attach: 2, secret_hash, last_reply_seq: 0 }],
         ..EdgeToRegion::default()
     };
-    let ghosts = GhostBatch { from_group: 77, tick: 4, ghosts: Bytes::from_static(&[1; 48]), lively: true };
+    let ghosts = GhostBatch {
+        walls: vec![1; 20].into(),
+        from_group: 77,
+        tick: 4,
+        ghosts: Bytes::from_static(&[1; 48]),
+        lively: true,
+    };
     let batch = RegionBatch { tick: 1, index: 1, cells: vec![Default::default()], ..RegionBatch::default() };
     let tagged = |kind: u8, message: Vec<u8>| [vec![kind], message].concat();
     vec![

@@ -32,6 +32,7 @@ use marchland_region_core::TileGround;
 pub use self::fault::{Fault, Lack, MapError};
 pub use self::reader::{Loaded, Reader};
 pub use self::report::{Marking, Report, Warning};
+pub use self::shapes::Shape;
 
 /// An object layer whose objects are places where a character stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,7 +121,7 @@ impl TiledMap {
         places: &[Places<'_>],
         read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<(Self, Vec<u32>), MapError> {
-        let Loaded { map, ids, report } = Reader::Unrecorded.load_with(path, places, read)?;
+        let Loaded { map, ids, report, .. } = Reader::Unrecorded.load_with(path, places, read)?;
         report.log();
         Ok((map, ids))
     }

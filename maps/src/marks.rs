@@ -68,6 +68,7 @@ impl Mark {
 pub(crate) struct Marks {
     /// The first reader knows only the property `solid`, on tiles and tile layers.
     pub(crate) is_first_reader: bool,
+    reads_object_names: bool,
     /// The names in the map's property `walls`, in lower case, and whether each has matched anything.
     own_names: BTreeMap<String, bool>,
     pub(crate) markings: Vec<Marking>,
@@ -75,8 +76,14 @@ pub(crate) struct Marks {
 }
 
 impl Marks {
-    pub(crate) fn new(is_first_reader: bool) -> Self {
-        Self { is_first_reader, own_names: BTreeMap::new(), markings: Vec::new(), warnings: Warnings::default() }
+    pub(crate) fn new(reader: crate::Reader) -> Self {
+        Self {
+            is_first_reader: reader == crate::Reader::V1,
+            reads_object_names: reader.version() >= Some(3),
+            own_names: BTreeMap::new(),
+            markings: Vec::new(),
+            warnings: Warnings::default(),
+        }
     }
 
     /// Takes the map's own names for walls.
@@ -141,6 +148,11 @@ impl Marks {
         let mark = self.of_name(class, || Marking::Class(shortened(class)));
         // A class like "wall_torch" names a thing on a wall.
         mark.filter(|mark| !matches!(mark, Mark::Wall(cause) if cause.is_guess()) || words(class).len() == 1)
+    }
+
+    /// The mark in an object's name. Only the map's own names count, because a "Wall clock" is no wall.
+    pub(crate) fn of_object_name(&mut self, name: &str) -> Option<Mark> {
+        (self.reads_object_names && self.is_own(name)).then(|| Mark::Wall(self.wall(Marking::Name(shortened(name)))))
     }
 
     fn of_name(&mut self, name: &str, marking: impl FnOnce() -> Marking) -> Option<Mark> {

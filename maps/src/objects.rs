@@ -12,7 +12,7 @@ use crate::layers::Layer;
 use crate::marks::{Mark, Marks};
 use crate::reader::Reading;
 use crate::report::{Marking, Warning};
-use crate::shapes::{Form, Outline, Point, rotated};
+use crate::shapes::{Form, Outline, Point, Shape, rotated};
 use crate::tileset::{Classes, Tile, Tilesets, flipped};
 use crate::values::{class, finite, number, properties, shortened};
 
@@ -60,7 +60,8 @@ impl Look {
         };
         if !marks.is_first_reader {
             let own = marks.of(node, || format!("object {}", node.attribute("id").unwrap_or("?")))?;
-            look.mark = Mark::first_certain([own, class(node).and_then(|class| marks.of_class(class))]);
+            let named = node.attribute("name").and_then(|name| marks.of_object_name(name));
+            look.mark = Mark::first_certain([own, named, class(node).and_then(|class| marks.of_class(class))]);
             look.form = Form::read(node)?;
             // Old versions of Tiled give a tile object the size 0.
             if let (Some([0.0, 0.0]), Some((tile, _))) = (size_px, &look.tile) {
@@ -108,6 +109,16 @@ impl Placed<'_> {
     /// Its centre, in pixels from the corner of tile 0, 0.
     pub(crate) fn at_px(&self) -> Point {
         self.in_map(self.stretched([0.5; 2]))
+    }
+
+    pub(crate) fn shape(&self, m_per_px: Point) -> Shape {
+        let Look { form, size_px, turned_degrees, .. } = &self.look;
+        Shape {
+            form: form.clone(),
+            size_px: size_px.unwrap_or_default(),
+            degrees: turned_degrees.unwrap_or(0.0),
+            m_per_px,
+        }
     }
 
     /// What it does to the cells under it, and its outlines in pixels. `None` if it leaves them as they are.

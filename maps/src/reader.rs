@@ -18,7 +18,7 @@ use crate::layers::Layers;
 use crate::marks::{Marks, answer};
 use crate::objects::{self, Placed};
 use crate::report::{Report, Warning};
-use crate::shapes::Raster;
+use crate::shapes::{Raster, Shape};
 use crate::tileset::{Classes, Tileset, Tilesets};
 use crate::values::{needed, properties, property};
 use crate::{MapObject, Places, TiledMap, spawn};
@@ -41,6 +41,8 @@ pub enum Reader {
     V1,
     /// Also reads JSON and the markings of other engines, and has defaults for `tile_m` and the spawn point.
     V2,
+    /// Also takes objects for walls if the map's property `walls` lists their name.
+    V3,
 }
 
 /// A map, and how it was read.
@@ -51,6 +53,8 @@ pub struct Loaded {
     pub map: TiledMap,
     /// The id that Tiled gave each of [`TiledMap::objects`], or 0. An object keeps its id when the map is edited.
     pub ids: Vec<u32>,
+    /// The shape of each of them.
+    pub shapes: Vec<Shape>,
     /// What to tell the designer.
     pub report: Report,
 }
@@ -91,12 +95,12 @@ impl Reading<'_> {
 
 impl Reader {
     /// The version for new worlds.
-    pub const LATEST: Self = Self::V2;
+    pub const LATEST: Self = Self::V3;
 
     /// The reader that a world records as this number, or does not record.
     #[must_use]
     pub fn from_version(version: Option<u32>) -> Option<Self> {
-        [Self::Unrecorded, Self::V1, Self::V2].into_iter().find(|reader| reader.version() == version)
+        [Self::Unrecorded, Self::V1, Self::V2, Self::V3].into_iter().find(|reader| reader.version() == version)
     }
 
     /// The number that a world records.
@@ -106,6 +110,7 @@ impl Reader {
             Self::Unrecorded => None,
             Self::V1 => Some(1),
             Self::V2 => Some(2),
+            Self::V3 => Some(3),
         }
     }
 
@@ -144,7 +149,7 @@ impl Reader {
         let mut reading = Reading {
             files: Files::new(read),
             faults: Faults::new(path),
-            marks: Marks::new(self == Self::V1),
+            marks: Marks::new(self),
             raster: Raster::default(),
             tilesets: BTreeMap::new(),
         };
@@ -214,6 +219,8 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
         classes_of(&cells, classes).map_err(|lack| faults.add(|| map.fault(map.root, None, lack))).ok()?;
     let id = |object: &Placed<'_>| object.node.attribute("id").and_then(|id| id.parse().ok()).unwrap_or(0);
     let mut ids: Vec<u32> = placed.iter().map(id).collect();
+    let m_per_px = tile_px.map(|px| f64::from(scale) / px);
+    let mut shapes: Vec<_> = placed.iter().map(|object| object.shape(m_per_px)).collect();
     let object = |object: Placed<'_>| MapObject {
         at: at(&object),
         layer: place_of(&object).unwrap_or(object.layer.name).to_owned(),
@@ -236,8 +243,9 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     };
     objects.extend(starts);
     ids.resize(objects.len(), 0);
+    shapes.resize(objects.len(), Shape::rectangle([0.0; 2]));
     let map = TiledMap { ground, classes, class_names, objects, properties: properties(map.root) };
-    Some(Loaded { map, ids, report })
+    Some(Loaded { map, ids, shapes, report })
 }
 
 fn tile_m(value: Option<String>) -> Result<f32, Lack> {

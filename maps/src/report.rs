@@ -78,6 +78,8 @@ pub enum Marking {
     Layer(String),
     /// This class of a tile or object.
     Class(String),
+    /// This name of an object.
+    Name(String),
     /// Shapes from the Tile Collision Editor.
     TileShapes,
     /// Tile objects whose tile has a wall's property or class.
@@ -98,6 +100,7 @@ impl fmt::Display for Marking {
             Self::Property(name) => write!(f, "the property `{}`", name.escape_debug()),
             Self::Layer(name) => write!(f, "the layer `{}`", name.escape_debug()),
             Self::Class(name) => write!(f, "the class `{}`", name.escape_debug()),
+            Self::Name(name) => write!(f, "the objects named `{}`", name.escape_debug()),
             Self::TileShapes => f.write_str("tile collision shapes"),
             Self::TileObjects => f.write_str("tile objects"),
             Self::Other => f.write_str("other markings"),
@@ -144,7 +147,7 @@ pub enum Warning {
     EmptyIsFloor,
     #[error(
         "version 1 of the map reader was used, which ignores some of this map's markings; version 2 finds {solid} \
-         solid tiles, from {sources}. To switch, run `up --upgrade`, or set `world.map_reader = 2` and upgrade the \
+         solid tiles, from {sources}. To switch, run `up --upgrade`, or set `world.map_reader = 3` and upgrade the \
          world, or use `Reader::LATEST` in the game's code"
     )]
     OlderReader { solid: u64, sources: String },

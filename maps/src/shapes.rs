@@ -4,7 +4,7 @@
 //! either, the cell that holds that part of it is solid too. So an imprecise edge does not block the next cell, and
 //! a thin wall has no gaps.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use roxmltree::Node;
 
@@ -26,7 +26,7 @@ pub(crate) enum Form {
     Ellipse,
     Point,
     Text,
-    Corners { points: Rc<[Point]>, is_closed: bool },
+    Corners { points: Arc<[Point]>, is_closed: bool },
 }
 
 impl Form {
@@ -45,7 +45,7 @@ impl Form {
     }
 }
 
-fn points(shape: Node<'_, '_>) -> Result<Rc<[Point]>, Lack> {
+fn points(shape: Node<'_, '_>) -> Result<Arc<[Point]>, Lack> {
     let number = |text: &str| text.parse().ok().filter(|number: &f64| number.abs() < 1e9);
     let point = |pair: &str| {
         let point = pair.split_once(',').and_then(|(x, y)| Some([number(x)?, number(y)?]));
@@ -96,6 +96,36 @@ impl Outline {
     fn edges(&self) -> impl Iterator<Item = [Point; 2]> {
         let closing = self.points.last().zip(self.points.first()).filter(|_| self.is_closed);
         self.points.windows(2).map(|pair| [pair[0], pair[1]]).chain(closing.map(|(last, first)| [*last, *first]))
+    }
+}
+
+/// The shape of an object. Its corners are computed on demand, because many objects can share one large template.
+#[derive(Clone, Debug)]
+pub struct Shape {
+    pub(crate) form: Option<Form>,
+    pub(crate) size_px: Point,
+    pub(crate) degrees: f64,
+    pub(crate) m_per_px: Point,
+}
+
+impl Shape {
+    /// A rectangle with these sides, in metres.
+    #[must_use]
+    pub fn rectangle(size_m: [f32; 2]) -> Self {
+        Self { form: None, size_px: size_m.map(f64::from), degrees: 0.0, m_per_px: [1.0; 2] }
+    }
+
+    /// Its outline, in metres from [`MapObject::at`](crate::MapObject::at). It has at least two points. If the shape has an
+    /// inside, the last point is the first again.
+    #[must_use]
+    pub fn outline(&self) -> Vec<[f32; 2]> {
+        let outline = Outline::of(self.form.as_ref(), self.size_px).filter(|outline| outline.points.len() > 1);
+        let Some(Outline { points, is_closed }) = outline else { return vec![[0.0; 2]; 2] };
+        let in_metres = |point: &Point| {
+            let turned = rotated([0, 1].map(|axis| point[axis] - self.size_px[axis] / 2.0), self.degrees);
+            [0, 1].map(|axis| (turned[axis] * self.m_per_px[axis]) as f32)
+        };
+        points.iter().chain(points.first().filter(|_| is_closed)).map(in_metres).collect()
     }
 }
 

@@ -34,6 +34,9 @@ pub struct Hello {
     /// the client predicts movement, and wants Walls
     #[prost(bool, tag = "6")]
     pub wants_walls: bool,
+    /// how many entities the client can have in view, up to 256; 0 means 64
+    #[prost(uint32, tag = "7")]
+    pub visible_max: u32,
     #[prost(oneof = "hello::How", tags = "2, 3")]
     pub how: ::core::option::Option<hello::How>,
 }
@@ -285,8 +288,32 @@ pub struct Frame {
     /// only in a full frame: the instance that the character is in; absent in the world
     #[prost(message, optional, tag = "17")]
     pub instance: ::core::option::Option<Instance>,
+    /// replaces the earlier ones; absent if they are unchanged, or in a full frame if none
+    #[prost(message, optional, tag = "18")]
+    pub obstacles: ::core::option::Option<Obstacles>,
 }
-/// A dungeon, a room or a match. It has its own map and its own coordinates.
+/// The closed doors and other walls that rules have placed near the character.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Obstacles {
+    /// the nearest 256
+    #[prost(message, repeated, tag = "1")]
+    pub boxes: ::prost::alloc::vec::Vec<Obstacle>,
+}
+/// A rectangle that blocks movement, in 1/64 m.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Obstacle {
+    /// its centre
+    #[prost(sint32, tag = "1")]
+    pub x: i32,
+    #[prost(sint32, tag = "2")]
+    pub z: i32,
+    /// from its centre to its east side
+    #[prost(uint32, tag = "3")]
+    pub half_x: u32,
+    #[prost(uint32, tag = "4")]
+    pub half_z: u32,
+}
+/// A dungeon, a room, a match, or one of the game's further maps. It has its own walls and coordinates.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Instance {
     /// differs between any two instances of a world
@@ -332,10 +359,28 @@ pub struct SelfState {
     /// how much of it is still to come
     #[prost(uint32, tag = "11")]
     pub move_left_ms: u32,
+    /// absent: the character walks at Welcome.max_speed, and does not dash
+    #[prost(message, optional, tag = "12")]
+    pub gait: ::core::option::Option<Gait>,
+}
+/// What the rules do to the character's movement.
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct Gait {
+    /// m/s for the moves that are still to come; 0 roots the character
+    #[prost(float, tag = "1")]
+    pub speed: f32,
+    /// the velocity of a dash or a knock-back, in m/s
+    #[prost(float, tag = "2")]
+    pub dash_x: f32,
+    #[prost(float, tag = "3")]
+    pub dash_z: f32,
+    /// it runs in steps of tick_ms, before the moves that are still to come
+    #[prost(uint32, tag = "4")]
+    pub dash_left_ms: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Enter {
-    /// 0 to 127
+    /// 0 to 127, or to 255 if Hello.visible_max is above 64
     #[prost(uint32, tag = "1")]
     pub alias: u32,
     #[prost(uint64, tag = "2")]

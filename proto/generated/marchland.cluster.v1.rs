@@ -637,6 +637,11 @@ pub struct EntityRecord {
     pub audience: ::core::option::Option<Audience>,
     #[prost(uint64, tag = "12")]
     pub move_number: u64,
+    /// if not 0, the entity blocks a rectangle around it, in quanta
+    #[prost(uint32, tag = "13")]
+    pub wall_half_x: u32,
+    #[prost(uint32, tag = "14")]
+    pub wall_half_z: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Audience {
@@ -676,6 +681,9 @@ pub struct SessionBatch {
     /// of its character, here
     #[prost(uint64, tag = "5")]
     pub move_number: u64,
+    /// the groups that it is in; an Audience names them like characters
+    #[prost(uint64, repeated, tag = "6")]
+    pub audiences: ::prost::alloc::vec::Vec<u64>,
 }
 /// A character went to another region, with its session.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -138,6 +138,9 @@ pub struct GhostBatch {
     /// somebody is among them, something that moves, or something that wants to come over: wakes who sleeps
     #[prost(bool, tag = "4")]
     pub lively: bool,
+    /// the sender's placed walls near the receiver, also packed by its region core
+    #[prost(bytes = "bytes", tag = "5")]
+    pub walls: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SessionInputs {
@@ -395,12 +398,18 @@ pub struct Sanction {
     #[prost(string, tag = "3")]
     pub notice: ::prost::alloc::string::String,
 }
-#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Point {
     #[prost(float, tag = "1")]
     pub x: f32,
     #[prost(float, tag = "2")]
     pub z: f32,
+    /// empty: the map that the character is on
+    #[prost(string, tag = "3")]
+    pub map: ::prost::alloc::string::String,
+    /// the map's spawn point, instead of x and z
+    #[prost(bool, tag = "4")]
+    pub at_spawn: bool,
 }
 /// Directory to every service group, as the body of a GameMessage.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

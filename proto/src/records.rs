@@ -9,6 +9,8 @@
 //!                   dx, dy, dz lead here from the tick before; all three -128: they cannot, send absolute
 //!   OwnState  64 B  character u64 · applied_seq u64 · move_seq u64 · x y z vx vy vz f32 · discontinuity u32 ·
 //!                   move_left_ms u16 · flags u16 · slot u32 · yaw u8 · 3 B zero
+//!   Gait      64 B  0 u64 · speed dash_x dash_z f32 · dash_left_ms u16 · 42 B zero
+//!                   may follow an OwnState. An edge that does not know it finds no character 0, and skips it
 //!
 //! between edge and client (Frame.motion): runs of
 //!   kind u8 · count u8 · count records
@@ -125,6 +127,19 @@ pub struct OwnState {
     pub slot: u32,
     /// Facing, 256 steps a turn.
     pub yaw: u8,
+    /// `None` at normal speed, without a dash.
+    pub gait: Option<Gait>,
+}
+
+/// What the rules do to a character's movement.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Gait {
+    /// For its own moves, in metres per second.
+    pub speed: f32,
+    /// The velocity (east, south) of a dash, which runs before those moves.
+    pub dash: [f32; 2],
+    /// 0 without a dash.
+    pub dash_left_ms: u16,
 }
 
 impl OwnState {
@@ -145,12 +160,25 @@ impl OwnState {
         out.put_u32_le(self.slot);
         out.put_u8(self.yaw);
         out.put_bytes(0, 3);
+        if let Some(Gait { speed, dash: [x, z], dash_left_ms }) = self.gait {
+            out.put_u64_le(0);
+            [speed, x, z].into_iter().for_each(|value| out.put_f32_le(value));
+            out.put_u16_le(dash_left_ms);
+            out.put_bytes(0, 42);
+        }
     }
 
     /// All records of `bytes`. Refuses a length that is no multiple of the size.
     pub fn iter(bytes: &[u8]) -> Result<impl Iterator<Item = OwnState> + '_, Truncated> {
         check_multiple(bytes, Self::SIZE)?;
-        Ok(bytes.chunks_exact(Self::SIZE).map(|mut b| OwnState {
+        let gait = |mut b: &[u8]| Gait {
+            speed: b.get_f32_le(),
+            dash: [b.get_f32_le(), b.get_f32_le()],
+            dash_left_ms: b.get_u16_le(),
+        };
+        let mut records = bytes.chunks_exact(Self::SIZE).peekable();
+        let pairs = std::iter::from_fn(move || Some((records.next()?, records.next_if(|next| next[..8] == [0; 8]))));
+        Ok(pairs.map(move |(mut b, next)| OwnState {
             character: b.get_u64_le(),
             applied_seq: b.get_u64_le(),
             move_seq: b.get_u64_le(),
@@ -161,6 +189,7 @@ impl OwnState {
             flags: b.get_u16_le(),
             slot: b.get_u32_le(),
             yaw: b.get_u8(),
+            gait: next.map(|next| gait(&next[8..])),
         }))
     }
 }
@@ -333,11 +362,16 @@ mod tests {
             flags: 9,
             slot: 10,
             yaw: 11,
+            gait: None,
         };
         let mut out = Vec::new();
         own.put(&mut out);
         assert_eq!(out.len(), OwnState::SIZE);
         assert_eq!(OwnState::iter(&out).unwrap().collect::<Vec<_>>(), [own]);
+
+        let dashing = OwnState { gait: Some(Gait { speed: 8.0, dash: [1.0, -2.0], dash_left_ms: 150 }), ..own };
+        [dashing, own].iter().for_each(|state| state.put(&mut out));
+        assert_eq!(OwnState::iter(&out).unwrap().collect::<Vec<_>>(), [own, dashing, own]);
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod guests;
 mod hidden;
 mod proofs;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -26,6 +27,7 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_proto::records::{Motion, OwnState};
+use marchland_types::limits::GROUP_AUDIENCE;
 use marchland_types::{CellId, CharacterId, GroupId, LogIndex, MapEpoch, NodeId, RegionId, ReplicaId, Tick};
 use smallvec::SmallVec;
 use tokio::sync::mpsc;
@@ -69,14 +71,20 @@ pub struct TickChanges {
     pub gone_on: Vec<SessionMoved>,
     /// Characters that came from elsewhere: whoever waits for them is told everything.
     pub arrived: Vec<CharacterId>,
-    /// Events for whoever sees the place.
+    /// Characters that joined or left the group of an audience.
+    pub regrouped: Vec<CharacterId>,
+    /// Events for the players who see the place.
     pub events: Vec<(CellEvent, CellId)>,
 }
 
 impl TickChanges {
     /// Whether an edge may have other players than before.
     fn are_of_players(&self) -> bool {
-        !(self.attached.is_empty() && self.ended.is_empty() && self.arrived.is_empty() && self.gone_on.is_empty())
+        !(self.attached.is_empty()
+            && self.ended.is_empty()
+            && self.arrived.is_empty()
+            && self.gone_on.is_empty()
+            && self.regrouped.is_empty())
     }
 }
 
@@ -94,6 +102,10 @@ pub trait ViewSource {
     fn entity(&self, slot: u32) -> Option<EntityRecord>;
     /// Whether this is the hash of the secret that a character's session has now.
     fn proves(&self, character: CharacterId, hash: &[u8]) -> bool;
+    /// The groups that a character is in, as audiences name them.
+    fn groups(&self, _character: CharacterId) -> &[u64] {
+        &[]
+    }
 }
 
 /// When and at what rate a batch was made.
@@ -178,7 +190,8 @@ impl Link {
         self.missed_moves.clear();
         // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same character.
         self.fresh_sessions.extend(batch.attached.iter().map(|answer| CharacterId(answer.character)));
-        self.fresh_sessions.extend(changes.arrived.iter().filter(|character| follows(**character)));
+        self.fresh_sessions
+            .extend(changes.arrived.iter().chain(&changes.regrouped).filter(|character| follows(**character)));
     }
 
     /// Adds the hidden things that this edge's clients may see. `fresh`: cells of which the batch has a full view.
@@ -193,10 +206,14 @@ impl Link {
         let all = std::mem::take(&mut self.looks);
         let (node, sessions) = (self.node, &self.sessions);
         let plays = |character| sessions.speak_for(character, |hash| source.proves(character, hash));
+        let groups = LazyCell::new(|| {
+            BTreeSet::from_iter(sessions.characters().filter(|it| plays(*it)).flat_map(|it| source.groups(it)))
+        });
+        let is_here = |id: CharacterId| if id.0 & GROUP_AUDIENCE == 0 { plays(id) } else { groups.contains(&id.0) };
         let edge = Edge {
             cells: &self.cells,
             shown: &mut self.shown,
-            has: &|character| plays(character) || guests.have(character, node),
+            has: &|id| is_here(id) || guests.have(id, node),
             record: &|slot| source.entity(slot),
         };
         hidden.show(secrets, all, edge, batch);
@@ -359,7 +376,8 @@ impl Hub {
         let mut players = BTreeSet::new();
         for link in self.links.values() {
             let played = link.sessions.characters().filter(|character| link.speaks_for(*character, source));
-            players.extend(played.map(|character| (character, link.node)));
+            let with_groups = played.flat_map(|it| source.groups(it).iter().copied().map(CharacterId).chain([it]));
+            players.extend(with_groups.map(|id| (id, link.node)));
         }
         let mut by_node: BTreeMap<NodeId, Vec<u64>> = BTreeMap::new();
         for (character, node) in &players {

@@ -11,6 +11,7 @@
 //! | `delivery` | the fate of a message that fails |
 //! | `service` | world-wide services, and what their handlers can do |
 //! | [`goods`] | currencies, stacks and unique items, and their ledger |
+//! | `map` | maps, their objects, trigger areas and doors |
 //! | [`instances`] | dungeons, rooms and matches |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`drill`] | a game's own bots and invariants |
@@ -45,7 +46,7 @@ pub mod wire;
 pub use bytes::Bytes;
 pub use glam::{self, Vec2};
 pub use libm;
-pub use marchland_derive::{Component, Message, Resource};
+pub use marchland_derive::{Component, Message, Resource, content_folder};
 pub use marchland_maps::Reader as MapReader;
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
@@ -62,6 +63,7 @@ pub use crate::delivery::kept::{KeptMessage, KeptState};
 pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
 pub use crate::map::MapObject;
+pub use crate::map::wall::Wall;
 pub use crate::rules::{AnyGround, Rules};
 pub use crate::schedule::Schedule;
 pub use crate::service::{
@@ -72,7 +74,7 @@ pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 
 /// The version of this layer's behaviour that new worlds get. An existing world keeps its own until its next upgrade.
-pub const BEHAVIOUR: u32 = 3;
+pub const BEHAVIOUR: u32 = 4;
 
 /// What most rules need.
 pub mod prelude {
@@ -88,6 +90,6 @@ pub mod prelude {
     pub use crate::{
         App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,
         OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, content,
-        forward, forward_event, refuse,
+        content_folder, forward, forward_event, refuse,
     };
 }

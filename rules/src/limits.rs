@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use marchland_region_core::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES};
+pub use marchland_region_core::{WALL_SIDE_MAX_M, WALLS_MAX};
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGE_MAX_BYTES, KEPT_REPLIES_MAX_BYTES};
 
 /// A route's request.
@@ -102,6 +103,13 @@ pub const PROPERTY_MAX_BYTES: usize = 96;
 pub const INSTANCE_WAIT: Duration = Duration::from_secs(10);
 /// How long an instance keeps the seat of a character that is on its way.
 pub const SEAT_KEPT: Duration = Duration::from_secs(15);
+
+/// No speed factor or dash makes an entity faster than this, in metres per second.
+pub const SPEED_MAX: f32 = 50.0;
+/// The [factors](crate::Ctx::scale_speed) of one character's speed.
+pub const SPEED_FACTORS_MAX: usize = 16;
+/// A [dash](crate::Ctx::dash).
+pub const DASH_MAX: Duration = Duration::from_secs(2);
 
 /// An amount of an asset. JavaScript can represent every integer up to it.
 pub const AMOUNT_MAX: u64 = (1 << 53) - 1;

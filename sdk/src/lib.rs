@@ -56,6 +56,9 @@ struct Manual;
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]
 #[doc = include_str!("../../docs/drill.md")]
+#[doc = include_str!("../../docs/movement.md")]
+#[doc = include_str!("../../docs/many-maps.md")]
+#[doc = include_str!("../../docs/visibility.md")]
 struct ServicesManual;
 
 /// What most games need.
@@ -82,7 +85,7 @@ impl Run for App {
                 assert!(SERVED.set(served).is_ok(), "a process runs one app");
                 command::main_of_app(|_| {
                     let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
-                    game.map_report().inspect(|report| report.log());
+                    game.log_map_reports();
                     game.log_table_warnings();
                     Ok(Served { game: Arc::clone(game), parameters: parameters.clone(), map_json: map_json.clone() })
                 })

@@ -34,11 +34,16 @@ impl AnyServe for Demo {
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
-        fn with<const INSTANCES: bool, const ECONOMY: bool>(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
-            serve_social(&WorldConfig { social: true, instances: INSTANCES, economy: ECONOMY, ..world.clone() })
+        /// Each bit turns one feature on. The last one stands for open ground, which has no inn.
+        fn with<const BITS: u8>(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
+            let [instances, economy, movement, is_open] = [1, 2, 4, 8].map(|bit| BITS & bit != 0);
+            let ground = if is_open { GroundConfig::Open { side_m: 100.0 } } else { world.ground };
+            serve_social(&WorldConfig { social: true, instances, economy, movement, ground, ..world.clone() })
         }
-        let variants: [Serve<Rules>; _] =
-            [with::<true, true>, with::<true, false>, with::<false, true>, with::<false, false>];
+        let variants: [Serve<Rules>; _] = [
+            with::<7>, with::<3>, with::<1>, with::<0>, with::<2>, with::<4>, with::<5>, with::<6>, with::<12>,
+            with::<13>, with::<14>, with::<15>,
+        ];
         match variants.into_iter().find(|serve| crate::replay::is_recorded_with(args, *serve)) {
             Some(serve) => crate::replay::main(args, serve),
             None => crate::replay::main(args, serve),
@@ -66,8 +71,7 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
     Ok(Served { map_json, ..Served::new(game, parameters.encode_to_vec()) })
 }
 
-/// The same with chat, friends, parties, guilds and a leaderboard, and with instances and an economy if the world has
-/// them.
+/// The same with chat, friends, parties, guilds and a leaderboard, and with the world's further features.
 ///
 /// # Errors
 /// See [`serve`].
@@ -80,6 +84,12 @@ pub fn serve_social(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
     }
     if world.economy {
         app.plugin(frontier::economy::plugin);
+    }
+    if world.movement {
+        app.plugin(frontier::movement::plugin);
+        if world.map.is_none() && world.ground == GroundConfig::Map {
+            app.plugin(frontier::movement::inn);
+        }
     }
     let rules = app.build()?;
     Ok(Served { map_json, ..Served::new(rules, parameters) })

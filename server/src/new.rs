@@ -27,6 +27,7 @@ const GENERATED: &str = "godot/meadow.gd";
 const FILES: &[(&str, &str)] = &[
     ("Cargo.toml", include_str!("../../games/meadow/project.toml")),
     ("README.md", include_str!("../../games/meadow/project-readme.txt")),
+    ("build.rs", include_str!("../../games/meadow/build.rs")),
     ("content/assets.csv", include_str!("../../games/meadow/content/assets.csv")),
     ("content/map.tmx", include_str!("../../games/meadow/content/map.tmx")),
     ("godot/project.godot", include_str!("../../games/meadow/godot/project.godot")),

@@ -212,6 +212,7 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
         social: Some(world.social),
         instances: Some(world.instances),
         economy: Some(world.economy),
+        movement: Some(world.movement),
         ..Asked::default()
     };
     Ok(Layout::open(asked, &SystemEntropy)?)

@@ -13,8 +13,16 @@ pub const STANDBY_LAG_MAX: u64 = 4;
 pub const CELL_SIZE_M: f32 = 25.0;
 /// One metre in the packed position records: positions are multiples of 1/64 m.
 pub const QUANTA_PER_M: f32 = 64.0;
-/// Most entities that one client is shown at a time. An alias of a client fits in seven bits.
+/// Most entities that a client is shown at a time, unless its `Hello` accepts more.
 pub const VISIBLE_MAX: usize = 64;
+/// The same for a client that does. An alias is one byte.
+pub const VISIBLE_WIDE_MAX: usize = 256;
+/// The priority of an entity that no crowd displaces from a player's view.
+pub const PRIORITY_ALWAYS: u32 = u32::MAX;
+/// An id in an audience names a group instead of a character if it has this bit.
+pub const GROUP_AUDIENCE: u64 = 1 << 63;
+/// The placed walls that a client knows at a time.
+pub const OBSTACLES_MAX: usize = 256;
 /// Entities shown unless the configuration says otherwise.
 pub const VISIBLE_DEFAULT: usize = 32;
 /// Radius within which a client is shown entities unless the configuration says otherwise, in metres.
@@ -61,6 +69,8 @@ pub const CHARACTER_NEWS_CODE: u32 = 1_000_003;
 pub const EVENTS_DROPPED: (u32, &[u8]) = (1_000_000, &[0x08, 0]);
 /// Largest WebSocket message that a client is sent: a reply that goes alone, everything in view, and what happens near.
 pub const SERVER_MESSAGE_MAX_BYTES: usize = 160 * 1024;
+/// The same for a client that accepts more than [`VISIBLE_MAX`] entities.
+pub const WIDE_MESSAGE_MAX_BYTES: usize = 384 * 1024;
 /// Largest compressed wall bitmap that a client is sent. With larger walls, clients play without predicting them.
 pub const WALLS_MAX_BYTES: usize = 128 * 1024;
 const _: () = assert!(WALLS_MAX_BYTES + 1024 <= SERVER_MESSAGE_MAX_BYTES);

@@ -4,6 +4,7 @@
 //! A request for one region is safe to repeat (see `calls.rs` in `marchland-region`). A command for a character moves
 //! on to the next region only after a definite "not here", so it takes effect at most once.
 
+pub(crate) mod maps;
 pub(crate) mod node;
 mod report;
 #[cfg(test)]
@@ -49,13 +50,16 @@ pub enum CallGameError {
     /// The regions are not known.
     #[error("cannot list the regions: {0}")]
     Regions(OperateError),
+    /// The map is not known, or cannot be opened.
+    #[error(transparent)]
+    Map(OperateError),
 }
 
 #[derive(Clone, Debug)]
 enum Kind {
     /// Lists the named commands. Any one region can answer.
     List,
-    /// Runs in every region.
+    /// Runs in every region, and on every open map.
     Regions,
     /// Runs in the region that has this character.
     Character(String),
@@ -69,6 +73,8 @@ pub struct Call {
     body: Bytes,
     /// Only this region is called.
     pub region: Option<u32>,
+    /// Only this map is called. The main one is `world`.
+    pub map: Option<String>,
     /// For the audit log.
     pub reason: String,
 }
@@ -96,7 +102,7 @@ impl Call {
         if body.len() > BODY_MAX_BYTES {
             return Err(CallGameError::TooLarge(body.len()));
         }
-        Ok(Self { kind, code, body: body.into(), region: None, reason: String::new() })
+        Ok(Self { kind, code, body: body.into(), region: None, map: None, reason: String::new() })
     }
 
     /// Runs the command. `ask` sends a request to the cluster, and repeats it until there is an answer or time is up.
@@ -124,6 +130,11 @@ impl Call {
         if let Some(region) = self.region {
             return Ok(vec![region]);
         }
+        let maps = match (self.map.as_deref(), &self.kind) {
+            (Some("world"), _) | (None, Kind::List | Kind::Character(_)) => Vec::new(),
+            (Some(map), _) => return Ok(vec![maps::open(ask, map).await.map_err(CallGameError::Map)?]),
+            (None, Kind::Regions) => maps::list(ask).await.map_err(CallGameError::Regions)?,
+        };
         let reply = ask(What::Look(LookRequest::default())).await.map_err(CallGameError::Regions)?;
         let WorldLook { mut regions, occupied, .. } = reply.world.unwrap_or_default();
         let count = match self.kind {
@@ -135,12 +146,13 @@ impl Call {
         if !matches!(self.kind, Kind::Regions) {
             regions.sort_by_key(|region| (region.asleep, std::cmp::Reverse(region.players)));
         }
-        let instances = occupied.into_iter().filter(|_| matches!(self.kind, Kind::Character(_)));
+        let instances = occupied.into_iter().filter(|_| matches!(self.kind, Kind::Character(_)) && self.map.is_none());
         Ok(regions
             .iter()
             .take(count)
             .filter_map(|region| Some(region.ground.as_ref()?.region))
             .chain(instances)
+            .chain(maps.iter().filter_map(|map| map.region))
             .collect())
     }
 

@@ -27,6 +27,9 @@ pub(super) struct CallArgs {
     /// Run the command only in this region.
     #[arg(long)]
     region: Option<u32>,
+    /// Run the command only on this map. The main one is `world`.
+    #[arg(long, value_name = "NAME", conflicts_with = "region")]
+    map: Option<String>,
     /// Reason to record in the audit log.
     #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
     reason: String,
@@ -36,9 +39,23 @@ pub(super) struct CallArgs {
 }
 
 impl<W: Write> Terminal<'_, W> {
+    pub(super) async fn maps(&mut self) -> Ended {
+        let (cluster, end) = (self.cluster, Instant::now() + Duration::from_secs(30));
+        let maps = crate::call::maps::list(&|what| ask_until(cluster, what, end)).await?;
+        self.print(&std::collections::BTreeMap::from([("maps", maps)]), |all| {
+            let maps = &all["maps"];
+            let mut rows = super::output::table(&["map", "region", "players"]);
+            for map in maps {
+                let region = map.region.map_or("not visited yet".into(), |region| region.to_string());
+                rows.add_row([printable(&map.name), region, map.players.to_string()]);
+            }
+            if maps.is_empty() { "the game has only its main map\n".into() } else { format!("{rows}\n") }
+        })
+    }
+
     pub(super) async fn call(&mut self, args: &CallArgs) -> Ended {
         let mut call = Call::new(args.name.as_deref(), args.arguments.as_deref(), args.character.as_deref())?;
-        (call.region, call.reason) = (args.region, args.reason.clone());
+        (call.region, call.map, call.reason) = (args.region, args.map.clone(), args.reason.clone());
         let (cluster, end) = (self.cluster, Instant::now() + Duration::from_secs(args.timeout_s));
         let report = call.run(|what| ask_until(cluster, what, end)).await?;
         self.print(&report, if args.name.is_some() { results } else { commands })?;

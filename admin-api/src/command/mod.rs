@@ -171,6 +171,8 @@ enum AdminCommand {
     /// Spawn, list, show and despawn instances: dungeons, rooms and matches.
     #[command(subcommand)]
     Instance(instances::InstanceCommand),
+    /// List the game's further maps, with their regions and players.
+    Maps,
     /// List, retry and discard the messages that could not be delivered. Requires the admin role.
     #[command(subcommand)]
     Message(messages::MessageCommand),
@@ -373,6 +375,7 @@ impl AdminArgs {
             | AdminCommand::Player(_)
             | AdminCommand::Service(_)
             | AdminCommand::Instance(_)
+            | AdminCommand::Maps
             | AdminCommand::Message(_)
             | AdminCommand::Events(_)
             | AdminCommand::Ledger(_)
@@ -393,6 +396,7 @@ impl AdminArgs {
             AdminCommand::Call(args) => terminal.call(args).await,
             AdminCommand::Player(action) => terminal.player(action).await,
             AdminCommand::Service(command) => terminal.service(command).await,
+            AdminCommand::Maps => terminal.maps().await,
             AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,

@@ -48,6 +48,8 @@ pub(super) struct Wanted {
     character: Option<String>,
     /// Call only this region.
     region: Option<u32>,
+    /// Call only this map. The main one is `world`.
+    map: Option<String>,
     /// For the audit log; truncated to 256 bytes.
     #[serde(default)]
     reason: String,
@@ -60,7 +62,7 @@ pub(super) async fn call(
     body: Result<Json<Wanted>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Report>), Problem> {
     let end = Instant::now() + CALL_WITHIN;
-    let Json(Wanted { command, arguments, character, region, reason }) =
+    let Json(Wanted { command, arguments, character, region, map, reason }) =
         body.map_err(|bad| malformed(bad.body_text()))?;
     require_admin(&operator, "calls require")?;
     let is_code = command.as_ref().is_some_and(|name| name.parse::<u32>().is_ok());
@@ -69,8 +71,14 @@ pub(super) async fn call(
         json => json.to_string(),
     });
     let mut call = Call::new(command.as_deref(), arguments.as_deref(), character.as_deref()).map_err(malformed)?;
-    (call.region, call.reason) = (region, reason);
-    let report = call.run(|what| ask(&backend, &audit, &operator, what, end)).await.map_err(unavailable)?;
+    if region.is_some() && map.is_some() {
+        return Err(malformed("name a region or a map, not both"));
+    }
+    (call.region, call.map, call.reason) = (region, map, reason);
+    let report = call.run(|what| ask(&backend, &audit, &operator, what, end)).await.map_err(|error| match error {
+        crate::call::CallGameError::Map(OperateError::Refused(why)) => malformed(why),
+        error => unavailable(error),
+    })?;
     let status = match report.outcome {
         Outcome::Done => StatusCode::OK,
         Outcome::NotOnline | Outcome::Refused | Outcome::Panicked | Outcome::NotRun => StatusCode::CONFLICT,

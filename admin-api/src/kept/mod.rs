@@ -106,11 +106,11 @@ impl Keeper {
     }
 }
 
-fn refused(why: impl ToString) -> OperateError {
+pub(crate) fn refused(why: impl ToString) -> OperateError {
     OperateError::Refused(why.to_string())
 }
 
-async fn in_services<F: Future<Output = Result<OperateReply, OperateError>>>(
+pub(crate) async fn in_services<F: Future<Output = Result<OperateReply, OperateError>>>(
     ask: impl Fn(What) -> F,
     name: &str,
     arguments: String,

@@ -58,6 +58,8 @@ fn demo_schema() -> Result<Schema> {
     let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0))
         .plugin(frontier::instances::plugin)
         .plugin(frontier::economy::plugin)
+        .plugin(frontier::movement::plugin)
+        .plugin(frontier::movement::inn)
         .build()?;
     Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
 }

@@ -53,6 +53,8 @@ signal trading_changed(component: _Trading)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
 signal vendor_changed(component: _Vendor)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
+signal wall_changed(component: _Wall)
+## The player's component was added or changed. [code]null[/code] if it was removed.
 signal wallet_changed(component: _Wallet)
 
 ## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.
@@ -70,6 +72,7 @@ enum EntityKind {
 	SOCIAL_MUTED = 47958949,
 	TRADING = 3911402,
 	VENDOR = 245644915,
+	WALL = 167567925,
 	WALLET = 26364108,
 }
 
@@ -233,6 +236,7 @@ const SocialGuildRequests := _SocialGuildRequests
 const SocialGuildSearch := _SocialGuildSearch
 const SocialLineRemoved := _SocialLineRemoved
 const SocialReportRequest := _SocialReportRequest
+const Sprint := _Sprint
 const Tally := _Tally
 const TallyAdd := _TallyAdd
 const TradeAsked := _TradeAsked
@@ -242,11 +246,13 @@ const TradeOpen := _TradeOpen
 const TradeSide := _TradeSide
 const TradeWithdrawn := _TradeWithdrawn
 const Trading := _Trading
+const Vec2 := _Vec2
 const Vendor := _Vendor
 const VendorBrowse := _VendorBrowse
 const VendorDeal := _VendorDeal
 const VendorOffer := _VendorOffer
 const VendorOffers := _VendorOffers
+const Wall := _Wall
 const Wallet := _Wallet
 const Components := _Components
 const AssetPageReply := _AssetPageReply
@@ -367,6 +373,8 @@ func _on_own_changed(codes: Array[int]) -> void:
 		trading_changed.emit(own.trading)
 	if 245644915 in codes:
 		vendor_changed.emit(own.vendor)
+	if 167567925 in codes:
+		wall_changed.emit(own.wall)
 	if 26364108 in codes:
 		wallet_changed.emit(own.wallet)
 
@@ -492,6 +500,12 @@ static func chat_say(
 	message.to = to
 	message.text = text
 	return await client.act(32296242, message.encode())
+
+
+## Calls [code]door.toggle[/code].
+static func door_toggle(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(256614213, message.encode())
 
 
 ## Calls [code]fight.show[/code].
@@ -859,6 +873,19 @@ static func match_join(client: MarchlandClient, queue: String) -> MarchlandReply
 	var message := _MatchJoin.new()
 	message.queue = queue
 	return await client.act(142610968, message.encode())
+
+
+## Calls [code]move.dash[/code].
+static func move_dash(client: MarchlandClient) -> MarchlandReply:
+	var message := _Empty.new()
+	return await client.act(213168790, message.encode())
+
+
+## Calls [code]move.sprint[/code]. The request of `move.sprint`.
+static func move_sprint(client: MarchlandClient, is_on: bool) -> MarchlandReply:
+	var message := _Sprint.new()
+	message.is_on = is_on
+	return await client.act(26435198, message.encode())
 
 
 ## Calls [code]party.accept[/code]. The request of `party.accept` and `guild.accept`.
@@ -2105,6 +2132,8 @@ class _Components:
 	var trading: _Trading
 	## Makes an entity a merchant, or a place for crafting.
 	var vendor: _Vendor
+	## Blocks movement, paths and sight in a rectangle around its entity.
+	var wall: _Wall
 	## A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
 	var wallet: _Wallet
 
@@ -2130,6 +2159,9 @@ class _Components:
 		if vendor != null:
 			writer.write_uint64(1965159322)
 			writer.write_bytes(vendor.encode())
+		if wall != null:
+			writer.write_uint64(1340543402)
+			writer.write_bytes(wall.encode())
 		if wallet != null:
 			writer.write_uint64(210912866)
 			writer.write_bytes(wallet.encode())
@@ -2163,6 +2195,12 @@ class _Components:
 					vendor = _Vendor.new()
 				vendor.merge_from(reader)
 				reader.leave(outer)
+			elif key == 1340543402:
+				var outer := reader.enter()
+				if wall == null:
+					wall = _Wall.new()
+				wall.merge_from(reader)
+				reader.leave(outer)
 			elif key == 210912866:
 				var outer := reader.enter()
 				if wallet == null:
@@ -2170,7 +2208,15 @@ class _Components:
 				wallet.merge_from(reader)
 				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 in [160194513, 39619117, 3911402, 245644915, 26364108])
+				var known: Array[int] = [
+					160194513,
+					39619117,
+					3911402,
+					245644915,
+					167567925,
+					26364108,
+				]
+				reader.skip(key, key >> 3 in known)
 
 
 ## An entry of a character's list. It is also the event that is pushed when the entry changes.
@@ -4155,6 +4201,37 @@ class _SocialReportRequest:
 				reader.skip(key, key >> 3 <= 3)
 
 
+## The request of `move.sprint`.
+class _Sprint:
+	extends RefCounted
+	## It ends with the session.
+	var is_on := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Sprint:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Sprint.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if is_on:
+			writer.write_uint64(8)
+			writer.write_bool(is_on)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				is_on = reader.read_bool()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
 class _StringToLot:
 	extends RefCounted
 	var key := ""
@@ -4623,6 +4700,42 @@ class _U32ToLot:
 				reader.skip(key_here, key_here >> 3 <= 2)
 
 
+## Metres east and south.
+class _Vec2:
+	extends RefCounted
+	var x := 0.0
+	var y := 0.0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Vec2:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Vec2.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if x != 0.0:
+			writer.write_uint64(13)
+			writer.write_float(x)
+		if y != 0.0:
+			writer.write_uint64(21)
+			writer.write_float(y)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 13:
+				x = reader.read_float()
+			elif key == 21:
+				y = reader.read_float()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
 ## Makes an entity a merchant, or a place for crafting.
 class _Vendor:
 	extends RefCounted
@@ -4836,6 +4949,43 @@ class _VendorOffers:
 				reader.leave(outer)
 			elif key == 18:
 				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## Blocks movement, paths and sight in a rectangle around its entity.
+class _Wall:
+	extends RefCounted
+	## In metres, to the east and to the south.
+	var size := Vector2.ZERO
+	## An open door blocks nothing.
+	var is_open := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Wall:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Wall.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		writer.write_uint64(10)
+		writer.write_vector2(size)
+		if is_open:
+			writer.write_uint64(16)
+			writer.write_bool(is_open)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				size = reader.read_vector2()
+			elif key == 16:
+				is_open = reader.read_bool()
 			else:
 				reader.skip(key, key >> 3 <= 2)
 

@@ -1,5 +1,6 @@
 //! What a client's frame costs, in microseconds per client and tick, in the crowd workload: a square with 40 others
-//! within 50 m, 5 m/s, the 32 nearest shown, all clients on one edge.
+//! within 50 m, 5 m/s, the 32 nearest shown, all clients on one edge. A denser crowd, with 400 others within 50 m,
+//! then compares the limits of `edge.visible_max`.
 //!
 //! `cargo run --release -p marchland-edge-core --example frame_cost`
 //!
@@ -36,16 +37,16 @@ fn now() -> Instant {
 
 fn main() {
     println!(
-        "{:>6} {:>10} {:>12} {:>10} {:>12} {:>10}",
-        "N", "ingest us", "pick+write", "frame us", "bytes/frame", "baseline"
+        "{:>6} {:>6} {:>6} {:>10} {:>12} {:>10} {:>12} {:>10}",
+        "N", "near", "shown", "ingest us", "pick+write", "frame us", "bytes/frame", "baseline"
     );
-    for n in [500usize, 1000] {
-        measure(n);
+    for (n, near, shown) in [(500, 40, 32), (1000, 40, 32), (1000, 400, 32), (1000, 400, 64), (1000, 400, 256)] {
+        measure(n, near, shown);
     }
 }
 
-fn measure(n: usize) {
-    let side = (n.max(50) as f32 * std::f32::consts::PI * 2_500.0 / 40.0).sqrt();
+fn measure(n: usize, near: u16, visible_max: usize) {
+    let side = (n.max(50) as f32 * std::f32::consts::PI * 2_500.0 / f32::from(near)).sqrt();
     let mut seed = 7;
     let mut walkers: Vec<Walker> = (0..n)
         .map(|_| Walker {
@@ -55,12 +56,13 @@ fn measure(n: usize) {
             cell: u32::MAX,
         })
         .collect();
-    let config = InterestConfig::default();
+    let config = InterestConfig { visible_max, ..InterestConfig::default() };
     let (mut views, map) = (Views::default(), RegionMap::default());
     let region = views.open(GroupId::region(WorldId(1), RegionId(1)));
     let mut clients: Vec<_> = (0..n)
         .map(|i| {
             let mut viewer = Viewer::new(i as u64, 1 << 32 | i as u64, i as u32 % config.repick_every_ticks);
+            viewer.accept(256);
             viewer.follow(&mut views, region);
             (viewer, OwnView::default(), Replies::default())
         })
@@ -121,7 +123,10 @@ fn measure(n: usize) {
     };
     let (ingest, frames, copies) = (per(ingest), per(frames), per(copies));
     let size = bytes as f64 / count as f64;
-    println!("{n:>6} {ingest:>10.3} {frames:>12.3} {:>10.3} {size:>12.1} {copies:>10.3}", ingest + frames);
+    println!(
+        "{n:>6} {near:>6} {visible_max:>6} {ingest:>10.3} {frames:>12.3} {:>10.3} {size:>12.1} {copies:>10.3}",
+        ingest + frames
+    );
 }
 
 fn batch_of(walkers: &mut [Walker], side: f32, tick: u64, seed: &mut u64, fresh: &[u32]) -> RegionBatch {

@@ -12,8 +12,8 @@
 use bytes::BytesMut;
 use marchland_proto::records::{MotionRun, OwnState, put_i24};
 use marchland_types::limits::{
-    EVENTS_DROPPED, KEPT_REPLIES_MAX_BYTES, LOOK_MAX_BYTES, NAME_MAX_BYTES, QUANTA_PER_M, SERVER_MESSAGE_MAX_BYTES,
-    VISIBLE_MAX,
+    EVENTS_DROPPED, KEPT_REPLIES_MAX_BYTES, LOOK_MAX_BYTES, NAME_MAX_BYTES, OBSTACLES_MAX, QUANTA_PER_M,
+    SERVER_MESSAGE_MAX_BYTES, VISIBLE_MAX, VISIBLE_WIDE_MAX, WIDE_MESSAGE_MAX_BYTES,
 };
 
 use crate::interest::{Changes, InterestConfig, PickScratch, Seen, Standing, Viewer};
@@ -32,15 +32,17 @@ const EVENT_BYTES_PER_FRAME: usize = 4 * 1024;
 /// Most that an entity, an event or a reply costs beside its name, look or body; and the frame's own fields.
 const FIELDS_MAX_BYTES: usize = 96;
 
-// One reply that goes alone is more than all that go together.
-const _: () = assert!(
+/// One reply that goes alone is more than all that go together. An obstacle takes at most 20 bytes.
+const fn frame_max_bytes(visible: usize) -> usize {
     KEPT_REPLIES_MAX_BYTES
-        + VISIBLE_MAX * (NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES)
+        + OBSTACLES_MAX * 20
+        + visible * (NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES)
         + EVENT_BYTES_PER_FRAME
         + PUSH_BYTES_PER_FRAME
         + (EVENTS_PER_FRAME_MAX + 2) * FIELDS_MAX_BYTES
-        <= SERVER_MESSAGE_MAX_BYTES
-);
+}
+const _: () = assert!(frame_max_bytes(VISIBLE_MAX) <= SERVER_MESSAGE_MAX_BYTES);
+const _: () = assert!(frame_max_bytes(VISIBLE_WIDE_MAX) <= WIDE_MESSAGE_MAX_BYTES);
 
 /// What one client's session has of its own movement.
 #[derive(Clone, Copy, Debug, Default)]
@@ -153,6 +155,9 @@ impl FrameWriter {
                 // The client's message has the same fields as the stored one.
                 prost::encoding::message::encode(17, instance, body);
             }
+            if let Some(obstacles) = viewer.new_obstacles(views, config, at) {
+                prost::encoding::message::encode(18, obstacles, body);
+            }
         });
         own.changed = false;
         (viewer.is_new, viewer.came) = (false, false);
@@ -174,6 +179,14 @@ fn put_self(out: &mut Vec<u8>, own: &OwnState) {
         put_uint(out, 9, u64::from(own.discontinuity));
         put_uint(out, 10, own.move_seq);
         put_uint(out, 11, u64::from(own.move_left_ms));
+        if let Some(gait) = own.gait {
+            put_message(out, 12, |out| {
+                put_float(out, 1, gait.speed);
+                put_float(out, 2, gait.dash[0]);
+                put_float(out, 3, gait.dash[1]);
+                put_uint(out, 4, u64::from(gait.dash_left_ms));
+            });
+        }
     });
 }
 
@@ -260,21 +273,21 @@ fn put_absolute(runs: &mut [Vec<u8>; 4], alias: u8, hot: &Hot, with_height: bool
 }
 
 fn put_runs(out: &mut Vec<u8>, runs: &[Vec<u8>; 4]) {
-    let len: usize = runs.iter().filter(|run| !run.is_empty()).map(|run| 2 + run.len()).sum();
+    // A run counts its records in one byte.
+    let parts = |kind: MotionRun| runs[kind as usize].chunks(usize::from(u8::MAX) * kind.record_bytes());
+    let len: usize = MotionRun::ALL.into_iter().flat_map(parts).map(|run| 2 + run.len()).sum();
     if len == 0 {
         return;
     }
     put_length_delimited(out, 9, len);
-    for (kind, run) in MotionRun::ALL.into_iter().zip(runs.iter()) {
-        if !run.is_empty() {
+    for kind in MotionRun::ALL {
+        for run in parts(kind) {
             out.push(kind as u8);
             out.push((run.len() / kind.record_bytes()) as u8);
             out.extend_from_slice(run);
         }
     }
 }
-
-const _: () = assert!(VISIBLE_MAX <= u8::MAX as usize, "a run counts its records in one byte");
 
 /// Answers to inputs wait for the own state that covers these: it may come later when the region changes.
 fn put_replies(out: &mut Vec<u8>, replies: &mut Replies, applied_seq: u64, pushes: &mut Pushes) {
@@ -308,7 +321,7 @@ fn put_events(out: &mut Vec<u8>, views: &Views, viewer: &Viewer, config: &Intere
         let newest = view.revision().wrapping_sub(1);
         for event in view.events_after(part.sent.unwrap_or(newest)) {
             let (dx, dz) = (event.x as f32 - at[0] as f32, event.z as f32 - at[2] as f32);
-            let entitled = event.audience.as_ref().is_none_or(|list| list.binary_search(&viewer.character()).is_ok());
+            let entitled = viewer.is_in(event.audience.as_deref());
             let is_muted = event.unless.iter().any(|topic| viewer.pushes.topics.contains(topic));
             if !entitled || is_muted || dx * dx + dz * dz > radius * radius || event.body.len() > room {
                 continue;

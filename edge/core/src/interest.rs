@@ -13,8 +13,9 @@
 
 mod cells;
 mod crossing;
+mod obstacles;
 
-use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISIBLE_MAX};
+use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISIBLE_MAX, VISIBLE_WIDE_MAX};
 use marchland_types::prefetch::prefetch;
 
 use crate::view::RegionView;
@@ -29,7 +30,7 @@ pub const PINNED_MAX: usize = 16;
 pub struct InterestConfig {
     /// Within which entities come into view, in metres.
     pub radius_m: f32,
-    /// Most entities in view, at most [`VISIBLE_MAX`].
+    /// Most entities in view, at most [`VISIBLE_WIDE_MAX`].
     pub visible_max: usize,
     /// Ticks between two picks for one client.
     pub repick_every_ticks: u32,
@@ -59,7 +60,7 @@ pub enum BadInterest {
         most: f32,
     },
     /// More visible entities than aliases allow, or none.
-    #[error("visible_max is {found}, expected 1 to {VISIBLE_MAX}")]
+    #[error("visible_max is {found}, expected 1 to {VISIBLE_WIDE_MAX}")]
     Visible {
         /// Its value.
         found: usize,
@@ -78,7 +79,7 @@ impl InterestConfig {
         };
         length("radius_m", self.radius_m, 1.0, 1_000.0)?;
         length("hysteresis_m", self.hysteresis_m, 0.0, self.radius_m)?;
-        if !(1..=VISIBLE_MAX).contains(&self.visible_max) {
+        if !(1..=VISIBLE_WIDE_MAX).contains(&self.visible_max) {
             return Err(BadInterest::Visible { found: self.visible_max });
         }
         if self.repick_every_ticks == 0 {
@@ -157,7 +158,12 @@ pub struct Viewer {
     /// By alias.
     names: Vec<Name>,
     /// Bit per alias that may be given.
-    free: u128,
+    free: [u128; 2],
+    /// How many entities the client can have in view.
+    capacity: usize,
+    /// The groups that the character is in.
+    groups: Vec<u64>,
+    obstacles: Option<Box<obstacles::Sent>>,
     /// Where the cells were chosen, in metres, and by which map.
     cells_at: Option<([f32; 2], u32)>,
     pinned: Vec<u64>,
@@ -208,7 +214,10 @@ impl Viewer {
             seen: Vec::new(),
             limbo: Vec::new(),
             names: Vec::new(),
-            free: u128::MAX,
+            free: [u128::MAX; 2],
+            capacity: VISIBLE_MAX,
+            groups: Vec::new(),
+            obstacles: None,
             cells_at: None,
             pinned: Vec::new(),
             instance: 0,
@@ -247,13 +256,33 @@ impl Viewer {
         self.pinned.extend(entities.iter().take(PINNED_MAX));
     }
 
-    /// Everything must be sent anew: what the client knows is not certain.
+    /// Takes `Hello.visible_max`.
+    pub fn accept(&mut self, visible_max: u32) {
+        self.capacity = if visible_max == 0 { VISIBLE_MAX } else { visible_max as usize };
+    }
+
+    /// Sets the groups that the character is in. The next frame shows the effect.
+    pub fn set_groups(&mut self, groups: &[u64]) {
+        if self.groups != groups {
+            groups.clone_into(&mut self.groups);
+            self.arriving = self.arriving.max(1);
+        }
+    }
+
+    /// `audience` is sorted, and `None` stands for everyone.
+    #[inline]
+    pub(crate) fn is_in(&self, audience: Option<&[u64]>) -> bool {
+        audience.is_none_or(|ids| self.groups.iter().chain([&self.character]).any(|id| ids.binary_search(id).is_ok()))
+    }
+
+    /// Everything must be sent again: what the client knows is not certain.
     pub fn restart(&mut self) {
         self.is_new = true;
+        self.obstacles = None;
         self.arriving = ARRIVING_FRAMES;
         self.seen.clear();
         self.limbo.clear();
-        self.free = u128::MAX;
+        self.free = [u128::MAX; 2];
     }
 
     /// Drops who is gone, and picks anew when it is time or it has just arrived. Leaves are in `changes`, new ones at the end of
@@ -284,7 +313,7 @@ impl Viewer {
         }
         // Only now: an alias is not given in the frame in which it is freed.
         for &alias in &changes.leaves {
-            self.free |= 1 << alias;
+            self.free[usize::from(alias / 128)] |= 1 << (alias % 128);
         }
     }
 
@@ -307,7 +336,7 @@ impl Viewer {
         let several = self.parts.len() > 1;
         for &entity in self.pinned.iter().filter(|entity| **entity != self.entity) {
             if let Some((part, slot)) = self.find(views, entity, 0)
-                && views[self.parts[part].view].facts[slot as usize].may_see(self.character)
+                && self.is_in(views[self.parts[part].view].facts[slot as usize].audience.as_deref())
                 && !self.is_elsewhere(views, entity, part, slot)
             {
                 let key = scratch.bases[part] + slot;
@@ -349,7 +378,7 @@ impl Viewer {
                     continue;
                 }
                 let facts = &view.facts[slot as usize];
-                if !facts.may_see(self.character) || pinned.contains(&key) {
+                if !self.is_in(facts.audience.as_deref()) || pinned.contains(&key) {
                     continue;
                 }
                 if several && self.is_elsewhere(views, facts.entity, i, slot) {
@@ -360,11 +389,11 @@ impl Viewer {
                 candidates.push((counted * facts.nearness, key));
             }
         }
-        let most = config.visible_max.saturating_sub(self.limbo.len());
+        // One integer compares without branches. Entities that must be in view are negative, and the nearest come first.
+        let order = |(nearness, key): &(f32, u32)| i64::from(nearness.to_bits() as i32) << 32 | i64::from(*key);
+        let most = config.visible_max.min(self.capacity).saturating_sub(self.limbo.len());
         if scratch.candidates.len() > most {
             if most > 0 {
-                // One integer compares without branches. The only negative nearness is that of pinned entities.
-                let order = |(nearness, key): &(f32, u32)| i64::from(nearness.to_bits() as i32) << 32 | i64::from(*key);
                 scratch.candidates.select_nth_unstable_by_key(most - 1, order);
             }
             scratch.candidates.truncate(most);
@@ -394,9 +423,14 @@ impl Viewer {
         changes.crossed_from = self.seen.len();
         self.seen.append(&mut tail);
         changes.enters_from = self.seen.len();
+        if candidates.len() + self.limbo.len() + changes.leaves.len() > VISIBLE_WIDE_MAX {
+            // The aliases that were just freed cannot be used yet, so the least important entities wait for a later pick.
+            candidates.retain(|(_, key)| marks[*key as usize] == mark_chosen);
+            candidates.sort_unstable_by_key(order);
+        }
         let mut part = 0;
         for &(_, key) in candidates.iter() {
-            if marks[key as usize] != mark_chosen || self.free == 0 {
+            if marks[key as usize] != mark_chosen || self.free == [0; 2] {
                 continue;
             }
             while part > 0 && key < bases[part] {
@@ -405,8 +439,9 @@ impl Viewer {
             while bases.get(part + 1).is_some_and(|&next| key >= next) {
                 part += 1;
             }
-            let alias = self.free.trailing_zeros() as u8;
-            self.free &= self.free - 1;
+            let half = usize::from(self.free[0] == 0);
+            let alias = half as u8 * 128 + self.free[half].trailing_zeros() as u8;
+            self.free[half] &= self.free[half] - 1;
             let (view, slot) = (&views[self.parts[part].view], key - bases[part]);
             let (hot, facts) = (&view.hot[slot as usize], &view.facts[slot as usize]);
             if self.names.len() <= usize::from(alias) {

@@ -144,6 +144,8 @@ pub struct Session {
     pings: TokenBucket,
     actions: TokenBucket,
     walls: WallsSent,
+    /// From the client's `Hello`.
+    pub visible_max: u32,
 }
 
 impl Session {
@@ -160,6 +162,7 @@ impl Session {
             pings: TokenBucket::new(now, PINGS_PER_S, PINGS_BURST),
             actions: TokenBucket::new(now, config.actions_per_s, config.actions_per_s.saturating_mul(ACTIONS_BURST_S)),
             walls: WallsSent::Unwanted,
+            visible_max: 0,
         }
     }
 

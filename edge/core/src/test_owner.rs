@@ -22,6 +22,7 @@ pub(crate) struct Ent {
     looked: bool,
     pub(crate) audience: Option<Vec<u64>>,
     pub(crate) priority: u32,
+    pub(crate) wall: u32,
     pub(crate) move_number: u64,
 }
 
@@ -106,6 +107,7 @@ impl Owner {
             looked: true,
             audience: None,
             priority: 0,
+            wall: 0,
             move_number: 1,
         })
     }
@@ -162,6 +164,8 @@ impl Owner {
             priority: ent.priority,
             audience: ent.audience.clone().map(|characters| Audience { kind: 3, characters }),
             move_number: ent.move_number,
+            wall_half_x: ent.wall,
+            wall_half_z: ent.wall,
         }
     }
 

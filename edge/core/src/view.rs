@@ -15,7 +15,7 @@ use bytes::Bytes;
 use marchland_proto::cluster::{Audience, CellEvent, CellPart, EntityRecord, HandedOff, RegionBatch};
 use marchland_proto::records::Motion;
 use marchland_proto::storage::Instance;
-use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES};
+use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES, PRIORITY_ALWAYS};
 use marchland_types::{EntityId, GroupId, planted};
 
 use asked::Asked;
@@ -78,15 +78,10 @@ pub(crate) struct Facts {
     /// Raised each time that it goes to another region.
     pub(crate) move_number: u64,
     /// Factor by which its squared distance counts in interest: 1 for priority 0, less for more important ones.
+    /// It is negative for those that are always in view.
     pub(crate) nearness: f32,
     /// `None`: everyone may see it. Else the characters that may, sorted.
     pub(crate) audience: Option<Box<[u64]>>,
-}
-
-impl Facts {
-    pub(crate) fn may_see(&self, character: u64) -> bool {
-        self.audience.as_ref().is_none_or(|list| list.binary_search(&character).is_ok())
-    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -176,6 +171,10 @@ pub struct RegionView {
     continuous: bool,
     /// Revision at which somebody became visible to others than before.
     audiences: u32,
+    /// Half the sides of the entities that are walls, by slot.
+    pub(crate) walls: BTreeMap<u32, [u32; 2]>,
+    /// The revision at which one of them last changed.
+    pub(crate) walls_changed: u32,
     pub(crate) hot: Vec<Hot>,
     pub(crate) facts: Vec<Facts>,
     places: Vec<Place>,
@@ -215,6 +214,8 @@ impl RegionView {
             revision: 0,
             continuous: false,
             audiences: 0,
+            walls: BTreeMap::new(),
+            walls_changed: 0,
             hot: Vec::new(),
             facts: Vec::new(),
             places: Vec::new(),
@@ -605,13 +606,21 @@ impl RegionView {
         }
         facts.look = look;
         let weight = 1.0 + record.priority.min(15) as f32;
-        facts.nearness = 1.0 / (weight * weight);
+        facts.nearness = if record.priority == PRIORITY_ALWAYS { -1.0 } else { 1.0 / (weight * weight) };
         let audience = record.audience.as_ref().map(sorted);
         if facts.audience != audience {
             facts.audience = audience;
             self.audiences = revision;
         }
         self.put_in(slot, cell);
+        self.set_wall(slot, (record.wall_half_x > 0).then_some([record.wall_half_x, record.wall_half_z]));
+    }
+
+    fn set_wall(&mut self, slot: u32, wall: Option<[u32; 2]>) {
+        if self.walls.remove(&slot).or(wall).is_some() {
+            self.walls.extend(wall.map(|wall| (slot, wall)));
+            self.walls_changed = self.revision;
+        }
     }
 
     fn take_motion(&mut self, motion: &Motion) {
@@ -626,6 +635,9 @@ impl RegionView {
         let packable = at[0].abs() < PACKED_MAX && at[2].abs() < PACKED_MAX && i16::try_from(at[1]).is_ok();
         (hot.at, hot.yaw, hot.moved) = (at, motion.yaw, self.revision);
         hot.delta = if packable { motion.delta.unwrap_or(NO_DELTA) } else { NO_DELTA };
+        if self.walls.contains_key(&motion.slot) {
+            self.walls_changed = self.revision;
+        }
     }
 
     fn put_in(&mut self, slot: u32, cell: u32) {
@@ -661,6 +673,7 @@ impl RegionView {
     }
 
     fn vacate(&mut self, slot: u32) {
+        self.set_wall(slot, None);
         let hot = &mut self.hot[slot as usize];
         if hot.present() {
             hot.generation = hot.generation.wrapping_add(1);

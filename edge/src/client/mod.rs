@@ -238,6 +238,7 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
             client_name: options.client_name.clone(),
             can_wait: true,
             wants_walls: false,
+            visible_max: marchland_types::limits::VISIBLE_WIDE_MAX as u32,
         };
         client.send(Body::Hello(hello)).await?;
         let limit = if matches!(login, Login::Resume(_)) { policy.resume_within } else { policy.sign_in_within };

@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use marchland_proto::client::{AreaEvent, Instance, Push, Reply, SelfState};
+use marchland_proto::client::{AreaEvent, Instance, Obstacle, Obstacles, Push, Reply, SelfState};
 use marchland_proto::records::{ClientMotion, client_motions, metres};
 use prost::Message;
 
@@ -115,6 +115,7 @@ pub struct PlayerView {
     pushes: Vec<Push>,
     resyncs: u32,
     instance: Option<Instance>,
+    obstacles: Vec<Obstacle>,
     faults: Vec<Fault>,
 }
 
@@ -134,6 +135,7 @@ impl Default for PlayerView {
             pushes: Vec::new(),
             resyncs: 0,
             instance: None,
+            obstacles: Vec::new(),
             faults: Vec::new(),
         }
     }
@@ -177,6 +179,12 @@ impl PlayerView {
     #[must_use]
     pub fn instance(&self) -> Option<&Instance> {
         self.instance.as_ref()
+    }
+
+    /// The closed doors and other placed walls nearby.
+    #[must_use]
+    pub fn obstacles(&self) -> &[Obstacle] {
+        &self.obstacles
     }
 
     /// The player's own movement.
@@ -233,7 +241,7 @@ impl PlayerView {
         let mut info = FrameInfo { size_bytes: frame.len(), ..FrameInfo::default() };
         let (mut time_rate, mut applied_seq, mut frame_seq) = (100, 0, 0);
         let (mut leaves, mut motion): (&[u8], &[u8]) = (&[], &[]);
-        let (mut some_enters, mut instance) = (false, None);
+        let (mut some_enters, mut instance, mut obstacles) = (false, None, None);
         self.pushes.clear();
         fields(frame, |field, value| {
             match field {
@@ -250,6 +258,7 @@ impl PlayerView {
                 14 => frame_seq = value.uint(field)? as u32,
                 15 => self.pushes.push(Push::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 16 => self.resyncs += 1,
+                18 => obstacles = Some(Obstacles::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?.boxes),
                 17 => instance = Some(Instance::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 _ => {}
             }
@@ -259,6 +268,9 @@ impl PlayerView {
         self.count(frame_seq);
         let follows = info.region == self.info.region && info.tick == self.info.tick + 1;
         (self.time_rate, self.applied_seq) = (time_rate, self.applied_seq.max(applied_seq));
+        if info.full || obstacles.is_some() {
+            self.obstacles = obstacles.unwrap_or_default();
+        }
         if info.full {
             self.instance = instance;
             self.others.fill(None);
@@ -333,6 +345,9 @@ impl PlayerView {
             }
             Ok(())
         })?;
+        if alias >= ALIASES as u64 {
+            self.others.resize(marchland_types::limits::VISIBLE_WIDE_MAX, None);
+        }
         let place = usize::try_from(alias).ok().and_then(|at| self.others.get_mut(at)).ok_or(BadFrame::Records)?;
         if place.replace(other).is_some() {
             self.fault(Fault::AliasTaken(alias as u8));
@@ -412,6 +427,7 @@ fn own_state(bytes: &[u8]) -> Result<SelfState, BadFrame> {
             8 => own.flags = value.uint(field)? as u32,
             9 => own.discontinuity = value.uint(field)? as u32,
             10 => own.move_seq = value.uint(field)?,
+            12 => own.gait = Some(Message::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
             11 => own.move_left_ms = value.uint(field)? as u32,
             _ => {}
         }

@@ -155,6 +155,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 let phase = (welcome.character_id % u64::from(self.shared.options.interest.repick_every_ticks)) as u32;
                 let mut viewer = Viewer::new(welcome.character_id, welcome.self_entity, phase);
                 viewer.pin(&std::mem::take(&mut conn_mut.pinned));
+                viewer.set_groups(&std::mem::take(&mut conn_mut.groups));
+                viewer.accept(conn_mut.session.visible_max);
                 conn_mut.viewer = Some(viewer);
                 self.feeds.borrow_mut().add(welcome.character_id, conn);
                 self.shared.counters.client_came();

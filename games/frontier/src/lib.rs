@@ -10,6 +10,7 @@
 //! - [`social`]: plugins and services on top of these rules, with the typed API;
 //! - [`instances`]: a cave, an arena and a house, also with the typed API;
 //! - [`economy`]: a bag, a vendor, trade, mail, a market and guild banks;
+//! - [`movement`]: a sprint, a dash, a door, and an inn on a map of its own;
 //! - [`components`]: what the rules remember about entities;
 //! - [`map`]: content drawn in a designer's tool, compiled into the binary or read when a node starts;
 //! - `edition.rs`: later versions of the rules, and their migrations;
@@ -35,6 +36,7 @@ mod ground;
 pub mod instances;
 pub mod map;
 mod messages;
+pub mod movement;
 mod ore;
 mod parameters;
 pub mod social;

@@ -231,3 +231,23 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_third_reader_takes_an_object_whose_name_the_map_lists() {
+    let things = objects(
+        "things",
+        r#"<object name="Fence" x="32" y="16" width="16" height="16"/>
+        <object name="wall clock" x="64" y="16" width="16" height="16"/>"#,
+    );
+    let text = map("", &(things + &property("walls", r#"value="fence""#)));
+    assert_eq!(walls(&text), ONE_WALL);
+    assert_eq!(rows(&text_by(Reader::V2, &text).unwrap().map).join("/"), NO_WALL);
+}
+
+#[test]
+fn a_shape_is_turned_with_its_object() {
+    let Loaded { map, shapes, .. } =
+        load(&map("", &objects("things", r#"<object x="32" y="16" width="32" height="16" rotation="90"/>"#)));
+    assert_eq!(map.objects[0].at, [1.5, 2.0]);
+    assert_eq!(shapes[0].outline(), [[0.5, -1.0], [0.5, 1.0], [-0.5, 1.0], [-0.5, -1.0], [0.5, -1.0]]);
+}

@@ -169,6 +169,10 @@ impl<S: Seams> Backend for NodeBackend<S> {
         None
     }
 
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        self.game.as_ref().map(|game| game.maps()).unwrap_or_default()
+    }
+
     async fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
         let (name, options) = (name.to_owned(), options.to_owned());
         let checked = self.in_game("character check", move |game| game.check_character(&name, &options)).await;

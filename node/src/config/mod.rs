@@ -594,7 +594,7 @@ mod tests {
                 },
                 "world.map",
             ),
-            (|c| c.world.map_reader = Some(3), "world.map_reader must be between 1 and 2"),
+            (|c| c.world.map_reader = Some(4), "world.map_reader must be between 1 and 3"),
             (|c| c.world.vaults = Some(0), "world.vaults must be between 1 and 64"),
             (|c| c.world.name.clear(), "world.name"),
             (|c| c.node = 0, "node"),

@@ -127,7 +127,10 @@ impl NodeConfig {
         )?;
         let edge = &self.edge;
         check(edge.threads <= 256, "edge.threads must be at most 256")?;
-        check((1..=limits::VISIBLE_MAX).contains(&edge.visible_max), "edge.visible_max must be between 1 and 64")?;
+        check(
+            (1..=limits::VISIBLE_WIDE_MAX).contains(&edge.visible_max),
+            "edge.visible_max must be between 1 and 256",
+        )?;
         check((1.0..=1000.0).contains(&edge.view_radius_m), "edge.view_radius_m must be between 1 and 1000")?;
         check(edge.connections_max >= 1, "edge.connections_max must be at least 1")?;
         check(edge.connections_per_address_max >= 1, "edge.connections_per_address_max must be at least 1")?;

@@ -64,6 +64,9 @@ pub struct WorldConfig {
     /// The demo has a bag, a vendor, trade, mail, a market and guild banks. The same conditions apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub economy: bool,
+    /// The demo has a sprint, a dash, a door and an inn. The same conditions apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub movement: bool,
     /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
     #[serde(default)]
     pub exists: bool,
@@ -92,6 +95,7 @@ impl WorldConfig {
             social: false,
             instances: false,
             economy: false,
+            movement: false,
             exists: false,
         }
     }

@@ -108,6 +108,10 @@ pub trait WithServices: Send + Sync {
     fn check_character(&self, _name: &str, _options: &str) -> Result<(), String> {
         Ok(())
     }
+    /// See [`Game::maps`].
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        Vec::new()
+    }
     /// Describes a character, unless these rules cannot read its record.
     fn dossier(&self, _record: &[u8]) -> Option<Dossier> {
         None
@@ -127,6 +131,10 @@ impl<G: Game> WithServices for Typed<G> {
 
     fn dossier(&self, record: &[u8]) -> Option<Dossier> {
         Dossier::of(&*self.0, record).ok()
+    }
+
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        self.0.maps()
     }
 }
 

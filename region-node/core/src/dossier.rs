@@ -15,6 +15,8 @@ use crate::region::Region;
 pub struct Dossier {
     /// East and south, in metres.
     pub position: [f32; 2],
+    /// The further map that the position is on.
+    pub map: Option<&'static str>,
     /// See [`Game::summary`].
     pub summary: Option<String>,
     /// Each with its name, its stored bytes, and its JSON if [`Game::component_json`] knows it.
@@ -31,8 +33,10 @@ impl Dossier {
             let name = registry.columns.get(tag).map_or_else(|| format!("tag {tag}"), |column| column.name().into());
             (name, bytes.clone(), game.component_json(*tag, bytes))
         };
+        let (map, position) = game.map_of(&record).unzip();
         Ok(Self {
-            position: [record.body.position[0], record.body.position[2]],
+            map,
+            position: position.unwrap_or([record.body.position[0], record.body.position[2]]),
             summary: game.summary(&record),
             components: record.components.iter().map(describe).collect(),
             items: record.inventory.items,

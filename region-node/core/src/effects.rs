@@ -171,6 +171,8 @@ pub struct Effects<G: Game> {
     pub sessions_moved: Vec<SessionMoved>,
     /// Characters that came from elsewhere with their sessions.
     pub arrived: Vec<CharacterId>,
+    /// Characters that joined or left the group of an audience.
+    pub regrouped: Vec<CharacterId>,
     /// Whether anything was posted or trimmed.
     pub outbox_changed: bool,
     /// Messages that came after a gap: group and the number expected.
@@ -200,6 +202,7 @@ impl<G: Game> Default for Effects<G> {
             handed: Vec::new(),
             sessions_moved: Vec::new(),
             arrived: Vec::new(),
+            regrouped: Vec::new(),
             outbox_changed: false,
             gaps: Vec::new(),
             cuts: Vec::new(),
@@ -227,6 +230,7 @@ impl<G: Game> Effects<G> {
         self.handed.clear();
         self.sessions_moved.clear();
         self.arrived.clear();
+        self.regrouped.clear();
         self.outbox_changed = false;
         self.gaps.clear();
         self.cuts.clear();

@@ -51,7 +51,7 @@ impl Audience {
         }
     }
 
-    fn put(&self, out: &mut Writer) {
+    pub(crate) fn put(&self, out: &mut Writer) {
         out.u8(self.kind() as u8);
         if self.kind() != 0 {
             out.count(self.characters().len());
@@ -61,7 +61,7 @@ impl Audience {
         }
     }
 
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+    pub(crate) fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         let kind = input.u8()?;
         if kind == 0 {
             return Ok(Self::Public);

@@ -242,6 +242,22 @@ pub trait Game: Send + Sync + Sized + 'static {
         Err(BadParameters(format!("the game has no template {template:?}")))
     }
 
+    /// If the game has several maps, their names, each with its south-east corner in metres.
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        Vec::new()
+    }
+
+    /// The further map that a character is on or has signed out on, and its position there.
+    fn map_of(&self, _character: &Record) -> Option<(&'static str, [f32; 2])> {
+        None
+    }
+
+    /// A game master moves a character to a position, or else to the spawn point. An empty `map` is its current one.
+    /// Returns false to let the engine move it on this region's ground.
+    fn move_to_map(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _map: &str, _at: Option<[f32; 2]>) -> bool {
+        false
+    }
+
     /// See [`Context::open_instance`].
     fn instance_opened(&self, _ctx: &mut Context<'_, Self>, _body: &[u8]) {}
 
@@ -346,12 +362,25 @@ pub trait Game: Send + Sync + Sized + 'static {
         Err(Refusal::unknown_action())
     }
 
-    /// Full speed of any character, in metres a second; clients predict with it.
+    /// The normal speed of characters, in metres per second.
     fn max_speed(&self) -> f32 {
         5.0
     }
 
-    /// Full speed of this character now, at most [`Game::max_speed`]. Called every tick for everyone who walks.
+    /// The limit of [`Game::speed`]. Raise it for sprints and mounts.
+    fn top_speed(&self) -> f32 {
+        self.max_speed()
+    }
+
+    /// Whether to call [`Game::moved`].
+    fn watches_movement(&self) -> bool {
+        false
+    }
+
+    /// Runs in every tick after characters have moved, with each one's position before. A panic halts the region.
+    fn moved(&self, _ctx: &mut Context<'_, Self>, _before: &[(EntityId, [f32; 3])]) {}
+
+    /// This character's speed now, which its client predicts with. See [`Context::report_speed`].
     fn speed(&self, _world: &World, _who: EntityId) -> f32 {
         self.max_speed()
     }

@@ -8,7 +8,9 @@
 //! tick's number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated
 //! is in an order that the state alone decides.
 
+mod audience;
 mod behaviour;
+mod built_in;
 mod census;
 mod channel;
 mod checkpoint;
@@ -45,11 +47,13 @@ pub mod testing;
 mod timer;
 mod upgrade;
 mod view;
+mod wall;
 mod world;
 
 pub use marchland_proto::codes::Code;
 pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, RegionId, Tick};
 
+pub use crate::audience::GROUPS_MAX;
 pub use crate::behaviour::{NewerBehaviour, entry_format};
 pub use crate::census::Census;
 pub use crate::channel::PostError;
@@ -69,7 +73,7 @@ pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LO
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
 pub use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, NEIGHBOUR_SILENT_MS};
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
-pub use crate::ground::{Ground, OpenGround, TileGround, WALKER_RADIUS_M};
+pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};
 pub use crate::hash::{hash, mix};
 pub use crate::invariants::InvariantViolation;
@@ -88,6 +92,7 @@ pub use crate::upgrade::{
     RulesId, StateFacts, Untaken, activate_rules, asks_for_rules, order_rules, state_facts, try_rules,
 };
 pub use crate::view::RegionView;
+pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};
 pub use crate::world::core::ORDERS_REMEMBERED;
 pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};
 

@@ -2,10 +2,8 @@
 
 use marchland_types::EntityId;
 
-use crate::behaviour::Behaviour;
 use crate::codec::{CodecError, Reader, Writer};
-use crate::component::{Component, Registry};
-use crate::game::Game;
+use crate::component::Component;
 use crate::world::World;
 
 #[derive(Clone)]
@@ -25,21 +23,6 @@ impl Component for Muted {
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self { until_ms: input.u64()?, notice: String::from_utf8_lossy(input.bytes()?).into_owned() })
-    }
-}
-
-impl Registry {
-    /// The components of a game, and the engine's own. A component that no entity has is no part of the state.
-    pub(crate) fn of(game: &impl Game) -> Self {
-        let mut registry = Self::default();
-        game.components(&mut registry);
-        if !registry.columns.contains_key(&Muted::TAG) {
-            registry.add::<Muted>();
-        }
-        if !registry.resources.contains_key(&Behaviour::TAG) {
-            registry.add_lasting_resource::<Behaviour>();
-        }
-        registry
     }
 }
 

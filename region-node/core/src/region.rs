@@ -452,7 +452,11 @@ impl<G: Game> Region<G> {
     /// Own movement of a character that is in the world.
     #[must_use]
     pub fn own_state(&self, character: CharacterId) -> Option<OwnState> {
-        self.world.own_state(self.world.slot_of_character(character)?)
+        self.own_state_at(self.world.slot_of_character(character)?)
+    }
+
+    pub(crate) fn own_state_at(&self, slot: u32) -> Option<OwnState> {
+        self.world.own_state(slot).map(|own| OwnState { gait: self.gait_at(slot), ..own })
     }
 
     /// Every receiver with the messages that it has not acknowledged, in order.

@@ -110,8 +110,7 @@ impl<G: Game> RegionView<G> {
         reply.characters.sort_unstable();
         reply.sessions.sort_by_key(|session| session.character);
         let mut hashes = self.state.hashes(true, &mut Writer::new());
-        // A replica of an earlier release would otherwise seem to differ.
-        hashes.retain(|part| *part != (<crate::muted::Muted as crate::Component>::NAME, 0));
+        hashes.retain(|(name, hash)| *hash != 0 || !crate::built_in::OPTIONAL.contains(name));
         reply.components =
             hashes.into_iter().map(|(name, hash)| cluster::ComponentHash { name: name.into(), hash }).collect();
         reply

@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_proto::cluster::EdgePlayers;
-use marchland_region_core::NEIGHBOUR_SILENT_MS;
-use marchland_types::limits::SESSIONS_PER_REGION_MAX;
+use marchland_region_core::{GROUPS_MAX, NEIGHBOUR_SILENT_MS};
+use marchland_types::limits::{GROUP_AUDIENCE, SESSIONS_PER_REGION_MAX};
 use marchland_types::{CharacterId, GroupId, NodeId};
 
-/// Players with the nodes whose edges serve them.
+/// Players and their groups, with the nodes whose edges serve them.
 type Players = BTreeSet<(CharacterId, NodeId)>;
 
 #[derive(Debug, Default)]
@@ -38,7 +38,8 @@ impl Guests {
         let of_node = |edge: &EdgePlayers| {
             edge.characters.iter().map(|character| (CharacterId(*character), NodeId(edge.node))).collect::<Vec<_>>()
         };
-        let players: Players = players.iter().flat_map(of_node).take(SESSIONS_PER_REGION_MAX).collect();
+        let players: Players =
+            players.iter().flat_map(of_node).take(SESSIONS_PER_REGION_MAX * (1 + GROUPS_MAX)).collect();
         let before = self.next_door.insert(neighbour, (self.now_ms, players));
         before.map(|(_, players)| players).unwrap_or_default() != self.next_door[&neighbour].1
     }
@@ -51,6 +52,11 @@ impl Guests {
     /// Region time went on, and characters went next door. `true` if somebody is no guest any more.
     pub(super) fn pass(&mut self, now_ms: u64, gone: impl Iterator<Item = CharacterId>) -> bool {
         self.now_ms = now_ms;
+        let mut gone = gone.peekable();
+        if gone.peek().is_some() {
+            // Their groups have left with them, so all groups that were here stay for a while.
+            self.gone.extend(self.here.range((CharacterId(GROUP_AUDIENCE), NodeId(0))..).map(|group| (*group, now_ms)));
+        }
         for character in gone {
             let served = self.here.range((character, NodeId(0))..=(character, NodeId(u32::MAX))).copied();
             self.gone.extend(served.map(|player| (player, now_ms)));

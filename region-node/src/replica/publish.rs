@@ -51,7 +51,7 @@ impl<G: Game> Replica<G> {
     fn changes(&mut self) -> TickChanges {
         let world = self.region.world();
         let mut changes = TickChanges::default();
-        let record = |slot: u32| world.at_slot(slot).map(|view| view.record());
+        let record = |slot: u32| world.at_slot(slot).map(|view| world.record(view));
         for change in self.effects.appeared.iter().chain(&self.effects.looks) {
             changes.entities.extend(record(change.slot).map(|r| (r, change.cell)));
         }
@@ -74,6 +74,7 @@ impl<G: Game> Replica<G> {
         }
         changes.gone_on = std::mem::take(&mut self.effects.sessions_moved);
         changes.arrived = std::mem::take(&mut self.effects.arrived);
+        changes.regrouped = std::mem::take(&mut self.effects.regrouped);
         changes.own = std::mem::take(&mut self.effects.own);
         let mut sessions: BTreeMap<CharacterId, SessionBatch> = BTreeMap::new();
         for reply in self.effects.replies.drain(..) {
@@ -81,6 +82,7 @@ impl<G: Game> Replica<G> {
                 character: reply.character.0,
                 epoch: reply.epoch.0,
                 pinned: pinned(&self.region, reply.character),
+                audiences: world.groups_of(reply.character).to_vec(),
                 ..SessionBatch::default()
             });
             batch.replies.push(reply.reply);
@@ -108,7 +110,7 @@ pub(super) struct Source<'a, G: Game>(pub(super) &'a Region<G>);
 
 impl<G: Game> ViewSource for Source<'_, G> {
     fn cell(&self, cell: CellId) -> Vec<EntityRecord> {
-        self.0.cell_entities(cell).map(|view| view.record()).collect()
+        self.0.cell_entities(cell).map(|view| self.0.world().record(view)).collect()
     }
 
     fn own(&self, character: CharacterId) -> Option<OwnState> {
@@ -124,6 +126,7 @@ impl<G: Game> ViewSource for Source<'_, G> {
             epoch: session.epoch.0,
             replies,
             pinned: pinned(self.0, character),
+            audiences: self.groups(character).to_vec(),
             move_number,
         })
     }
@@ -133,7 +136,11 @@ impl<G: Game> ViewSource for Source<'_, G> {
     }
 
     fn entity(&self, slot: u32) -> Option<EntityRecord> {
-        self.0.world().at_slot(slot).map(|view| view.record())
+        self.0.world().at_slot(slot).map(|view| self.0.world().record(view))
+    }
+
+    fn groups(&self, character: CharacterId) -> &[u64] {
+        self.0.world().groups_of(character)
     }
 
     fn proves(&self, character: CharacterId, hash: &[u8]) -> bool {

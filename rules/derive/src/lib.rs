@@ -3,6 +3,7 @@
 
 mod attributes;
 mod codec;
+mod folder;
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -26,6 +27,13 @@ pub fn component(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 #[proc_macro_derive(Resource, attributes(resource, field))]
 pub fn resource(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     expand(&parse_macro_input!(input), Role::Resource).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+/// Compiles all maps, tilesets and templates of a folder and its subfolders into the game, for `App::maps`. The path
+/// is relative to the game's `Cargo.toml`.
+#[proc_macro]
+pub fn content_folder(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    folder::expand(&parse_macro_input!(input)).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
 fn expand(input: &DeriveInput, role: Role) -> syn::Result<TokenStream> {

@@ -4,51 +4,12 @@ use std::collections::BTreeSet;
 
 use marchland_region_core::{hash, mix};
 
-use super::{App, SetupError, SetupErrors, Spawner, TypeInfo};
+use super::{App, SetupError, SetupErrors, TypeInfo};
 use crate::SeenBy;
 use crate::data::code_of;
-use crate::map::{Land, Map, MapObject};
+use crate::map::Land;
 use crate::rules::{MapEntity, Rules};
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
-
-const OPEN_SIDE_M: f32 = 200.0;
-
-fn map_entities(
-    spawners: &[(&'static str, Spawner)],
-    map: Option<&Map>,
-    errors: &mut Vec<SetupError>,
-) -> Vec<MapEntity> {
-    let (mut entities, mut selectors) = (Vec::new(), BTreeSet::new());
-    for &(selector, ref spawner) in spawners {
-        if !selectors.insert(selector) {
-            let (first, second) = ("one `map_object` call", "another");
-            errors.push(SetupError::Duplicate { what: "selector", name: selector, first, second });
-        }
-        let Some(Map { path: file, objects, .. }) = map else {
-            let is_unreadable = errors.iter().any(|error| matches!(error, SetupError::Map(_)));
-            errors.extend((!is_unreadable).then_some(SetupError::NoMap(selector)));
-            continue;
-        };
-        let mut ids = BTreeSet::new();
-        for object in objects.iter().filter(|object| object.is(selector)) {
-            let id = object.id;
-            match spawner(object) {
-                _ if !ids.insert(id) => errors.push(SetupError::ObjectId { file, id, selector }),
-                Ok(spawn) => {
-                    let key = u64::from(code_of(selector)) << 32 | u64::from(id);
-                    entities.push(MapEntity { key, position: object.position, spawn });
-                }
-                Err(error) => errors.push(SetupError::MapObject { file, id, selector, error }),
-            }
-        }
-        if ids.is_empty() {
-            let names = objects.iter().flat_map(MapObject::selectors).filter(|name| !name.is_empty());
-            let known = Vec::from_iter(names.collect::<BTreeSet<_>>()).join(", ");
-            errors.push(SetupError::UnusedSelector { file, selector, known });
-        }
-    }
-    entities
-}
 
 impl App {
     /// Checks the game, loads its map, and returns its rules. The app is empty afterwards.
@@ -57,17 +18,10 @@ impl App {
     /// Every mistake that was found.
     pub fn build(&mut self) -> Result<Rules, SetupErrors> {
         let mut app = std::mem::take(self);
-        let (files, reader) = (app.map_files.clone(), app.map_reader.unwrap_or(crate::MapReader::LATEST));
-        let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
-        let map = app.map.and_then(|map| load(map).map_err(|error| app.errors.push(error)).ok());
-        app.errors.extend(app.templates.load_maps(load));
-        for plan in app.templates.plans.values_mut() {
-            plan.map_entities = map_entities(&plan.spawners, plan.land.map.as_ref(), &mut app.errors);
-        }
-        let map_entities = map_entities(&app.spawners, map.as_ref(), &mut app.errors);
+        let (land, map_entities) = app.load_lands();
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
-        let land = map.map_or_else(|| Land::open(app.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
-        let (content_hash, own_filters) = (app.content_hash(land.hash(), &map_entities), app.filters.len());
+
+        let (content_hash, own_filters) = (app.content_hash(&land, &map_entities), app.filters.len());
         app.add_extensions();
         app.check_routes(own_filters);
         let schema = app.schema();
@@ -164,7 +118,7 @@ impl App {
 
     /// Covers all that replicas must agree on and that can be seen without running the rules. It ignores comments and
     /// colours. Stored worlds contain it, so its definition cannot change.
-    fn content_hash(&self, ground_hash: u64, map_entities: &[MapEntity]) -> u64 {
+    fn content_hash(&self, land: &Land, map_entities: &[MapEntity]) -> u64 {
         let json = |value: serde_json::Result<Vec<u8>>| hash(0, &value.expect("a schema is plain data"));
         let of = |ty: &TypeInfo| json(serde_json::to_vec(&ty.types().without_hints()));
         let call = |name: &str, request, reply| hash(mix(of(request), of(reply)), name.as_bytes());
@@ -184,8 +138,9 @@ impl App {
             .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))))
             .chain(self.services_hash())
             .chain(self.creation.iter().map(|creation| of(&creation.options)))
-            .chain(self.templates.hash());
+            .chain(self.templates.hash())
+            .chain(self.shapes_hash(land));
         let stored: Vec<_> = self.stored.iter().filter(|ty| self.is_hashed(&ty.name)).collect();
-        parts.fold(mix(ground_hash, json(serde_json::to_vec(&stored))), mix)
+        parts.fold(mix(land.hash(), json(serde_json::to_vec(&stored))), mix)
     }
 }

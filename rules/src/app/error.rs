@@ -47,6 +47,10 @@ pub enum SetupError {
     MapObject { file: &'static str, id: u32, selector: &'static str, error: Error },
     #[error("{file}: two objects of `{selector}` have the id {id}; saving the map in Tiled gives each its own")]
     ObjectId { file: &'static str, id: u32, selector: &'static str },
+    #[error("{file}: the portal {name:?} (object {id}) leads nowhere: {error}")]
+    Portal { file: &'static str, id: u32, name: String, error: Error },
+    #[error("{first} and {second} are both named `{name}`; rename the file")]
+    SameMap { name: &'static str, first: &'static str, second: &'static str },
     #[error("the maximum speed must be a positive number, not {0}")]
     Speed(f32),
     #[error("the number of service groups must be between 1 and 64, not {0}")]

@@ -68,11 +68,16 @@ pub struct App {
     pub(crate) table_warnings: Vec<crate::TableError>,
     pub(crate) wrapped: Option<Box<dyn Wrapped>>,
     pub(crate) parameters: Bytes,
-    map: Option<Content>,
-    map_files: Vec<Content>,
-    map_reader: Option<crate::MapReader>,
-    open_side_m: Option<f32>,
-    spawners: Vec<(&'static str, Spawner)>,
+    pub(crate) map: Option<Content>,
+    pub(crate) map_files: Vec<Content>,
+    pub(crate) map_reader: Option<crate::MapReader>,
+    pub(crate) open_side_m: Option<f32>,
+    pub(crate) spawners: Vec<(&'static str, Spawner)>,
+    /// `None` unless the game calls [`App::maps`].
+    pub(crate) further_maps: Option<Vec<Content>>,
+    pub(crate) added_objects: Vec<MapObject>,
+    pub(crate) areas: crate::map::areas::AreaHooks,
+    pub(crate) has_areas: bool,
     plugins: plugin::Plugins,
     /// The Rust type behind each code.
     pub(crate) codes: BTreeMap<u32, TypeInfo>,
@@ -87,7 +92,10 @@ pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>
 pub(crate) fn spawner<B: Bundle>(components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static) -> Spawner {
     Box::new(move |object| {
         let (bundle, position) = (components(object)?, object.position);
-        Ok(Box::new(move |ctx| ctx.spawn(position, bundle.copy())))
+        let middle = B::CODES.contains(&crate::Wall::CODE).then(|| object.middle());
+        Ok(Box::new(move |ctx| {
+            ctx.spawn(middle.filter(|_| ctx.rules.app.has_walls()).unwrap_or(position), bundle.copy())
+        }))
     })
 }
 
@@ -162,7 +170,7 @@ impl App {
         self
     }
 
-    /// Sets the full speed of characters in metres per second, which is 5 by default.
+    /// Sets the normal speed of characters in metres per second, which is 5 by default.
     pub fn max_speed(&mut self, metres_per_second: f32) -> &mut Self {
         self.max_speed = Some(metres_per_second);
         self
@@ -201,6 +209,7 @@ impl App {
 
     /// Spawns an entity for each map object whose class or layer is `selector`, once in the world's life. An object
     /// that is added later is spawned by the upgrade. Moving or deleting an object does not affect its entity.
+    /// It also applies to [further maps](App::maps).
     pub fn map_object<B: Bundle>(
         &mut self,
         selector: &'static str,

@@ -1,12 +1,14 @@
 //! Entities, their components, and resources.
 
+use std::any::TypeId;
+
 use glam::Vec2;
-use marchland_region_core::{AUDIENCE_MAX, ENTITIES_MAX, Spawn};
+use marchland_region_core::{ENTITIES_MAX, Spawn};
 
 use super::Ctx;
 use super::transaction::{Touch, settle_component, settle_resource};
 use crate::data::Stored;
-use crate::{Audience, Bundle, Component, Entity, Error, Resource, Result, SeenBy};
+use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy, Wall};
 
 impl Ctx<'_> {
     /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
@@ -28,14 +30,6 @@ impl Ctx<'_> {
         self.local(entity)?;
         self.removals += 1;
         if self.raw.despawn(entity) { Ok(()) } else { Err(Error::IsACharacter(entity)) }
-    }
-
-    /// Limits which players see an entity. Rules still find it.
-    pub fn show_to(&mut self, entity: Entity, audience: Audience) -> Result {
-        self.local(entity)?;
-        Error::check_limit(audience.characters().len(), AUDIENCE_MAX, || "the characters of an audience".into())?;
-        self.raw.set_audience(entity, audience);
-        Ok(())
     }
 
     /// Adds or replaces a component, or a tuple of them.
@@ -111,7 +105,8 @@ impl Ctx<'_> {
         let (is_seen, settles) = (C::SEEN_BY != SeenBy::Server, !C::FIXED_SIZE || C::LOSSY);
         if is_seen || settles {
             let before = if is_seen { self.owned_hash(slot, C::CODE) } else { None };
-            let settle = settles.then_some(settle_component::<C> as _);
+            let wall = (TypeId::of::<C>() == TypeId::of::<Wall>()).then_some(Wall::settle as _);
+            let settle = wall.or(settles.then_some(settle_component::<C> as _));
             self.touched.push(Touch { entity, slot, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
         }
     }

@@ -10,7 +10,7 @@ use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::service::mail::Draft;
 use crate::service::standing::account_number;
 use crate::service::topics::{Listeners, muting, muting_account};
-use crate::{Audience, Entity, Error, Message, Recipients, Result, Rules};
+use crate::{Entity, Error, Message, Recipients, Result, Rules};
 
 impl Ctx<'_> {
     /// Sends an event to players, if the current handler succeeds. A slow client never makes it fail.
@@ -74,7 +74,7 @@ impl Ctx<'_> {
         let found = AREA_EVENTS_MAX + usize::from(!self.raw.can_announce());
         Error::check_limit(found, AREA_EVENTS_MAX, || "the announcements of one route or tick".into())?;
         let muting = self.speaker.map(|who| self.muting(who)).transpose()?.unwrap_or_default();
-        self.raw.hiding_from(&muting, |raw| raw.announce(position, E::CODE, body, &Audience::Public));
+        self.raw.hiding_from(&muting, |raw| raw.announce(position, E::CODE, body, &raw.audience_of(near)));
         Ok(())
     }
 }

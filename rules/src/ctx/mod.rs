@@ -3,6 +3,7 @@
 pub(crate) mod backlog;
 mod components;
 mod events;
+pub(crate) mod gait;
 mod items;
 mod letters;
 pub(crate) mod mail;
@@ -12,6 +13,7 @@ pub(crate) mod services;
 mod space;
 pub(crate) mod timers;
 mod transaction;
+mod visibility;
 
 use std::any::Any;
 use std::cell::Cell;

@@ -79,7 +79,7 @@ impl Ctx<'_> {
         Ok(Character { id, name: self.name(entity)?.to_owned() })
     }
 
-    pub(super) fn send_draft(&mut self, draft: Draft, terms: Terms) -> Result {
+    pub(crate) fn send_draft(&mut self, draft: Draft, terms: Terms) -> Result {
         self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| {
             ctx.post_mail(&ctx.seal(ctx.subject, draft, terms)?, Room::Game)
         })

@@ -7,7 +7,6 @@ use marchland_region_core::Ground;
 
 use super::Ctx;
 use crate::data::Stored;
-use crate::rules::Speed;
 use crate::{Component, Entity, Error, MapObject, Result};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
@@ -30,7 +29,7 @@ fn flat([x, _, z]: [f32; 3]) -> Vec2 {
 
 impl<'a> Ctx<'a> {
     /// Positions can come from clients, and the ground's arithmetic overflows far outside the map.
-    pub(super) fn is_on_map(&self, at: Vec2) -> bool {
+    pub(crate) fn is_on_map(&self, at: Vec2) -> bool {
         let [low, high] = self.raw.ground().bounds().map(Vec2::from);
         at.cmpge(low).all() && at.cmple(high).all()
     }
@@ -62,13 +61,13 @@ impl<'a> Ctx<'a> {
         (!self.raw.is_spare()).then(|| area.map(Vec2::from))
     }
 
-    fn land(&self) -> &'a crate::map::Land {
+    pub(crate) fn land(&self) -> &'a crate::map::Land {
         self.plan().map_or(&self.rules.land, |plan| &plan.land)
     }
 
     /// The objects of the whole map, or of this instance's map, whose class or layer is `selector`.
     pub fn map_objects(&self, selector: &'a str) -> impl Iterator<Item = &'a MapObject> + use<'a> {
-        self.land().map.iter().flat_map(|map| &map.objects).filter(move |object| object.is(selector))
+        self.land().objects().filter(move |object| object.is(selector))
     }
 
     /// One of the places where new characters appear, at random.
@@ -80,13 +79,16 @@ impl<'a> Ctx<'a> {
     /// Whether an entity can stand at a position.
     #[must_use]
     pub fn is_free(&self, at: Vec2) -> bool {
-        crate::map::is_free(self.raw.ground(), at)
+        crate::map::is_free(self.raw.ground(), at) && self.raw.obstacles().is_free(at.into())
     }
 
     /// Whether two positions are on the map, with no wall between them.
     #[must_use]
     pub fn line_of_sight(&self, from: Vec2, to: Vec2) -> bool {
-        self.is_on_map(from) && self.is_on_map(to) && self.raw.ground().sight(from.into(), to.into()) >= 1.0
+        self.is_on_map(from)
+            && self.is_on_map(to)
+            && self.raw.ground().sight(from.into(), to.into()) >= 1.0
+            && self.raw.obstacles().sight(from.into(), to.into()) >= 1.0
     }
 
     /// The entities and ghosts within a radius, nearest first.
@@ -149,7 +151,9 @@ impl<'a> Ctx<'a> {
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
     pub fn walk_towards(&mut self, entity: Entity, target: Vec2, speed: f32) -> Result<Walk> {
         let from = self.position(entity)?;
-        let next = self.is_on_map(target).then(|| self.raw.ground().way(from.into(), target.into(), PATH_WITHIN_M));
+        let next = self
+            .is_on_map(target)
+            .then(|| self.raw.obstacles().way(self.raw.ground(), from.into(), target.into(), PATH_WITHIN_M));
         let Some(next) = next.flatten().map(Vec2::from) else { return Ok(Walk::NoPath) };
         let reach = (speed * self.delta().as_secs_f32()).max(0.0);
         self.walk(entity, (next - from).clamp_length_max(reach))?;
@@ -161,13 +165,5 @@ impl<'a> Ctx<'a> {
     pub fn face(&mut self, entity: Entity, direction: Vec2) -> Result {
         let yaw = libm::roundf(libm::atan2f(direction.y, direction.x) * (256.0 / TAU)) as i32 as u8;
         if direction != Vec2::ZERO && self.raw.turn(entity, yaw) { Ok(()) } else { self.local(entity).map(drop) }
-    }
-
-    /// Slows a character to a share of [`App::max_speed`](crate::App::max_speed), from 0 to 1.
-    pub fn set_speed(&mut self, character: Entity, share: f32) -> Result {
-        self.local(character)?;
-        self.character_id(character).ok_or(Error::NotACharacter(character))?;
-        self.raw.set(character, Stored(Speed { share: if share > 0.0 { share.min(1.0) } else { 0.0 } }));
-        Ok(())
     }
 }

@@ -13,6 +13,7 @@
 //! | `seats.rs` | requests to enter, until their characters have arrived |
 //! | `archive.rs` | what invariants can see of closed instances |
 //! | `visit.rs` | a character's way in and out |
+//! | `travel.rs` | further maps, which are persistent instances |
 
 pub(crate) mod archive;
 pub(crate) mod host;
@@ -20,6 +21,7 @@ mod queries;
 pub(crate) mod registry;
 mod seats;
 pub(crate) mod template;
+pub(crate) mod travel;
 pub(crate) mod visit;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -153,7 +155,7 @@ pub fn lead_with<P: Message>(
 ) -> Forward<()> {
     let mut ids = BTreeSet::from_iter(who);
     let followers = followers.into_iter().filter(|follower| ids.insert(*follower)).collect();
-    let members = Some(registry::Members { ids, followers });
+    let members = Some(registry::Members { ids, followers, passage: None });
     call(&Request::new(Name::of::<P>(id), encode(&parameters), members))
 }
 

@@ -75,6 +75,51 @@ pub(super) fn register(app: &mut App) {
 }
 
 #[derive(Message)]
+#[message(name = "MarchlandMapsCommand")]
+struct Maps {
+    /// The `next` of the previous page.
+    after: Option<String>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandMapInfo")]
+struct MapInfo {
+    name: String,
+    /// `None` until its first visitor comes.
+    region: Option<u32>,
+    players: u32,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandMapPage")]
+struct MapPage {
+    maps: Vec<MapInfo>,
+    next: Option<String>,
+}
+
+/// With the longest names, a page still fits into a reply.
+const MAPS_PER_PAGE: usize = 64;
+
+pub(super) fn register_maps(app: &mut App) {
+    app.services.built_in(list_maps);
+    app.built_in_command("instance.maps", true, pass_on::<Maps, MapPage>);
+    app.open_to(Staff::Viewer, "instance.maps");
+}
+
+fn list_maps(cx: &mut ServiceCtx<'_>, _: &mut Registry, Maps { after }: Maps) -> Result<MapPage> {
+    let mut names =
+        Vec::from_iter(cx.rules.app.templates.maps().map(|(_, it)| it.name).filter(|it| Some(*it) > after.as_deref()));
+    names.sort_unstable();
+    let describe = |name: &&str| {
+        let (region, players) = cx.row::<Entry>((*name, *name))?.map_or((0, 0), |it| (it.info.region, it.info.players));
+        Ok(MapInfo { name: name.to_string(), region: (region != 0).then_some(region), players })
+    };
+    // All reads come before the first error, so that one more run is enough.
+    let maps = Vec::from_iter(names.iter().take(MAPS_PER_PAGE).map(describe)).into_iter().collect::<Result<_>>()?;
+    Ok(MapPage { maps, next: (names.len() > MAPS_PER_PAGE).then(|| names[MAPS_PER_PAGE - 1].to_owned()) })
+}
+
+#[derive(Message)]
 struct Personal {
     instances: Vec<InstanceInfo>,
 }

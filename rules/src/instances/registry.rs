@@ -61,6 +61,7 @@ pub(crate) struct Members {
     pub(crate) ids: BTreeSet<CharacterId>,
     /// Those of them that did not ask to come.
     pub(crate) followers: BTreeSet<CharacterId>,
+    pub(crate) passage: Option<super::travel::Passage>,
 }
 
 #[derive(Message, Clone)]
@@ -214,6 +215,9 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
     }
     let (reply_to, fallback) = cx.defer_reply();
     let mut request = Request { reply_to, fallback, ..request };
+    if let Some(map) = cx.rules.app.templates.get(request.name.template).ok().filter(|plan| plan.is_map) {
+        map.name.clone_into(&mut request.name.id);
+    }
     // A world of behaviour 1 must continue unchanged, whatever its plugins ask for.
     request.members.iter_mut().filter(|_| !cx.keeps_messages()).for_each(|members| members.followers.clear());
     let mut entry =
@@ -253,10 +257,10 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
     (plan.check)(parameters)?;
     let count = members.as_ref().map_or(0, |members| members.ids.len());
     (count <= plan.players_max as usize).or_refuse(format!("there is room for only {} players", plan.players_max))?;
-    (registry.open < templates.per_world)
+    (plan.is_map || registry.open < templates.per_world)
         .or_refuse(format!("the world has reached its limit of {} instances", templates.per_world))?;
     let first = members.as_ref().and_then(|members| members.ids.first().copied());
-    let opened_by = cx.caller().ok().map(|caller| caller.id).or(first);
+    let opened_by = cx.caller().ok().map(|caller| caller.id).or(first).filter(|_| !plan.is_map);
     let (mut serial, mut id) = (registry.last_serial.max(cx.conditions.era.serial_floor()) + 1, name.id.clone());
     if id.is_empty() {
         // Somebody may have chosen a number as an id.

@@ -39,9 +39,18 @@ impl Ctx<'_> {
         for &member in &absent {
             let hosted = self.hosted_mut();
             hosted.seats.insert(member, until);
-            let (serial, at) = (hosted.info.serial, plan.entrance(hosted.invitations));
+            let (serial, at) =
+                (hosted.info.serial, members.passage.and_then(|it| it.at).unwrap_or(plan.entrance(hosted.invitations)));
             let is_follower = members.followers.contains(&member);
-            let lead = Lead { serial, region, at, is_follower, needs_seat: stays_open, rejoins_until: None };
+            let lead = Lead {
+                serial,
+                region,
+                at,
+                is_follower,
+                needs_seat: stays_open,
+                rejoins_until: None,
+                passage: members.passage,
+            };
             hosted.invitations = hosted.invitations.wrapping_add(1);
             self.pass(Letter::new(Content::Instance, 0, lead.encode().into()).mail(To::if_online(member)));
         }

@@ -48,7 +48,9 @@ pub(crate) struct Plan {
     pub(crate) is_exclusive: bool,
     pub(crate) spawners: Vec<(&'static str, Spawner)>,
     pub(crate) map_entities: Vec<MapEntity>,
-    map: Option<Content>,
+    pub(crate) map: Option<Content>,
+    /// It is one of [`App::maps`], and has one instance, whose id is its name.
+    pub(crate) is_map: bool,
 }
 
 /// A game's templates, by the code of their parameters, and its limits.
@@ -76,6 +78,10 @@ impl Templates {
         found.ok_or_else(|| {
             Error::Refused(format!("there is no template {name:?}; the game has {}", self.names().join(", ")).into())
         })
+    }
+
+    pub(crate) fn maps(&self) -> impl Iterator<Item = (u32, &Plan)> {
+        self.plans.iter().filter(|(_, plan)| plan.is_map).map(|(code, plan)| (*code, plan))
     }
 
     pub(crate) fn names(&self) -> Vec<&'static str> {
@@ -146,6 +152,7 @@ impl<P: Message> Template<P> {
             spawners: Vec::new(),
             map_entities: Vec::new(),
             map: None,
+            is_map: false,
         };
         Self { plan, register: Vec::new(), parameters: PhantomData }
     }
@@ -285,23 +292,36 @@ impl App {
     /// Adds a kind of instance. The first one also adds the route `instance.ready`, the event [`EntryRefused`], and the
     /// service commands behind `marchland admin instance`.
     pub fn template<P: Message>(&mut self, Template { plan, register, .. }: Template<P>) -> &mut Self {
+        self.check_name(plan.name);
+        self.store::<P>(Role::Message);
+        register.into_iter().for_each(|register| register(self));
+        self.add_plan(P::CODE, plan)
+    }
+
+    pub(crate) fn add_map_template(&mut self, name: &'static str, map: Content) {
+        let Template { plan, .. } = Template::<()>::new(name).map(map).persistent().players_max(INSTANCE_PLAYERS_MAX);
+        let is_first = self.templates.maps().next().is_none();
+        self.add_plan(crate::code_of(&format!("map {name}")), Plan { is_map: true, ..plan });
+        if is_first {
+            queries::register_maps(self);
+        }
+    }
+
+    fn add_plan(&mut self, code: u32, plan: Plan) -> &mut Self {
         if self.templates.plans.is_empty() {
             registry::register(&mut self.services().services);
             queries::register(self);
             self.event::<EntryRefused>()
                 .route("instance.ready", |ctx, who, InstanceReady { serial }| visit::ready(ctx, who, serial));
         }
-        self.check_name(plan.name);
-        self.store::<P>(Role::Message);
-        register.into_iter().for_each(|register| register(self));
         let mut others = self.templates.plans.iter();
-        if let Some((_, other)) = others.find(|(code, other)| **code == P::CODE || other.name == plan.name) {
+        if let Some((_, other)) = others.find(|(known, other)| **known == code || other.name == plan.name) {
             self.errors.push(SetupError::SameTemplate { first: other.name, second: plan.name });
         }
         if !(1..=INSTANCE_PLAYERS_MAX).contains(&plan.players_max) {
             self.errors.push(SetupError::TemplatePlayers { template: plan.name, found: plan.players_max });
         }
-        self.templates.plans.insert(P::CODE, plan);
+        self.templates.plans.insert(code, plan);
         self
     }
 

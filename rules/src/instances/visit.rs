@@ -6,6 +6,7 @@
 use glam::Vec2;
 use marchland_types::{RegionId, planted};
 
+use super::travel::Passage;
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
 use crate::map::is_free;
@@ -25,6 +26,8 @@ pub(super) struct Lead {
     pub(super) needs_seat: bool,
     /// Set if it signed out inside. See [`Template::rejoin_within`](super::Template::rejoin_within).
     pub(super) rejoins_until: Option<Time>,
+    /// Set if the instance is a map.
+    pub(super) passage: Option<Passage>,
 }
 
 #[derive(Message, Clone, Default)]
@@ -34,13 +37,15 @@ pub(crate) struct Visit {
     home_region: u32,
     home: Vec2,
     /// The serial of its instance, or 0.
-    inside: u64,
+    pub(super) inside: u64,
     is_ready: bool,
-    is_led_out: bool,
+    pub(super) is_led_out: bool,
     /// Where it is to go next.
-    lead: Option<Lead>,
+    pub(super) lead: Option<Lead>,
     /// Where it appears in the world, if not at `home`.
-    exit: Option<Vec2>,
+    pub(super) exit: Option<Vec2>,
+    /// The map that it is on or has come from. It returns there instead of home.
+    pub(super) stay: Option<Lead>,
 }
 
 pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
@@ -53,11 +58,11 @@ pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
 }
 
 impl Ctx<'_> {
-    fn visit(&self, who: Entity) -> Option<&Visit> {
+    pub(super) fn visit(&self, who: Entity) -> Option<&Visit> {
         self.raw.get::<Stored<Visit>>(who).map(|visit| &visit.0)
     }
 
-    fn visit_mut(&mut self, who: Entity) -> &mut Visit {
+    pub(super) fn visit_mut(&mut self, who: Entity) -> &mut Visit {
         if self.visit(who).is_none() {
             self.raw.set(who, Stored(Visit::default()));
         }
@@ -83,7 +88,8 @@ impl Ctx<'_> {
         self.visit(character).is_some_and(|visit| visit.is_ready)
     }
 
-    /// Returns a character from its instance to the place at which it left the world, at the end of this tick.
+    /// Returns a character from its instance to the map and place that it came from, at the end of this tick.
+    /// From a further map, it returns to the world.
     pub fn lead_out(&mut self, character: Entity) -> Result {
         self.character(character)?;
         self.raw.is_pooled().or_refuse("you are not in an instance")?;
@@ -108,6 +114,8 @@ impl Ctx<'_> {
             Some(lead) if lead.is_follower && (self.is_in_match(who) || self.is_on_own_way(who)) => {
                 self.tell_refusal(who, &Error::Refused("you stay in your match; follow your party afterwards".into()));
             }
+            Some(Lead { passage: Some(passage), .. }) if passage.origin != self.serial() || self.is_on_own_way(who) => {
+            }
             Some(lead) => self.visit_mut(who).lead = Some(lead),
             None => {}
         }
@@ -120,12 +128,12 @@ impl Ctx<'_> {
     /// It also counts if the character has only just arrived.
     fn is_in_match(&self, who: Entity) -> bool {
         self.instance().zip(self.plan()).is_some_and(|(instance, plan)| {
-            let is_match = plan.is_exclusive || instance.id == instance.serial.to_string();
+            let is_match = plan.is_exclusive || !plan.is_map && instance.id == instance.serial.to_string();
             is_match && self.is_open(instance.serial) && !self.is_led_out(who)
         })
     }
 
-    fn tell_refusal(&mut self, who: Entity, error: &Error) {
+    pub(crate) fn tell_refusal(&mut self, who: Entity, error: &Error) {
         self.run_logged("refusing an entry", None, |ctx| ctx.tell(who, EntryRefused { reason: error.to_string() }));
     }
 
@@ -133,13 +141,16 @@ impl Ctx<'_> {
     pub(crate) fn send_visitors(&mut self) {
         let led = self.raw.with::<Stored<Visit>>().filter_map(|(who, visit)| Some((who, visit.0.lead?)));
         for (who, lead) in led.collect::<Vec<_>>() {
-            let (region, home) = (self.raw.region().0, self.position(who).unwrap_or_default());
-            *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), ..Visit::default() };
+            let (region, stay) = (self.raw.region().0, self.visit_mut(who).stay);
+            let from = lead.passage.filter(|_| stay.is_none()).and_then(|passage| passage.from);
+            let home = from.or(self.position(who).ok()).unwrap_or_default();
+            *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), stay, ..Visit::default() };
             self.journey(who, lead.region, lead.at);
         }
     }
 
     fn journey(&mut self, who: Entity, region: u32, to: Vec2) {
+        self.leave_areas(who);
         self.raw.send_away(who, RegionId(region), [to.x, 0.0, to.y]);
     }
 
@@ -147,16 +158,20 @@ impl Ctx<'_> {
     pub(crate) fn end_visit(&mut self, who: Entity) {
         if !self.raw.is_pooled()
             && let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who)
-            && visit.home_region != 0
         {
-            self.put_at(who, visit.exit.unwrap_or(visit.home));
-            if let Some(lead) = visit.lead.filter(|lead| lead.rejoins_until > Some(self.now())) {
-                self.visit_mut(who).lead = Some(lead);
+            let has_left = visit.home_region != 0;
+            if has_left {
+                self.put_at(who, visit.exit.unwrap_or(visit.home));
+            }
+            if let lead @ Some(_) =
+                visit.lead.filter(|lead| has_left && lead.rejoins_until > Some(self.now())).or(visit.stay)
+            {
+                *self.visit_mut(who) = Visit { lead, stay: visit.stay, ..Visit::default() };
             }
         }
     }
 
-    fn put_at(&mut self, who: Entity, at: Vec2) {
+    pub(super) fn put_at(&mut self, who: Entity, at: Vec2) {
         // The map may have changed in an upgrade.
         let place = self.raw.free_place([at.x, 0.0, at.y]);
         let _ = self.raw.jump(who, place);
@@ -167,7 +182,8 @@ impl Ctx<'_> {
         let Some(visit) = self.visit(who).cloned() else { return };
         let rejoin = self.keep_seat(who);
         self.leave_instance(who);
-        self.visit_mut(who).lead = rejoin;
+        let stay = visit.lead.filter(|lead| lead.passage.is_some()).or(self.visit_mut(who).stay);
+        (self.visit_mut(who).lead, self.visit_mut(who).stay) = (rejoin.or(stay), stay);
         if self.raw.is_pooled() {
             self.raw.teleport(who, [visit.home.x, 0.0, visit.home.y]);
         }
@@ -179,7 +195,15 @@ impl Ctx<'_> {
             (self.character_id(who).filter(|id| self.is_inside(*id))?, self.now() + self.plan()?.rejoin_within?);
         self.hosted_mut().seats.insert(id, until);
         let (serial, region, at) = (self.instance()?.serial, self.raw.region().0, self.position(who).ok()?);
-        Some(Lead { serial, region, at, is_follower: false, needs_seat: true, rejoins_until: Some(until) })
+        Some(Lead {
+            serial,
+            region,
+            at,
+            is_follower: false,
+            needs_seat: true,
+            rejoins_until: Some(until),
+            passage: None,
+        })
     }
 
     fn leave_instance(&mut self, who: Entity) {
@@ -192,7 +216,12 @@ impl Ctx<'_> {
             self.count_visitors();
             self.tell_watchers(InstanceChange::Left { character });
         }
+        let (at, is_open) = (self.position(who).unwrap_or_default(), inside.is_some_and(|serial| self.is_open(serial)));
         let visit = self.visit_mut(who);
+        visit.stay = match visit.stay.filter(|_| visit.exit.is_none()) {
+            Some(stay) if Some(stay.serial) == inside => (is_open && !visit.is_led_out).then_some(Lead { at, ..stay }),
+            stay => stay,
+        };
         (visit.inside, visit.is_ready, visit.is_led_out) = (0, false, false);
     }
 
@@ -210,6 +239,7 @@ impl Ctx<'_> {
             if let Some(lead) = self.visit(who).and_then(|visit| visit.lead).filter(|lead| lead.region == here) {
                 self.visit_mut(who).lead = None;
                 if let Err(error) = self.enter_instance(who, lead) {
+                    self.visit_mut(who).stay.take_if(|stay| stay.serial == lead.serial);
                     self.tell_refusal(who, &error);
                     self.fail_requests(&error);
                 }
@@ -223,7 +253,9 @@ impl Ctx<'_> {
                 if planted!("way-back-forgotten") {
                     self.visit_mut(who).home = self.position(who).unwrap_or_default();
                 }
-                let (region, to) = lead.map_or((home_region.max(1), home), |lead| (lead.region, lead.at));
+                let stay = self.visit_mut(who).stay.filter(|_| lead.is_none());
+                stay.inspect(|_| self.visit_mut(who).lead = stay);
+                let (region, to) = lead.or(stay).map_or((home_region.max(1), home), |lead| (lead.region, lead.at));
                 self.journey(who, region, to);
             }
         }
@@ -231,7 +263,8 @@ impl Ctx<'_> {
         self.count_visitors();
     }
 
-    fn enter_instance(&mut self, who: Entity, Lead { serial, at, needs_seat, rejoins_until, .. }: Lead) -> Result {
+    fn enter_instance(&mut self, who: Entity, lead: Lead) -> Result {
+        let Lead { serial, at, needs_seat, rejoins_until, .. } = lead;
         let plan = self.plan().filter(|_| self.is_open(serial)).or_refuse("the instance has closed")?;
         let character = self.character(who)?;
         // Its seat may have expired on the way.
@@ -248,6 +281,9 @@ impl Ctx<'_> {
         admitted.inspect_err(|error| self.log_failure("admitting a character", error))?;
         self.complete_requests(character.id);
         self.visit_mut(who).inside = serial;
+        if plan.is_map {
+            (self.visit_mut(who).stay, self.visit_mut(who).exit) = (Some(lead), None);
+        }
         self.put_at(who, at);
         self.count_visitors();
         self.tell_watchers(InstanceChange::Joined { character });

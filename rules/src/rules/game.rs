@@ -3,15 +3,16 @@
 use bytes::Bytes;
 use marchland_region_core::service::{KeptCounts, MESSAGE_CODE, Services};
 use marchland_region_core::{
-    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, Entrance, Game, GroupId, Guide,
+    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, Entrance, Game, Ground, GroupId, Guide,
     LINGER_DEFAULT_MS, Letter, Order, Refusal, Registry, RulesId, Spawn, StoredState, Timer, WholeWorld, World,
 };
 
 use super::calls::Moves;
 use super::life_cycle::{run_hooks, run_systems};
 use super::record::Record;
-use super::{Account, AnyGround, CHARACTER_KIND, Rules, Speed, Wrapped};
+use super::{Account, AnyGround, CHARACTER_KIND, Rules, Wrapped};
 use crate::ctx::backlog::Backlog;
+use crate::ctx::gait::Speed;
 use crate::ctx::mail::Held;
 use crate::ctx::mailbox::{Departures, Mailbox};
 use crate::ctx::replicate::Stale;
@@ -24,6 +25,7 @@ use crate::goods::journal::Journal;
 use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
 use crate::instances::visit::Visit;
+use crate::map::areas::Inside;
 use crate::service::to_json;
 use crate::{Ctx, Entity, SavedCharacter};
 
@@ -78,6 +80,9 @@ impl Game for Rules {
             registry.add::<Stored<Pinned>>();
             registry.add_resource::<Stored<Departures>>();
         }
+        if self.app.has_areas {
+            registry.add::<Stored<Inside>>();
+        }
         if self.app.goods.is_on {
             registry.add_goods::<Stored<Holdings>>();
             registry.add_lasting_resource::<Stored<Journal>>();
@@ -129,6 +134,23 @@ impl Game for Rules {
 
     fn templates(&self) -> Vec<&'static str> {
         self.app.templates.names()
+    }
+
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        let Some(Ok(world)) = self.app.templates.maps().next().map(|_| self.ground(&self.app.parameters)) else {
+            return Vec::new();
+        };
+        let corner =
+            |land: &crate::map::Land| land.map.as_ref().map_or(world.bounds(), |it| it.drawn.ground.bounds())[1];
+        self.atlas().names().map(|(name, _, land)| (name, corner(land))).collect()
+    }
+
+    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 2])> {
+        self.stay_of(character)
+    }
+
+    fn move_to_map(&self, raw: &mut Context<'_, Self>, who: Entity, map: &str, at: Option<[f32; 2]>) -> bool {
+        self.with_ctx(raw, |ctx| ctx.move_to_map(who, map, at.map(Into::into)))
     }
 
     fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<AnyGround, BadParameters> {
@@ -240,6 +262,7 @@ impl Game for Rules {
 
     fn leaving(&self, raw: &mut Context<'_, Self>, who: Entity) {
         self.wrapped().inspect(|game| game.leaving(raw, who));
+        self.with_ctx(raw, |ctx| ctx.leave_areas(who));
         self.with_ctx(raw, |ctx| run_hooks(ctx, &self.app.hooks.left, who));
         self.with_ctx(raw, |ctx| ctx.sign_out_of_instance(who));
         self.with_ctx(raw, |ctx| {
@@ -297,6 +320,7 @@ impl Game for Rules {
                 stale.into_iter().for_each(|who| ctx.send_all_owned(who));
                 ctx.drain_backlogs();
             }
+            ctx.expire_speed_factors();
             if !is_standby {
                 run_systems(ctx, &self.app.hooks.systems);
                 ctx.plan().inspect(|plan| run_systems(ctx, &plan.systems));
@@ -372,7 +396,24 @@ impl Game for Rules {
 
     fn speed(&self, world: &World, who: Entity) -> f32 {
         let full = self.wrapped().map_or_else(|| Game::max_speed(self), |game| game.speed(world, who));
-        world.get::<Stored<Speed>>(who).map_or(full, |speed| full * speed.0.share)
+        let raised = self.wrapped().filter(|game| game.top_speed() > game.max_speed()).map(Wrapped::top_speed);
+        Speed::of(world.get::<Stored<Speed>>(who).map(|it| &it.0), full, raised.unwrap_or(Game::max_speed(self)))
+    }
+
+    /// [`Game::speed`] has applied the limit.
+    fn top_speed(&self) -> f32 {
+        f32::MAX
+    }
+
+    fn watches_movement(&self) -> bool {
+        self.app.has_areas || self.wrapped().is_some_and(Wrapped::watches_movement)
+    }
+
+    fn moved(&self, raw: &mut Context<'_, Self>, before: &[(Entity, [f32; 3])]) {
+        self.with_ctx(raw, |ctx| ctx.cross_areas(before));
+        self.wrapped()
+            .filter(|game| game.watches_movement() && !raw.is_pooled())
+            .inspect(|game| game.moved(raw, before));
     }
 
     fn linger_ms(&self) -> u64 {

@@ -6,7 +6,7 @@ use marchland_region_core::{Entrance, Ground};
 use super::Rules;
 use super::record::record;
 use crate::app::{EntityHook, System};
-use crate::{Ctx, Entity};
+use crate::{Ctx, Entity, Message, Wall};
 
 pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
     for system in systems {
@@ -38,6 +38,7 @@ impl Rules {
     pub(crate) fn spawn_map_objects(&self, ctx: &mut Ctx<'_>, mut failed: impl FnMut(&Ctx<'_>, crate::Error)) {
         for entity in self.record_map_objects(ctx) {
             if (ctx.raw.is_pooled() || owns(ctx, entity.position))
+                && (!entity.is_added || ctx.is_on_map(entity.position))
                 && let Err(error) = (entity.spawn)(ctx)
             {
                 failed(ctx, error);
@@ -69,6 +70,10 @@ impl Rules {
         }
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
+            if !self.app.has_walls() && ctx.raw.has_component(entity, Wall::CODE) {
+                // The component was retired, so no rule could ever open it.
+                let _ = ctx.raw.set_wall(entity, None);
+            }
             self.equip(ctx, entity);
             ctx.catch_up_goods(entity);
         }

@@ -50,18 +50,14 @@ pub(crate) struct MapEntity {
     pub(crate) key: u64,
     pub(crate) position: Vec2,
     pub(crate) spawn: Spawn,
+    /// See [`App::add_map_object`].
+    pub(crate) is_added: bool,
 }
 
 #[derive(Message)]
 #[message(name = "MarchlandAccount")]
 pub(crate) struct Account {
     pub(crate) id: String,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandSpeed")]
-pub(crate) struct Speed {
-    pub(crate) share: f32,
 }
 
 impl Rules {
@@ -101,6 +97,12 @@ impl Rules {
     #[must_use]
     pub fn map_report(&self) -> Option<&marchland_maps::Report> {
         self.land.map.as_ref().map(|map| &map.report)
+    }
+
+    /// Logs how the main map and the further maps were read.
+    pub fn log_map_reports(&self) {
+        let lands = [&self.land].into_iter().chain(self.app.templates.maps().map(|(_, plan)| &plan.land));
+        lands.filter_map(|land| land.map.as_ref()).for_each(|map| map.report.log());
     }
 
     /// Logs the [warnings](Table::warnings) of all tables. [`App::build`] runs before the server has a log.

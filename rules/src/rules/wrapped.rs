@@ -131,6 +131,8 @@ forward! {
         fn carrier(world: &World, who: Entity) -> Option<Entity>;
         fn pinned(world: &World, who: Entity) -> Vec<Entity>;
         fn max_speed() -> f32;
+        fn top_speed() -> f32;
+        fn watches_movement() -> bool;
         fn speed(world: &World, who: Entity) -> f32;
         fn linger_ms() -> u64;
         fn check_character(name: &str, options: &str) -> Result<(), String>;
@@ -149,6 +151,7 @@ forward! {
         fn command(who: Entity, action: Action<'_>) -> Result<Bytes, Refusal>;
         fn timer(timer: Timer);
         fn tick();
+        fn moved(before: &[(Entity, [f32; 3])]);
         fn departing(who: Entity, to: GroupId);
         fn arrived(who: Entity, from: GroupId);
         fn returned(letter: Letter<'_>);

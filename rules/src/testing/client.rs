@@ -8,6 +8,7 @@ use marchland_proto::cluster::StoredReply;
 use marchland_proto::records::quantize;
 use marchland_proto::storage::{Admit, SessionInputs, StoredInput, stored_input};
 use marchland_region_core::testing::Country;
+use marchland_types::RegionId;
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M};
 
 use super::services::ServiceGroups;
@@ -84,10 +85,14 @@ impl Client {
             self.replies.pop_first();
         }
         let Some([x, _, z]) = region.world().position(session.entity) else { return };
-        for area in country.effects.values().flat_map(|effects| &effects.area_events) {
+        let is_here = |number: &RegionId| country.region(number.0).world().instance() == region.world().instance();
+        let is_named =
+            |id: &u64| *id == self.character || region.world().groups_of(CharacterId(self.character)).contains(id);
+        for area in country.effects.iter().filter(|it| is_here(it.0)).flat_map(|(_, effects)| &effects.area_events) {
+            let may_see = area.event.audience.as_ref().is_none_or(|audience| audience.characters.iter().any(is_named));
             let offset = glam::Vec2::new((area.event.x - quantize(x)) as f32, (area.event.z - quantize(z)) as f32);
             let is_muted = area.event.unless.iter().any(|topic| services.topics(self.character).contains(topic));
-            if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M && !is_muted {
+            if offset.length() <= VIEW_RADIUS_M * QUANTA_PER_M && !is_muted && may_see {
                 self.events.push_back((area.event.kind, area.event.body.clone()));
             }
         }

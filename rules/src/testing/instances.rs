@@ -27,6 +27,13 @@ impl TestWorld {
         self.world_of(entity).resource::<Stored<Hosted>>().map(|hosted| hosted.0.info.clone())
     }
 
+    /// The [name](crate::Ctx::map_name) of the map that an entity is on, after any journey that is under way.
+    #[track_caller]
+    pub fn map_of(&mut self, entity: Entity) -> String {
+        self.advance(std::time::Duration::from_millis(500));
+        self.instance_of(entity).map_or(crate::instances::travel::WORLD.into(), |instance| instance.template)
+    }
+
     /// The instances that regions host now, ordered by region.
     #[must_use]
     pub fn instances(&self) -> Vec<InstanceInfo> {

@@ -205,6 +205,11 @@ impl TestWorld {
         self.restarts = restarts;
     }
 
+    /// Stops a region, as the loss of its owner does until the next election, or lets it continue.
+    pub fn pause_region(&mut self, region: u32, is_paused: bool) {
+        self.country.stop(region, is_paused);
+    }
+
     /// Moves the borders to another grid, as splits and merges do. It can have at most as many regions as the first.
     pub fn redraw(&mut self, columns: u32, rows: u32) {
         let (origin, size) = cell(&self.rules, columns, rows);

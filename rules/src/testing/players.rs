@@ -168,15 +168,19 @@ impl TestWorld {
         panic!("character {who} got no reply");
     }
 
-    /// Walks a character in a straight line, as its player would. It panics if a wall is in the way.
+    /// Walks a character in a straight line, as its player would. It ends early on another map, and panics if a
+    /// wall is in the way.
     #[track_caller]
     pub fn walk_to(&mut self, who: Entity, target: Vec2) {
-        let step_m = self.rules.max_speed() * TICK_MS as f32 / 1000.0;
+        self.wait_for(who);
+        let instance = self.world_of(who).instance().cloned();
         let (mut nearest_m, mut stuck) = (f32::MAX, 0);
         while stuck < PATIENCE_TICKS {
             self.wait_for(who);
             let way = target - self.position(who);
-            if way.length() < 0.01 {
+            let step_m =
+                self.rules.max_speed().max(self.rules.speed(self.world_of(who), who)) * TICK_MS as f32 / 1000.0;
+            if way.length() < 0.01 || self.world_of(who).instance() != instance.as_ref() {
                 return self.settle();
             }
             (nearest_m, stuck) = if way.length() < nearest_m { (way.length(), 0) } else { (nearest_m, stuck + 1) };
@@ -184,6 +188,15 @@ impl TestWorld {
             self.tick();
         }
         panic!("character {who} is stuck at {} on its way to {target}", self.position(who));
+    }
+
+    /// Holds a direction for some time, as a player would. A length of 1 is full speed.
+    pub fn walk_for(&mut self, who: Entity, direction: Vec2, duration: std::time::Duration) {
+        for _ in 0..crate::time::millis(duration) / TICK_MS {
+            self.step(who, direction);
+            self.tick();
+        }
+        self.settle();
     }
 
     pub(super) fn step(&mut self, who: Entity, direction: Vec2) {
@@ -210,8 +223,9 @@ impl TestWorld {
             components.clone_from(&self.clients[&player].own);
         } else {
             let identity = self.world_of(entity).own(entity)?.identity;
-            let character = CharacterId(self.clients[&player].character);
-            if identity.audience == crate::Audience::Public || identity.audience.characters().contains(&character) {
+            let is_named = identity.audience.characters().contains(&CharacterId(self.clients[&player].character));
+            let viewer = self.world_of(if self.region_of(player).is_some() { player } else { entity });
+            if is_named || viewer.is_in(&identity.audience, player) {
                 apply_components(&mut components, &identity.look).expect("valid components");
             }
         }

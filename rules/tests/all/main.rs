@@ -11,12 +11,16 @@ mod drill;
 mod handlers;
 mod instances;
 mod limits;
+mod maps;
+mod movement;
 mod schema_changes;
 mod services;
 mod setup;
 mod stored;
 mod tables;
 mod timers;
+mod visibility;
+mod walls;
 mod wrapped;
 
 use marchland::prelude::*;
@@ -46,6 +50,11 @@ struct Gold {
 /// An open square of 320 m, on which characters appear at (160, 160).
 fn base(app: &mut App) {
     app.open_ground(320.0).every_character::<Purse>().component::<Sign>().component::<Diary>();
+}
+
+#[track_caller]
+fn assert_near(found: Vec2, [x, y]: [f32; 2]) {
+    assert!(found.distance(Vec2::new(x, y)) < 0.02, "{found} is not near {x}, {y}");
 }
 
 const SECOND: Duration = Duration::from_secs(1);

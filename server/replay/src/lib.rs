@@ -130,8 +130,9 @@ fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<G>) -> 
     if args.map.is_none() || recorded == Some(game.content_hash()) {
         return Ok(game);
     }
-    let newer = serve(&WorldConfig { map_reader: Reader::LATEST.version(), ..config }).map(|served| served.game);
-    Ok(newer.ok().filter(|newer| recorded == Some(newer.content_hash())).unwrap_or(game))
+    let read = |version| serve(&WorldConfig { map_reader: Some(version), ..config.clone() }).ok();
+    let mut newer = (2..=Reader::LATEST.version().unwrap_or_default()).filter_map(read).map(|served| served.game);
+    Ok(newer.find(|newer| recorded == Some(newer.content_hash())).unwrap_or(game))
 }
 
 fn run<G: Game>(args: &ReplayArgs, serve: Serve<G>, output: &mut dyn Output) -> anyhow::Result<Summary> {

@@ -76,7 +76,7 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitC
         built_in_accounts = { key_file = "accounts.key" }
     };
     set(&mut settings, "discovery", discovery.as_ref().map(Value::try_from).transpose()?);
-    for feature in ["world.social", "world.instances", "world.economy"] {
+    for feature in ["world.social", "world.instances", "world.economy", "world.movement"] {
         set(&mut settings, feature, cfg!(feature = "demo").then_some(true));
     }
     let files = shared.iter().cloned().chain([("accounts.key", secret())]);

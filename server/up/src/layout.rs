@@ -101,6 +101,9 @@ pub struct ClusterFile {
     /// The same for its economy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub economy: Option<bool>,
+    /// The same for its sprint, door and inn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub movement: Option<bool>,
     /// Where events are posted during the current run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<String>,
@@ -131,7 +134,7 @@ pub enum LayoutError {
          --data folder{}",
         match *what {
             "map" => ", or add --upgrade to give the world this map",
-            "social" | "instances" | "economy" => ", or add --upgrade to change it",
+            "social" | "instances" | "economy" | "movement" => ", or add --upgrade to change it",
             "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
             "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
             _ => "",
@@ -218,11 +221,9 @@ pub fn check_demo(world: &WorldConfig) -> Result<(), String> {
     if world.animals > ANIMALS_MAX {
         return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
     }
-    if world.economy && !world.social {
-        return Err("world.economy needs world.social".into());
-    }
-    if world.instances && !world.social {
-        return Err("world.instances needs world.social".into());
+    let features = [("economy", world.economy), ("instances", world.instances), ("movement", world.movement)];
+    if let Some((name, _)) = features.into_iter().find(|(_, is_on)| *is_on && !world.social) {
+        return Err(format!("world.{name} needs world.social"));
     }
     Ok(())
 }
@@ -252,6 +253,7 @@ impl ClusterFile {
             edition: Some(asked.edition.unwrap_or_default()),
             instances: Some(asked.instances.unwrap_or(true)),
             economy: Some(asked.economy.unwrap_or(true)),
+            movement: Some(asked.movement.or(asked.instances).unwrap_or(true)),
             social: Some(asked.social.unwrap_or(asked.edition.unwrap_or_default() == DemoEdition::Village)),
             webhook: asked.webhook.clone(),
             base_port: plan.base_port,
@@ -398,6 +400,7 @@ impl Claimed {
                 no_node_runs(&data, found.nodes_in(&data))?;
                 let social = asked.social.or(found.social).or(asked.changes_map.then_some(true));
                 let instances = asked.instances.or(found.instances).or(asked.changes_map.then_some(true));
+                let movement = asked.movement.or(found.movement).or(instances.filter(|_| asked.changes_map));
                 let economy = asked.economy.or(found.economy).or(asked.changes_map.then_some(true));
                 let (webhook, plan) = (asked.webhook.clone(), asked.of(&found, serves_by_tls(&data))?);
                 (
@@ -407,6 +410,7 @@ impl Claimed {
                         social,
                         instances,
                         economy,
+                        movement,
                         webhook,
                         ..found
                     },
@@ -554,6 +558,7 @@ fn node_config(cluster: &ClusterFile, k: u32, members: Vec<MemberConfig>, tls: b
             animals: cluster.animals,
             edition: cluster.edition.unwrap_or_default(),
             instances: cluster.instances == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
+            movement: cluster.movement == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
             economy: cluster.economy == Some(true) && cluster.social == Some(true) && cfg!(feature = "demo"),
             social: cluster.social == Some(true) && cfg!(feature = "demo"),
             ..WorldConfig::new(id.0, name)

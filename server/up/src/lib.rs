@@ -100,6 +100,10 @@ pub struct UpArgs {
     /// [default: like --social]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub economy: Option<bool>,
+    /// Give the demo a sprint, a dash, a door and an inn. An existing world needs --upgrade to get them.
+    /// [default: like --instances]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub movement: Option<bool>,
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
     pub webhook: Option<String>,
@@ -194,8 +198,9 @@ impl UpArgs {
             replicas: self.replicas,
             animals: self.animals,
             edition: self.edition,
-            social: self.social.or(self.instances.max(self.economy).filter(|is_on| *is_on)),
+            social: self.social.or(self.instances.max(self.economy).max(self.movement).filter(|is_on| *is_on)),
             economy: self.economy,
+            movement: self.movement,
             instances: self.instances,
             first_world: None,
             webhook: self.webhook.clone(),

@@ -72,6 +72,8 @@ pub struct Asked {
     pub instances: Option<bool>,
     /// Whether it also has an economy then.
     pub economy: Option<bool>,
+    /// Whether it also has a sprint, a door and an inn then.
+    pub movement: Option<bool>,
     /// The id of the first world of a new cluster, if it is not 1.
     pub first_world: Option<u32>,
     /// Where events are posted during this run.
@@ -123,6 +125,7 @@ impl From<&ClusterPlan> for Asked {
             social: None,
             instances: None,
             economy: None,
+            movement: None,
             first_world: None,
             webhook: None,
             base_port: Some(plan.base_port),
@@ -170,6 +173,7 @@ impl Asked {
         same(data, "social", self.social.filter(|_| !self.changes_map), found.social.unwrap_or(false))?;
         same(data, "instances", self.instances.filter(|_| !self.changes_map), found.instances.unwrap_or(false))?;
         same(data, "economy", self.economy.filter(|_| !self.changes_map), found.economy.unwrap_or(false))?;
+        same(data, "movement", self.movement.filter(|_| !self.changes_map), found.movement.unwrap_or(false))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,

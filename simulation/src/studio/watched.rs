@@ -107,6 +107,30 @@ impl<G: Game> Game for Watched<G> {
         self.game.templates()
     }
 
+    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+        self.game.maps()
+    }
+
+    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 2])> {
+        self.game.map_of(character)
+    }
+
+    fn move_to_map(&self, ctx: &mut Context<'_, Self>, who: EntityId, map: &str, at: Option<[f32; 2]>) -> bool {
+        self.game.move_to_map(&mut ctx.lend(), who, map, at)
+    }
+
+    fn top_speed(&self) -> f32 {
+        self.game.top_speed()
+    }
+
+    fn watches_movement(&self) -> bool {
+        self.game.watches_movement()
+    }
+
+    fn moved(&self, ctx: &mut Context<'_, Self>, before: &[(EntityId, [f32; 3])]) {
+        self.game.moved(&mut ctx.lend(), before);
+    }
+
     fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<G::Ground, BadParameters> {
         self.game.instance_ground(parameters, template)
     }

@@ -231,6 +231,7 @@ fn the_tests_of_the_page_pass() {
             "test/prediction.test.mjs",
             "test/servers.test.mjs",
             "test/session.test.mjs",
+            "test/walker.test.mjs",
             "test/world.test.mjs",
         ],
         "",

@@ -1,5 +1,7 @@
 //! Frames against a world that remembers the truth.
 
+mod crowds;
+
 use bytes::BytesMut;
 use marchland_proto::cluster::{CellEvent, CellPart, StoredReply};
 use marchland_types::{GroupId, RegionId, WorldId};
@@ -22,6 +24,7 @@ struct Scene {
     writer: FrameWriter,
     client: Believer,
     me: u32,
+    config: InterestConfig,
 }
 
 const CONFIG: InterestConfig =
@@ -43,6 +46,7 @@ impl Scene {
             replies: Replies::default(),
             writer: FrameWriter::default(),
             client: Believer::default(),
+            config: CONFIG,
             me,
         }
     }
@@ -73,7 +77,14 @@ impl Scene {
         let map = crate::RegionMap::default();
         self.viewer.hold_cells(&mut self.views, &map, &CONFIG, own.position[0], own.position[2]);
         let mut out = BytesMut::new();
-        assert!(self.writer.write(&self.views, &CONFIG, &mut self.viewer, &mut self.own, &mut self.replies, &mut out));
+        assert!(self.writer.write(
+            &self.views,
+            &self.config,
+            &mut self.viewer,
+            &mut self.own,
+            &mut self.replies,
+            &mut out
+        ));
         self.client.take(&out)
     }
 
@@ -340,6 +351,7 @@ fn every_field_is_written_as_prost_would() {
         flags: 3,
         slot: 0,
         yaw: 200,
+        gait: Some(marchland_proto::records::Gait { speed: 8.0, dash: [0.0, -9.0], dash_left_ms: 200 }),
     });
     let mut batch = scene.owner.tick(false);
     batch.time_rate = 50;
@@ -349,6 +361,7 @@ fn every_field_is_written_as_prost_would() {
     assert_eq!((frame.region, frame.tick, frame.server_ms, frame.time_rate, frame.applied_seq), (7, 1, 50, 50, 300));
     let own = frame.self_.unwrap();
     assert_eq!((own.vz, own.yaw, own.flags, own.move_seq, own.move_left_ms), (-5.0, 200, 3, 299, 40));
+    assert_eq!(own.gait.map(|it| (it.speed, it.dash_x, it.dash_z, it.dash_left_ms)), Some((8.0, 0.0, -9.0, 200)));
     assert!(frame.full);
     assert_eq!(frame.frame_seq, 1);
 }

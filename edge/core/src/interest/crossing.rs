@@ -166,7 +166,7 @@ impl Viewer {
         let Some((part, slot)) = self.find(views, entity, least) else { return Crossing::Absent };
         let view = &views[self.parts[part].view];
         let facts = &view.facts[slot as usize];
-        if !facts.may_see(self.character) {
+        if !self.is_in(facts.audience.as_deref()) {
             return Crossing::Hidden;
         }
         self.names[usize::from(alias)].move_number = facts.move_number;

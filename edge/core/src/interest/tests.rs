@@ -58,7 +58,7 @@ fn configurations_that_make_no_sense_are_refused() {
         InterestConfig { radius_m: 0.0, ..Default::default() },
         InterestConfig { hysteresis_m: -1.0, ..Default::default() },
         InterestConfig { visible_max: 0, ..Default::default() },
-        InterestConfig { visible_max: VISIBLE_MAX + 1, ..Default::default() },
+        InterestConfig { visible_max: VISIBLE_WIDE_MAX + 1, ..Default::default() },
         InterestConfig { repick_every_ticks: 0, ..Default::default() },
     ];
     for config in bad {

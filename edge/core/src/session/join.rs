@@ -207,6 +207,7 @@ impl Session {
         match joining {
             Ok(joining) => {
                 let joining = Joining { can_wait: hello.can_wait, ..joining };
+                self.visible_max = hello.visible_max;
                 self.walls = if hello.wants_walls { WallsSent::NotYet } else { WallsSent::Unwanted };
                 self.state = State::Joining { joining, until: now + config.join_deadline };
             }

@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 
 use marchland_proto::records::OwnState;
-use marchland_types::limits::{INPUT_MAX_MS, QUEUED_MOVES_MAX, TICK_MS, UNACKED_COMMANDS_MAX};
+use marchland_types::limits::{QUEUED_MOVES_MAX, TICK_MS, UNACKED_COMMANDS_MAX};
 use marchland_types::prefetch::prefetch;
 
 /// Movement that waits in the region, in milliseconds, from which on there is something to catch up with. A client that
@@ -20,6 +20,8 @@ const BEHIND_MS: u32 = 250;
 const CAUGHT_UP_MS: u32 = 100;
 /// Movement that is let through in a tick meanwhile, in milliseconds.
 const LET_THROUGH_MS: u32 = 43;
+/// The allowance that can be saved up. The moves that a second stall delivers at once must not be shortened.
+const SAVED_MAX_MS: u32 = 1000;
 /// Moves that are remembered: all that can be on their way or wait in the region.
 const MOVES_MAX: usize = UNACKED_COMMANDS_MAX + QUEUED_MOVES_MAX;
 
@@ -64,7 +66,7 @@ impl Pace {
         let queued = self.moves.iter().take_while(|(seq, _)| *seq <= own.applied_seq).map(|(_, ms)| ms);
         let waits_ms = u32::from(own.move_left_ms) + queued.sum::<u32>();
         self.allowance_ms = match self.allowance_ms {
-            Some(allowance_ms) if waits_ms > CAUGHT_UP_MS => Some((allowance_ms + LET_THROUGH_MS).min(INPUT_MAX_MS)),
+            Some(allowance_ms) if waits_ms > CAUGHT_UP_MS => Some((allowance_ms + LET_THROUGH_MS).min(SAVED_MAX_MS)),
             // Moves come unevenly: one that is early is not to be cut.
             None if waits_ms > BEHIND_MS => Some(2 * LET_THROUGH_MS),
             _ => None,

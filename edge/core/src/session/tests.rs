@@ -135,7 +135,8 @@ impl Driven {
     /// A region shows the session, with its first `replies`.
     fn shown(&mut self, serial: u32, move_number: u64, replies: u64) -> Vec<Effect> {
         let replies = (1..=replies).map(|reply_seq| StoredReply { reply_seq, ..StoredReply::default() }).collect();
-        let batch = SessionBatch { character: 5, epoch: 3, replies, pinned: vec![], move_number };
+        let batch =
+            SessionBatch { audiences: Vec::new(), character: 5, epoch: 3, replies, pinned: vec![], move_number };
         self.effects(|s, now, _, out| s.handle_batch(now, moving::region(serial), &batch, out))
     }
 

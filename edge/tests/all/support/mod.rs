@@ -622,6 +622,7 @@ impl Inner {
                 let is_owed = owed.contains(character);
                 let replies = if is_owed { Some(&session.replies) } else { replies.get(character) };
                 Some(SessionBatch {
+                    audiences: Vec::new(),
                     character: *character,
                     epoch: session.epoch,
                     replies: replies?.clone(),

@@ -213,14 +213,12 @@ impl<'a, G: Game> Context<'a, G> {
 
     /// Moves an entity over the ground; `velocity` is told (east, south) from where to where.
     fn step(&mut self, entity: EntityId, by: [f32; 2], velocity: impl FnOnce([f32; 2], [f32; 2]) -> [f32; 3]) -> bool {
-        let ground = self.ground;
-        let reach = self.world.reach();
-        self.change_body(entity, |body| {
-            let start = [body.position[0], body.position[2]];
-            let [x, z] = reach.walked(ground, start, ground.walk(start, by));
-            body.position = [x, ground.height([x, z]), z];
-            body.velocity = velocity(start, [x, z]);
-        })
+        let Some(view) = self.world.own(entity) else { return false };
+        let start = [view.body.position[0], view.body.position[2]];
+        let [x, z] = self.world.walked(self.ground, start, by);
+        let body =
+            Body { position: [x, self.ground.height([x, z]), z], velocity: velocity(start, [x, z]), ..*view.body };
+        body.is_sound() && self.world.put_body(view.slot, Some(body))
     }
 
     /// Turns an entity; 256 steps a turn.
@@ -383,10 +381,10 @@ impl<'a, G: Game> Context<'a, G> {
         result
     }
 
-    /// Tells everyone near an entity something, best effort.
+    /// Sends an event to the nearby players who may see an entity, best effort.
     pub fn shout(&mut self, entity: EntityId, kind: u32, body: impl Into<Bytes>) {
         if let Some(position) = self.position(entity) {
-            self.announce(position, kind, body, &Audience::Public);
+            self.announce(position, kind, body, &self.audience_of(entity));
         }
     }
 

@@ -7,6 +7,11 @@ use bytes::Bytes;
 
 use crate::codec::{Reader, Writer};
 use crate::component::{OnGhosts, Registry};
+use crate::entity::Audience;
+use crate::world::EntityView;
+
+/// A hidden entity's audience travels like a component with this tag.
+const AUDIENCE_TAG: u32 = 1_000_007;
 
 type Row = Box<dyn Any + Send + Sync>;
 
@@ -22,7 +27,15 @@ impl Details {
         Self { bytes, values: OnceLock::new() }
     }
 
-    pub(super) fn put(components: &Registry, slot: u32, with_values: bool, out: &mut Writer) {
+    pub(super) fn put(components: &Registry, view: &EntityView<'_>, with_values: bool, out: &mut Writer) {
+        let slot = view.slot;
+        if view.is_hidden() {
+            out.u32(AUDIENCE_TAG);
+            out.bool(true);
+            // In a full batch, it is hidden from everyone.
+            let nobody = Audience::Named(Vec::new());
+            out.nested(|out| if with_values { &view.identity.audience } else { &nobody }.put(out));
+        }
         for (tag, shown) in &components.on_ghosts {
             let Some(column) = components.columns.get(tag).filter(|column| column.has_row(slot)) else { continue };
             let with_value = with_values && *shown == OnGhosts::Value;
@@ -41,6 +54,10 @@ impl Details {
             let tag = input.u32().ok()?;
             Some((tag, if input.bool().ok()? { Some(input.bytes().ok()?) } else { None }))
         })
+    }
+
+    pub(crate) fn audience(&self) -> Option<Audience> {
+        Audience::take(&mut Reader::new(self.components().find(|(tag, _)| *tag == AUDIENCE_TAG)?.1?)).ok()
     }
 
     pub(crate) fn has(&self, tag: u32) -> bool {

@@ -51,7 +51,7 @@ pub(crate) fn pack(entities: &[EntityView<'_>], components: &Registry) -> Bytes 
         if detailed {
             let with_values = out.as_slice().len() < VALUES_MAX_BYTES;
             out.bytes(view.identity.name.as_bytes());
-            out.nested(|out| Details::put(components, view.slot, with_values, out));
+            out.nested(|out| Details::put(components, view, with_values, out));
         }
     }
     out.into_vec().into()
@@ -92,7 +92,7 @@ impl Ghosts {
 
     /// Takes a batch unless a newer one was taken. The bytes may be anything.
     pub(crate) fn show(&mut self, from: GroupId, tick: u64, now_ms: u64, bytes: &[u8]) -> Result<(), CodecError> {
-        if self.0.get(&from).is_some_and(|shown| shown.tick >= tick) {
+        if !self.is_new(from, tick) {
             return Ok(());
         }
         self.0.insert(from, Shown::read(tick, now_ms, bytes)?);
@@ -113,6 +113,11 @@ impl Ghosts {
         for shown in self.0.values_mut() {
             shown.heard_ms = shown.heard_ms.saturating_add(later_ms);
         }
+    }
+
+    /// Whether the batch of this tick would replace what a neighbour shows.
+    pub(crate) fn is_new(&self, from: GroupId, tick: u64) -> bool {
+        self.0.get(&from).is_none_or(|shown| shown.tick < tick)
     }
 
     /// Whether a neighbour was heard lately.

@@ -2,10 +2,13 @@
 //!
 //! A ground is content, not state: it is made anew from the region's parameters on every replica and never changes.
 
+pub mod boxes;
+mod obstacles;
 pub mod open;
 pub mod tiles;
 mod way;
 
+pub use obstacles::Obstacles;
 pub use open::OpenGround;
 pub use tiles::TileGround;
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::{Ground, WALKER_RADIUS_M};
 
 /// Kept between a walker and a wall, so that rounding never puts it inside: 2⁻¹⁰ m.
-const GAP_M: f32 = 1.0 / 1024.0;
+pub(super) const GAP_M: f32 = 1.0 / 1024.0;
 /// Tiles along one side, so that positions keep millimetres.
 const SIDE_MAX: u32 = 4096;
 /// Longest side of a repeated grid, in metres: up to there positions are no further apart than [`GAP_M`].
@@ -102,7 +102,7 @@ impl TileGround {
     }
 
     #[inline]
-    pub(super) fn tile(&self, metres: f32) -> i32 {
+    fn tile(&self, metres: f32) -> i32 {
         // A cast saturates and truncates; subtracting one below zero makes it the floor, cheaper than `floor` without SSE4.1.
         let tile = metres / self.tile_m;
         let truncated = tile as i32;
@@ -178,7 +178,7 @@ impl Ground for TileGround {
     }
 
     fn way(&self, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {
-        super::way::next(self, from, to, within_m)
+        super::way::next(self, &super::Obstacles::default(), from, to, within_m)
     }
 
     fn bounds(&self) -> [[f32; 2]; 2] {

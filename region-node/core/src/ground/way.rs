@@ -1,11 +1,13 @@
 //! Finds paths around obstacles by breadth-first search over tiles.
 //!
 //! The search begins at the goal, so that the first neighbour of the start that it meets is the next tile of a shortest
-//! way. Tiles are at least as wide as a walker, so whoever walks from middle to middle touches nothing.
+//! way. Tiles are at least as wide as a walker, so a walk from centre to centre touches nothing.
 
 use std::collections::VecDeque;
 
-use super::{Ground as _, TileGround};
+use super::boxes::around;
+use super::tiles::GAP_M;
+use super::{Ground, Obstacles, TileGround};
 
 /// Tiles to each side of the start that are looked at, at most.
 const REACH_MAX: i32 = 48;
@@ -14,30 +16,60 @@ const TRY_EVERY_M: f32 = 0.25;
 /// Longest straight line that is tried, in places.
 const TRIES_MAX: u32 = 256;
 
-/// See [`Ground::way`](super::Ground::way).
-pub(super) fn next(ground: &TileGround, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {
-    let reach = ((within_m / ground.tile_m()) as i32).clamp(1, REACH_MAX);
-    let [start, goal] = [from, to].map(|at| at.map(|metres| ground.tile(metres)));
+/// See [`Ground::way`]. A ground without tiles is searched in squares of one metre.
+pub(super) fn next(
+    ground: &impl Ground,
+    obstacles: &Obstacles,
+    from: [f32; 2],
+    to: [f32; 2],
+    within_m: f32,
+) -> Option<[f32; 2]> {
+    let tiles = ground.tiles();
+    let tile_m = tiles.map_or(1.0, TileGround::tile_m);
+    let tile_of = |at: [f32; 2]| at.map(|metres| (metres / tile_m).floor() as i32);
+    let middle = |tile: [i32; 2]| tile.map(|at| (at as f32 + 0.5) * tile_m);
+    let is_solid = |[x, z]: [i32; 2]| tiles.map_or_else(|| !ground.is_free(middle([x, z])), |it| it.is_solid(x, z));
+    let (reach, start, goal) = (((within_m / tile_m) as i32).clamp(1, REACH_MAX), tile_of(from), tile_of(to));
     let near = |tile: [i32; 2]| (0..2).all(|axis| tile[axis].abs_diff(start[axis]) <= reach as u32);
-    if !near(goal) || ground.is_solid(goal[0], goal[1]) {
+    if !near(goal) || is_solid(goal) {
         return None;
     }
-    if start == goal || is_straight(ground, from, to) {
+    if (start == goal || is_straight(ground, from, to)) && obstacles.is_clear(from, to) {
         return Some(to);
     }
     let side = 2 * reach as usize + 1;
     let place = |tile: [i32; 2]| (tile[1] - start[1] + reach) as usize * side + (tile[0] - start[0] + reach) as usize;
     let mut seen = vec![false; side * side];
-    seen[place(goal)] = true;
+    for rect in obstacles.within(around([from; 2], (reach + 1) as f32 * tile_m)) {
+        let [low, high] = around(rect, -GAP_M).map(tile_of);
+        let covered = (low[1]..=high[1]).flat_map(|z| (low[0]..=high[0]).map(move |x| [x, z]));
+        covered.filter(|tile| near(*tile)).for_each(|tile| seen[place(tile)] = true);
+    }
+    // The first and the last tile can hold an obstacle, and must then be left on the correct side of it.
+    let is_goal_divided = std::mem::replace(&mut seen[place(goal)], true);
+    let sees = |a, b| obstacles.sight(a, b) >= 1.0;
+    if start == goal && sees(from, to) {
+        return Some(to);
+    }
     let mut open = VecDeque::from([goal]);
     while let Some(tile) = open.pop_front() {
+        let is_divided = is_goal_divided && tile == goal;
+        let point = if is_divided { to } else { middle(tile) };
         for step in [[0, -1], [1, 0], [0, 1], [-1, 0]] {
             let next = [tile[0] + step[0], tile[1] + step[1]];
             if next == start {
-                let middle = |tile: i32| (tile as f32 + 0.5) * ground.tile_m();
-                return Some(tile.map(middle));
-            }
-            if near(next) && !ground.is_solid(next[0], next[1]) && !std::mem::replace(&mut seen[place(next)], true) {
+                if sees(from, point) {
+                    return Some(point);
+                }
+                // From the centre of a free tile, the way may be open.
+                if !seen[place(start)] && sees(middle(start), point) {
+                    return Some(middle(start));
+                }
+            } else if near(next)
+                && !is_solid(next)
+                && (!is_divided || sees(to, middle(next)))
+                && !std::mem::replace(&mut seen[place(next)], true)
+            {
                 open.push_back(next);
             }
         }
@@ -46,7 +78,7 @@ pub(super) fn next(ground: &TileGround, from: [f32; 2], to: [f32; 2], within_m: 
 }
 
 /// Whether a walker gets from one place to the other in a straight line.
-fn is_straight(ground: &TileGround, from: [f32; 2], to: [f32; 2]) -> bool {
+fn is_straight(ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
     let by = [to[0] - from[0], to[1] - from[1]];
     let farther = by[0].abs().max(by[1].abs());
     let tries = (farther / TRY_EVERY_M) as u32 + 1;

@@ -47,6 +47,9 @@ impl<G: Game> Region<G> {
             return;
         }
         let now_ms = self.world.now_ms();
+        if self.world.state.borders.ghosts.is_new(from, batch.tick) {
+            self.world.take_walls(from, &batch.walls);
+        }
         if self.world.state.borders.ghosts.show(from, batch.tick, now_ms, &batch.ghosts).is_err() {
             self.world.state.core.counters.messages_refused += 1;
         }
@@ -94,13 +97,16 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Empties a spare region, players first. No neighbour shows it ghosts, so it does not wait to hear one.
+    /// Empties a spare region: walls first, then players. It is shown no ghosts, so it does not wait for any.
     fn hand_off_all(&mut self, effects: &mut Effects<G>) {
         // Planted: a merged region keeps what it has.
         if planted!("spare-keeps-entities") {
             return;
         }
-        let turn = |view: EntityView<'_>| (view.identity.character.is_none(), view.identity.entity);
+        let turn = |view: EntityView<'_>| {
+            let is_wall = self.world.get_at::<crate::wall::Solid>(view.slot).is_some();
+            ((!is_wall, view.identity.character.is_none()), view.identity.entity)
+        };
         let mut all: Vec<_> = self.world.entities().map(turn).collect();
         // What a full neighbour has sent back waits, like any arrival.
         all.retain(|(_, entity)| !self.world.state.borders.entered.contains_key(entity));
@@ -184,13 +190,20 @@ impl<G: Game> Region<G> {
             |body: &Body| self.world.reach().is_far_out(body) && self.next_stop(body.position) == Some(*neighbour);
         let mut found: Vec<_> =
             self.world.entities().filter(|view| near(view.body.position) || passes(view.body)).collect();
-        if found.is_empty() && !self.world.state.borders.ghosts.shows(GroupId(neighbour.group)) {
+        let walls = self.world.walls_for(neighbour);
+        if found.is_empty() && walls.is_none() && !self.world.state.borders.ghosts.shows(GroupId(neighbour.group)) {
             return None;
         }
         found.sort_unstable_by_key(|view| view.identity.entity);
         let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
         let lively = found.iter().any(|view| is_lively(view.identity.character, view.body) || comes(view));
         let ghosts = ghost::pack(&found[..found.len().min(GHOSTS_MAX)], &self.world.state.components);
-        Some(GhostBatch { from_group: self.world.group().0, tick: self.tick().0, ghosts, lively })
+        Some(GhostBatch {
+            from_group: self.world.group().0,
+            tick: self.tick().0,
+            ghosts,
+            lively,
+            walls: walls.unwrap_or_default(),
+        })
     }
 }

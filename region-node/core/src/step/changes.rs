@@ -28,6 +28,14 @@ impl<G: Game> Region<G> {
                 _ => {}
             }
         }
+        for now in self.world.reported.iter().filter_map(|slot| self.world.at_slot(*slot)) {
+            let change = Change { slot: now.slot, entity: now.identity.entity, cell: now.cell() };
+            match now.identity.character {
+                Some(character) => effects.regrouped.push(character),
+                None if effects.appeared.contains(&change) || effects.looks.contains(&change) => {}
+                None => effects.looks.push(change),
+            }
+        }
         for (slot, before) in &bodies {
             let (Some(old), Some(now)) = (before, self.world.state.bodies.get(*slot)) else { continue };
             let (from, to) = (old.position.map(quantize), now.position.map(quantize));
@@ -52,7 +60,7 @@ impl<G: Game> Region<G> {
 
     fn collect_own(&self, slot: u32, effects: &mut Effects<G>) {
         if self.world.state.sessions.get(slot).is_some_and(|session| session.is_attached())
-            && let Some(own) = self.world.own_state(slot)
+            && let Some(own) = self.own_state_at(slot)
         {
             effects.own.push(own);
         }

@@ -54,12 +54,12 @@ impl<G: Game> Region<G> {
         if directive.is_none() && self.world.get::<Muted>(who).is_none() {
             return;
         }
-        let _ = self.handle(effects, Handler::Order(NOTICE_EVENT), |_, ctx| {
+        let _ = self.handle(effects, Handler::Order(NOTICE_EVENT), |game, ctx| {
             match directive.and_then(|directive| directive.mute.clone()) {
                 Some(mute) => drop(ctx.set(who, Muted { until_ms: mute.until_ms, notice: mute.notice })),
                 None => drop(ctx.remove::<Muted>(who)),
             }
-            directive.and_then(|directive| directive.move_to).inspect(|point| move_to(ctx, who, *point));
+            directive.and_then(|directive| directive.move_to.as_ref()).inspect(|point| move_to(game, ctx, who, point));
             Ok::<_, std::convert::Infallible>(())
         });
     }
@@ -109,7 +109,10 @@ impl<G: Game> Region<G> {
     }
 }
 
-fn move_to<G: Game>(ctx: &mut Context<'_, G>, who: EntityId, Point { x, z }: Point) {
+fn move_to<G: Game>(game: &G, ctx: &mut Context<'_, G>, who: EntityId, &Point { x, z, ref map, at_spawn }: &Point) {
+    if game.move_to_map(ctx, who, map, (!at_spawn).then_some([x, z])) {
+        return;
+    }
     let place = free_place(ctx.ground(), [x, 0.0, z]);
     let _ = ctx.jump(who, place);
 }

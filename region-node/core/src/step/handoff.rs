@@ -118,6 +118,7 @@ impl<G: Game> Region<G> {
         }
         effects.handed.push(HandedOff { slot, entity, cell, move_number, to });
         self.note_sent(slot, entity);
+        self.world.note_wall_sent(slot, to);
         // Planted: the entity is sent and goes on living here.
         if planted!("handoff-releases-after-activating") {
             let now_ms = self.world.now_ms();
@@ -209,6 +210,7 @@ impl<G: Game> Region<G> {
             self.world.state.core.ledger.arrived += record.inventory.items.len() as u64;
             self.world.state.borders.entered.insert(record.entity(), now_ms);
             self.note_came(slot, record.entity());
+            self.world.note_wall_arrived(slot);
             if let Some(character) = record.identity.character {
                 self.world.state.borders.stubs.remove(character);
                 self.note_location(slot, true);

@@ -96,6 +96,7 @@ impl<G: Game> Region<G> {
         for (_, column) in registry.resources.iter_mut().filter(|(tag, _)| !registry.lasting.contains(tag)) {
             column.remove(RESOURCE_SLOT);
         }
+        self.world.obstacles.take();
         holders
     }
 }

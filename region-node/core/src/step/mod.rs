@@ -2,13 +2,14 @@
 //!
 //! ```text
 //! tick entry:  leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
-//!              → inputs of sessions → timers → the game's tick → journeys → movement → borders
+//!              → inputs of sessions → timers → the game's tick → journeys → dashes, movement → borders
 //!              → lingering sessions → locations → changes, hashes
 //! ```
 
 mod attach;
 mod border;
 mod changes;
+mod dash;
 mod directive;
 mod handler;
 mod handoff;
@@ -25,6 +26,7 @@ mod upgrade;
 mod whole;
 
 pub use self::border::{DWELL_MS, HYSTERESIS_M};
+pub(crate) use self::dash::Dash;
 pub(crate) use self::handler::Failure;
 pub use self::handoff::ATTACHED_MAX;
 pub(crate) use self::instance::{Journey, Reuse, ground_of};
@@ -90,23 +92,37 @@ impl<G: Game> Region<G> {
             self.take_inputs(inputs, &mut left, effects);
         }
         self.run_timers(index, effects);
-        let ticked = self.handle(effects, Handler::Tick, |game, ctx| {
+        self.run_for_tick(index, effects, |game, ctx| {
             if !ctx.is_spare() {
                 game.tick(ctx);
             }
-            Ok::<_, std::convert::Infallible>(())
-        });
-        if let Err(Failure::Panicked) = ticked {
-            // Nobody is there to be refused, and a world whose rules are left out from now on is not the studio's any more.
-            return Err(ApplyFault::Panicked { index, handler: Handler::Tick });
-        }
+        })?;
         self.start_journeys(effects);
+        self.world.tend_foreign_walls();
+        let before = self.watched_positions();
         self.move_all();
+        if !before.is_empty() {
+            self.run_for_tick(index, effects, |game, ctx| game.moved(ctx, &before))?;
+        }
         self.cross_borders(effects);
         self.retry_set_aside(effects);
         self.end_lingering(effects);
         self.tell_locations();
         Ok(())
+    }
+
+    /// A panic halts the region: there is no caller to refuse, and leaving the rules out would change the game.
+    fn run_for_tick(
+        &mut self,
+        index: LogIndex,
+        effects: &mut Effects<G>,
+        handler: impl FnOnce(&G, &mut crate::Context<'_, G>),
+    ) -> Result<(), ApplyFault> {
+        let ran = self.handle(effects, Handler::Tick, |game, ctx| {
+            handler(game, ctx);
+            Ok::<_, std::convert::Infallible>(())
+        });
+        ran.map_err(|_| ApplyFault::Panicked { index, handler: Handler::Tick })
     }
 
     fn compare(&self, entry: &TickEntry) -> Option<Divergence> {

@@ -5,11 +5,12 @@
 //! caught up on faster, out of the time that was saved while inputs were late: so others see an even walk although
 //! inputs arrive in bursts, and a client is never far behind its own inputs.
 
+use marchland_types::EntityId;
 use marchland_types::limits::TICK_MS;
 
 use crate::entity::Body;
 use crate::game::Game;
-use crate::ground::Ground;
+use crate::ground::{Ground, Obstacles};
 use crate::region::Region;
 
 /// Queued movement time that is left to the coming ticks.
@@ -17,24 +18,53 @@ pub(crate) const BACKLOG_KEPT_MS: u32 = 100;
 
 impl<G: Game> Region<G> {
     pub(crate) fn move_all(&mut self) {
+        self.leave_obstacles();
+        let dashed = self.run_dashes();
+        let obstacles = self.world.obstacles().clone();
         let mut walking = std::mem::take(&mut self.walking);
         walking.clear();
         let state = &self.world.state;
         walking.extend(state.movers.iter().filter_map(|(slot, mover)| {
             let moves = !mover.queue.is_empty() || state.bodies.get(slot)?.velocity != [0.0; 3];
-            moves.then_some(slot)
+            (moves && dashed.binary_search(&slot).is_err()).then_some(slot)
         }));
         for &slot in &walking {
-            self.move_one(slot);
+            self.move_one(slot, &obstacles);
         }
         self.walking = walking;
     }
 
-    fn move_one(&mut self, slot: u32) {
+    /// Moves the characters on whom a door has closed to its nearer side.
+    fn leave_obstacles(&mut self) {
+        let (world, obstacles) = (&self.world, self.world.obstacles());
+        let Some(ground) = self.ground.as_deref().filter(|_| !obstacles.is_empty()) else { return };
+        let freed = world.state.movers.iter().filter_map(|(slot, _)| {
+            let body = world.state.bodies.get(slot)?;
+            let at = [body.position[0], body.position[2]];
+            let [x, z] = world.reach().walked(ground, at, obstacles.way_out(ground, at)?);
+            Some((slot, Body { position: [x, ground.height([x, z]), z], ..*body }))
+        });
+        Vec::from_iter(freed).into_iter().for_each(|(slot, body)| _ = self.world.put_body(slot, Some(body)));
+    }
+
+    /// Where all characters are, if the game wants to know how they move.
+    pub(super) fn watched_positions(&self) -> Vec<(EntityId, [f32; 3])> {
+        let slots = self.game.watches_movement().then(|| self.world.state.movers.iter()).into_iter().flatten();
+        slots
+            .filter_map(|(slot, _)| self.world.at_slot(slot))
+            .map(|it| (it.identity.entity, it.body.position))
+            .collect()
+    }
+
+    pub(super) fn speed_of(&self, entity: EntityId) -> f32 {
+        self.game.speed(&self.world, entity).clamp(0.0, self.game.top_speed())
+    }
+
+    fn move_one(&mut self, slot: u32, obstacles: &Obstacles) {
         let tick = self.world.tick();
         let Some(view) = self.world.at_slot(slot) else { return };
         let (entity, mut body) = (view.identity.entity, *view.body);
-        let speed = self.game.speed(&self.world, entity).clamp(0.0, self.game.max_speed());
+        let speed = self.speed_of(entity);
         let reach = self.world.reach();
         let (Some(ground), Some(mover)) = (&self.ground, self.world.state.movers.get_mut(slot)) else { return };
         let from = body.position;
@@ -49,7 +79,11 @@ impl<G: Game> Region<G> {
             }
             let distance = speed * step_ms as f32 / 1000.0;
             let start = [body.position[0], body.position[2]];
-            let [x, z] = reach.walked(&**ground, start, ground.walk(start, next.direction.map(|part| part * distance)));
+            let [x, z] = reach.walked(
+                &**ground,
+                start,
+                obstacles.walk(&**ground, start, next.direction.map(|part| part * distance)),
+            );
             body.position = [x, ground.height([x, z]), z];
             body.yaw = next.yaw;
             next.left_ms -= step_ms;
@@ -72,7 +106,7 @@ impl<G: Game> Region<G> {
 }
 
 /// Metres a second over the time that was used; nothing when none was.
-fn velocity(from: [f32; 3], body: &Body, used_ms: u32) -> [f32; 3] {
+pub(super) fn velocity(from: [f32; 3], body: &Body, used_ms: u32) -> [f32; 3] {
     if used_ms == 0 {
         return [0.0; 3];
     }

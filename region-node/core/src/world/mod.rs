@@ -14,6 +14,7 @@ pub(crate) mod state;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
 use marchland_proto::cluster;
 use marchland_proto::records::{OwnState, quantize};
@@ -32,6 +33,7 @@ use self::state::State;
 pub(crate) use self::write::{Undo, within_reach};
 use crate::codec::Writer;
 use crate::entity::{Body, Identity};
+use crate::ground::{Ground, Obstacles};
 use crate::inventory::{Item, Ledger};
 use crate::session::{Mover, Session};
 use crate::stub::Stub;
@@ -65,6 +67,10 @@ pub struct World {
     pub(crate) leapt: bool,
     /// Entities that [`crate::Context::jump`] moved in the running entry.
     pub(crate) jumped: BTreeSet<EntityId>,
+    /// Slots whose wall or groups have changed in the running entry.
+    pub(crate) reported: BTreeSet<u32>,
+    /// Derived from the state on first use, and dropped by every write that affects it.
+    pub(crate) obstacles: OnceLock<Arc<Obstacles>>,
     pub(crate) scratch: Writer,
 }
 
@@ -92,7 +98,7 @@ impl EntityView<'_> {
         self.identity.audience != crate::entity::Audience::Public
     }
 
-    /// As edges are told of it.
+    /// Its record for edges, without its wall. See [`World::record`].
     #[must_use]
     pub fn record(&self) -> cluster::EntityRecord {
         let audience = &self.identity.audience;
@@ -110,6 +116,7 @@ impl EntityView<'_> {
             priority: self.identity.priority,
             audience: audience_record(audience),
             move_number: self.identity.move_number.0,
+            ..cluster::EntityRecord::default()
         }
     }
 }
@@ -145,6 +152,8 @@ impl World {
             passed_ms: 0,
             leapt: false,
             jumped: BTreeSet::new(),
+            reported: BTreeSet::new(),
+            obstacles: OnceLock::new(),
             scratch: Writer::new(),
         };
         for (slot, identity) in world.state.identities.iter() {
@@ -263,6 +272,20 @@ impl World {
     /// Who stands on a neighbour's ground, by slot.
     pub(crate) fn outside(&self) -> &BTreeSet<u32> {
         &self.outside
+    }
+
+    /// Where a step ends, within the ground's walls, the placed walls and the region's authority.
+    #[inline]
+    pub(crate) fn walked(&self, ground: &impl Ground, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
+        self.reach.walked(ground, from, self.obstacles().walk(ground, from, by))
+    }
+
+    /// An entity's record for edges.
+    #[must_use]
+    pub fn record(&self, view: EntityView<'_>) -> cluster::EntityRecord {
+        let [wall_half_x, wall_half_z] =
+            self.get_at::<crate::wall::Solid>(view.slot).map_or([0; 2], |it| it.0.map(u32::from));
+        cluster::EntityRecord { wall_half_x, wall_half_z, ..view.record() }
     }
 
     /// The ground that is this region's own.
@@ -461,6 +484,7 @@ impl World {
             flags: body.flags,
             slot,
             yaw: body.yaw,
+            gait: None,
         })
     }
 

@@ -85,7 +85,7 @@ impl World {
     }
 
     /// The entities that a ray of `length_m` from `from` in `direction` (east, south) meets within `radius_m`, nearest first.
-    /// It ends at the first wall of `ground`.
+    /// It ends at the first wall of `ground`, or placed wall.
     #[must_use]
     pub fn along_ray(
         &self,
@@ -102,7 +102,9 @@ impl World {
         }
         let unit = [direction[0] / norm, direction[1] / norm];
         let start = [from[0], from[2]];
-        let length_m = length_m * ground.sight(start, [start[0] + unit[0] * length_m, start[1] + unit[1] * length_m]);
+        let end = [start[0] + unit[0] * length_m, start[1] + unit[1] * length_m];
+        let (sight, placed) = (ground.sight(start, end), self.obstacles().sight(start, end));
+        let length_m = length_m * if placed < 1.0 { placed.min(sight) } else { sight };
         let half = length_m * 0.5;
         let middle = [start[0] + unit[0] * half, 0.0, start[1] + unit[1] * half];
         let mut hits = Vec::new();

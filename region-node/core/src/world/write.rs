@@ -13,6 +13,7 @@ use crate::inventory::Inventory;
 use crate::random::Pcg;
 use crate::session::{Mover, Session};
 use crate::timer::{Timer, TimerId};
+use crate::wall::{ForeignWalls, Solid};
 
 /// What a write replaced.
 pub(crate) enum Undo {
@@ -62,6 +63,7 @@ impl World {
 
     fn undo(&mut self, writes: impl DoubleEndedIterator<Item = Undo>) {
         for undo in writes.rev() {
+            self.invalidate(&undo);
             match undo {
                 Undo::Slot(change) => self.state.slots.undo(change),
                 Undo::Identity(slot, old) => {
@@ -92,6 +94,17 @@ impl World {
                     self.state.streams.remove(&system);
                 }
             }
+        }
+    }
+
+    /// Drops the index of obstacles if a write, or its undoing, can have changed them.
+    #[inline]
+    fn invalidate(&mut self, write: &Undo) {
+        let has_walls = || self.obstacles.get().is_some_and(|obstacles| !obstacles.is_empty());
+        if matches!(write, Undo::Component(Solid::TAG, ..) | Undo::Resource(ForeignWalls::TAG, _))
+            || matches!(write, Undo::Body(slot, _) if has_walls() && self.get_at::<Solid>(*slot).is_some())
+        {
+            self.obstacles.take();
         }
     }
 
@@ -148,6 +161,7 @@ impl World {
         if first {
             self.bodies_before.push((slot, old));
         }
+        self.invalidate(&Undo::Body(slot, None));
         self.note(|| Undo::Body(slot, old));
         old.is_some()
     }
@@ -205,6 +219,7 @@ impl World {
             panic!("component {} is not in the game's registry", C::NAME);
         };
         let old = table.replace(slot, component.map(Cell));
+        self.invalidate(&Undo::Component(C::TAG, slot, None));
         self.note(|| Undo::Component(C::TAG, slot, old.map(|old| Box::new(old) as _)));
     }
 
@@ -217,6 +232,7 @@ impl World {
     }
 
     pub(crate) fn resource_mut<R: Component>(&mut self, initial: impl FnOnce() -> R) -> Option<&mut R> {
+        self.invalidate(&Undo::Resource(R::TAG, None));
         let table = self.state.components.resource_mut::<R>()?;
         let row = table.get(RESOURCE_SLOT).cloned().unwrap_or_else(|| Cell(initial()));
         let old = table.replace(RESOURCE_SLOT, Some(row));
@@ -309,6 +325,7 @@ impl World {
         for tag in tags {
             let old = self.state.components.column(tag).remove(slot);
             if old.is_some() {
+                self.invalidate(&Undo::Component(tag, slot, None));
                 self.note(|| Undo::Component(tag, slot, old));
             }
         }
@@ -324,6 +341,7 @@ impl World {
     /// Puts a component given by tag and bytes. The bytes were read from a record and may be no component.
     pub(crate) fn put_component_bytes(&mut self, tag: u32, slot: u32, bytes: &[u8]) -> Result<(), crate::CodecError> {
         let old = self.state.components.column(tag).take_row(slot, bytes)?;
+        self.invalidate(&Undo::Component(tag, slot, None));
         self.note(|| Undo::Component(tag, slot, old));
         Ok(())
     }
@@ -356,6 +374,7 @@ impl World {
         self.bodies_before.clear();
         self.identities_before.clear();
         self.jumped.clear();
+        self.reported.clear();
         self.leapt = false;
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);

@@ -62,6 +62,10 @@ impl ViewSource for Stage {
     fn proves(&self, character: CharacterId, hash: &[u8]) -> bool {
         hash == secret_of(character.0)
     }
+
+    fn groups(&self, character: CharacterId) -> &[u64] {
+        if character.0 == 20 { &[TEAM] } else { &[] }
+    }
 }
 
 /// What an edge knows, kept as [`marchland_edge_core`]'s view does.
@@ -89,12 +93,27 @@ impl Known {
     }
 }
 
+const TEAM: u64 = GROUP_AUDIENCE | 1;
 const CELLS: i16 = 3;
 /// Each edge's client.
 const PLAYERS: [(u64, u64); 2] = [(1, 10), (2, 20)];
 
 fn audience() -> impl Strategy<Value = Option<Vec<u64>>> {
     prop_oneof![Just(None), Just(Some(vec![])), Just(Some(vec![10])), Just(Some(vec![20])), Just(Some(vec![10, 20]))]
+}
+
+#[test]
+fn only_the_edge_of_a_member_hears_of_what_a_group_sees() {
+    let (mut hub, stage) = (hub(), Stage([(1, (cell(0), Some(vec![TEAM])))].into()));
+    let mut edges = PLAYERS.map(|(edge, character)| {
+        let batches = join(&mut hub, edge);
+        serve(&mut hub, edge, character);
+        hub.subscribe(EdgeId(edge), [cell(0)]);
+        batches
+    });
+    hub.publish(stamp(1), Stage::default().changes_to(&stage), &stage);
+    assert_eq!(edges.each_mut().map(|edge| Known::default().take(&edge.try_recv().unwrap().regions[0]).len()), [0, 1]);
+    assert_eq!(Vec::from_iter(hub.players(&stage).into_iter().flat_map(|edge| edge.characters)), [10, 20, TEAM]);
 }
 
 proptest! {

@@ -83,7 +83,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             }
             signed_in_again => signed_in_again,
         },
-        What::MoveTo(point) if map.at(point.x, point.z).is_none() => {
+        What::MoveTo(point) if point.map.is_empty() && map.at(point.x, point.z).is_none() => {
             return refuse(Code::Refused, format!("the position {}, {} is outside the world", point.x, point.z));
         }
         What::MoveTo(point) => {

@@ -100,7 +100,7 @@ pub(super) fn announce(txn: &mut Txn<'_>, map: &RegionMap, text: &str) -> Result
 
 fn merge(older: Option<Directive>, newer: Directive) -> Directive {
     let Some(older) = older else { return newer };
-    let move_to = newer.move_to.or(older.move_to);
+    let move_to = newer.move_to.as_ref().or(older.move_to.as_ref()).cloned();
     // Only a directive that ends a session has an epoch.
     Directive { move_to, ..if older.epoch > newer.epoch { older } else { newer } }
 }

@@ -27,9 +27,12 @@ const WaitingMessage := _WaitingMessage
 const WallsMessage := _WallsMessage
 const WelcomeMessage := _WelcomeMessage
 const FrameMessage := _FrameMessage
+const ObstaclesMessage := _ObstaclesMessage
+const ObstacleMessage := _ObstacleMessage
 const InstanceMessage := _InstanceMessage
 const PushMessage := _PushMessage
 const SelfStateMessage := _SelfStateMessage
+const GaitMessage := _GaitMessage
 const EnterMessage := _EnterMessage
 const LookMessage := _LookMessage
 const ReplyMessage := _ReplyMessage
@@ -126,6 +129,8 @@ class _HelloMessage:
 	var can_wait := false
 	## the client predicts movement, and wants Walls
 	var wants_walls := false
+	## how many entities the client can have in view, up to 256; 0 means 64
+	var visible_max := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _HelloMessage:
@@ -155,6 +160,9 @@ class _HelloMessage:
 		if wants_walls:
 			writer.write_uint64(48)
 			writer.write_bool(wants_walls)
+		if visible_max != 0:
+			writer.write_uint64(56)
+			writer.write_uint32(visible_max)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -183,8 +191,10 @@ class _HelloMessage:
 				can_wait = reader.read_bool()
 			elif key == 48:
 				wants_walls = reader.read_bool()
+			elif key == 56:
+				visible_max = reader.read_uint32()
 			else:
-				reader.skip(key, key >> 3 <= 6)
+				reader.skip(key, key >> 3 <= 7)
 
 
 class _SignInMessage:
@@ -895,6 +905,8 @@ class _FrameMessage:
 	var resync := false
 	## only in a full frame: the instance that the character is in; absent in the world
 	var instance: _InstanceMessage
+	## replaces the earlier ones; absent if they are unchanged, or in a full frame if none
+	var obstacles: _ObstaclesMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _FrameMessage:
@@ -957,6 +969,9 @@ class _FrameMessage:
 		if instance != null:
 			writer.write_uint64(138)
 			writer.write_bytes(instance.encode())
+		if obstacles != null:
+			writer.write_uint64(146)
+			writer.write_bytes(obstacles.encode())
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1025,11 +1040,103 @@ class _FrameMessage:
 					instance = _InstanceMessage.new()
 				instance.merge_from(reader)
 				reader.leave(outer)
+			elif key == 146:
+				var outer := reader.enter()
+				if obstacles == null:
+					obstacles = _ObstaclesMessage.new()
+				obstacles.merge_from(reader)
+				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 <= 17)
+				reader.skip(key, key >> 3 <= 18)
 
 
-## A dungeon, a room or a match. It has its own map and its own coordinates.
+## The closed doors and other walls that rules have placed near the character.
+class _ObstaclesMessage:
+	extends RefCounted
+	## the nearest 256
+	var boxes: Array[_ObstacleMessage] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ObstaclesMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ObstaclesMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in boxes:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _ObstacleMessage.new()
+				element.merge_from(reader)
+				boxes.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## A rectangle that blocks movement, in 1/64 m.
+class _ObstacleMessage:
+	extends RefCounted
+	## its centre
+	var x := 0
+	var z := 0
+	## from its centre to its east side
+	var half_x := 0
+	var half_z := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ObstacleMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ObstacleMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if x != 0:
+			writer.write_uint64(8)
+			writer.write_sint32(x)
+		if z != 0:
+			writer.write_uint64(16)
+			writer.write_sint32(z)
+		if half_x != 0:
+			writer.write_uint64(24)
+			writer.write_uint32(half_x)
+		if half_z != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(half_z)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				x = reader.read_sint32()
+			elif key == 16:
+				z = reader.read_sint32()
+			elif key == 24:
+				half_x = reader.read_uint32()
+			elif key == 32:
+				half_z = reader.read_uint32()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## A dungeon, a room, a match, or one of the game's further maps. It has its own walls and
+## coordinates.
 class _InstanceMessage:
 	extends RefCounted
 	## differs between any two instances of a world
@@ -1120,6 +1227,8 @@ class _SelfStateMessage:
 	var move_seq := 0
 	## how much of it is still to come
 	var move_left_ms := 0
+	## absent: the character walks at Welcome.max_speed, and does not dash
+	var gait: _GaitMessage
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _SelfStateMessage:
@@ -1164,6 +1273,9 @@ class _SelfStateMessage:
 		if move_left_ms != 0:
 			writer.write_uint64(88)
 			writer.write_uint32(move_left_ms)
+		if gait != null:
+			writer.write_uint64(98)
+			writer.write_bytes(gait.encode())
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1192,13 +1304,70 @@ class _SelfStateMessage:
 				move_seq = reader.read_uint64()
 			elif key == 88:
 				move_left_ms = reader.read_uint32()
+			elif key == 98:
+				var outer := reader.enter()
+				if gait == null:
+					gait = _GaitMessage.new()
+				gait.merge_from(reader)
+				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 <= 11)
+				reader.skip(key, key >> 3 <= 12)
+
+
+## What the rules do to the character's movement.
+class _GaitMessage:
+	extends RefCounted
+	## m/s for the moves that are still to come; 0 roots the character
+	var speed := 0.0
+	## the velocity of a dash or a knock-back, in m/s
+	var dash_x := 0.0
+	var dash_z := 0.0
+	## it runs in steps of tick_ms, before the moves that are still to come
+	var dash_left_ms := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _GaitMessage:
+		var reader := MarchlandReader.new(bytes)
+		var read := _GaitMessage.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if speed != 0.0:
+			writer.write_uint64(13)
+			writer.write_float(speed)
+		if dash_x != 0.0:
+			writer.write_uint64(21)
+			writer.write_float(dash_x)
+		if dash_z != 0.0:
+			writer.write_uint64(29)
+			writer.write_float(dash_z)
+		if dash_left_ms != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(dash_left_ms)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 13:
+				speed = reader.read_float()
+			elif key == 21:
+				dash_x = reader.read_float()
+			elif key == 29:
+				dash_z = reader.read_float()
+			elif key == 32:
+				dash_left_ms = reader.read_uint32()
+			else:
+				reader.skip(key, key >> 3 <= 4)
 
 
 class _EnterMessage:
 	extends RefCounted
-	## 0 to 127
+	## 0 to 127, or to 255 if Hello.visible_max is above 64
 	var alias := 0
 	var entity := 0
 	## the game's

@@ -1,0 +1,41 @@
+//! The engine's own components and resources. One that is not in use is no part of the state.
+
+use crate::audience::Groups;
+use crate::behaviour::Behaviour;
+use crate::component::{Component, OnGhosts, Registry};
+use crate::game::Game;
+use crate::muted::Muted;
+use crate::step::Dash;
+use crate::wall::{ForeignWalls, Solid};
+
+/// Those that `verify` leaves out while they are empty. A replica of an earlier release would otherwise seem to differ.
+pub(crate) const OPTIONAL: [&str; 5] = [Muted::NAME, Dash::NAME, Solid::NAME, Groups::NAME, ForeignWalls::NAME];
+
+impl Registry {
+    /// The components of a game, and the engine's own. A game that already uses one of their tags keeps it.
+    pub(crate) fn of(game: &impl Game) -> Self {
+        let mut registry = Self::default();
+        game.components(&mut registry);
+        registry.add_if_free::<Muted>();
+        registry.add_if_free::<Dash>();
+        registry.add_if_free::<Solid>();
+        registry.add_if_free::<Groups>();
+        // The ghosts of other games keep their plain format.
+        if !registry.on_ghosts.is_empty() && registry.typed::<Groups>().is_some() {
+            registry.on_ghosts.insert(Groups::TAG, OnGhosts::Value);
+        }
+        if !registry.resources.contains_key(&Behaviour::TAG) {
+            registry.add_lasting_resource::<Behaviour>();
+        }
+        if !registry.resources.contains_key(&ForeignWalls::TAG) {
+            registry.add_resource::<ForeignWalls>();
+        }
+        registry
+    }
+
+    fn add_if_free<C: Component>(&mut self) {
+        if !self.columns.contains_key(&C::TAG) {
+            self.add::<C>();
+        }
+    }
+}

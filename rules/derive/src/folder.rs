@@ -1,0 +1,42 @@
+//! Lists the files of `content_folder!`.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use syn::LitStr;
+
+/// Tiled's maps, tilesets and templates.
+const EXTENSIONS: [&str; 7] = ["tmx", "tmj", "tsx", "tsj", "tx", "tj", "json"];
+
+pub(crate) fn expand(folder: &LitStr) -> syn::Result<TokenStream> {
+    let (root, name) = (PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default()), folder.value());
+    let fail = |text: String| syn::Error::new(folder.span(), text);
+    if !root.join("build.rs").exists() {
+        return Err(fail(format!(
+            "Cargo would not notice new files in this folder. Add a build.rs next to Cargo.toml with:\n\
+             fn main() {{ println!(\"cargo::rerun-if-changed={name}\"); }}"
+        )));
+    }
+    let mut paths = Vec::new();
+    list(&root, name.trim_end_matches('/'), &mut paths)
+        .map_err(|error| fail(format!("cannot list {name}: {error}")))?;
+    paths.sort_unstable();
+    Ok(quote!([#(::marchland::content!(#paths)),*]))
+}
+
+fn list(root: &Path, folder: &str, paths: &mut Vec<String>) -> io::Result<()> {
+    for entry in std::fs::read_dir(root.join(folder))? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let (path, extension) = (format!("{folder}/{name}"), name.rsplit_once('.').map(|it| it.1.to_ascii_lowercase()));
+        match extension {
+            // Such as `.godot`, and the `._map.tmx` that macOS leaves on other file systems.
+            _ if name.starts_with('.') => {}
+            _ if root.join(&path).is_dir() => list(root, &path, paths)?,
+            Some(extension) if EXTENSIONS.contains(&&*extension) => paths.push(path),
+            _ => {}
+        }
+    }
+    Ok(())
+}

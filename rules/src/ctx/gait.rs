@@ -1,0 +1,120 @@
+//! What rules do to a character's movement: speeds and dashes. Clients predict both.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use glam::Vec2;
+use marchland_region_core::Game;
+use marchland_types::limits::TICK_MS;
+
+use super::Ctx;
+use crate::data::Stored;
+use crate::limits::{DASH_MAX, SPEED_FACTORS_MAX, SPEED_MAX};
+use crate::service::mail::check_key;
+use crate::time::millis;
+use crate::{Entity, Error, Message, Result, Time};
+
+/// Keeps the product of all factors finite, so that a factor of 0 always roots.
+const FACTOR_MAX: f32 = 100.0;
+
+#[derive(Message)]
+#[message(name = "MarchlandSpeed")]
+pub(crate) struct Speed {
+    share: f32,
+    factors: BTreeMap<String, Factor>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandSpeedFactor")]
+struct Factor {
+    by: f32,
+    until: Option<Time>,
+}
+
+impl Speed {
+    /// `full` and `most` are the speed and the limit of a wrapped game, or else both the normal speed.
+    pub(crate) fn of(speed: Option<&Self>, full: f32, most: f32) -> f32 {
+        let Some(Self { share, factors }) = speed else { return full.clamp(0.0, most) };
+        let factor = factors.values().fold(share.max(1.0), |product, factor| product * factor.by);
+        ((full * share.min(1.0)).clamp(0.0, most) * factor).clamp(0.0, most.max(SPEED_MAX))
+    }
+}
+
+fn within(factor: f32, most: f32) -> f32 {
+    if factor > 0.0 { factor.min(most) } else { 0.0 }
+}
+
+impl Ctx<'_> {
+    /// A character's speed in metres per second, with all its factors.
+    pub fn speed(&self, character: Entity) -> Result<f32> {
+        self.character(character).map(|_| self.rules.speed(&self.raw, character))
+    }
+
+    /// Sets a character's own speed, as a multiple of [`App::max_speed`](crate::App::max_speed). In a world before
+    /// [behaviour](crate::BEHAVIOUR) 4, more than 1 counts as 1. For effects that overlap, use [`Ctx::scale_speed`].
+    pub fn set_speed(&mut self, character: Entity, share: f32) -> Result {
+        let share = within(share, if self.behaviour() >= 4 { FACTOR_MAX } else { 1.0 });
+        self.speed_mut(character).map(|speed| speed.share = share)
+    }
+
+    /// Multiplies a character's speed by a factor with a name, such as 1.6 for "sprint" or 0 for "root". It replaces
+    /// the factor of the same name, and 1 removes it. The character keeps its factors while it is offline.
+    pub fn scale_speed(&mut self, character: Entity, name: &str, factor: f32) -> Result {
+        self.put_factor(character, name, factor, None)
+    }
+
+    /// Like [`Ctx::scale_speed`], for a duration of real time.
+    pub fn scale_speed_for(&mut self, character: Entity, name: &str, factor: f32, duration: Duration) -> Result {
+        self.put_factor(character, name, factor, Some(self.now() + duration))
+    }
+
+    fn put_factor(&mut self, character: Entity, name: &str, by: f32, until: Option<Time>) -> Result {
+        check_key(name)?;
+        let factors = &mut self.speed_mut(character)?.factors;
+        factors.remove(name);
+        if by != 1.0 {
+            Error::check_limit(factors.len() + 1, SPEED_FACTORS_MAX, || "the speed factors of a character".into())?;
+            factors.insert(name.to_owned(), Factor { by: within(by, FACTOR_MAX), until });
+        }
+        Ok(())
+    }
+
+    fn speed_mut(&mut self, character: Entity) -> Result<&mut Speed> {
+        self.local(character)?;
+        self.character_id(character).ok_or(Error::NotACharacter(character))?;
+        self.raw.report_speed(character);
+        if self.raw.get::<Stored<Speed>>(character).is_none() {
+            self.raw.set(character, Stored(Speed { share: 1.0, factors: BTreeMap::new() }));
+        }
+        self.raw.get_mut::<Stored<Speed>>(character).map(|speed| &mut speed.0).ok_or(Error::NoEntity(character))
+    }
+
+    pub(crate) fn expire_speed_factors(&mut self) {
+        let now = self.now();
+        let is_over = |factor: &Factor| factor.until.is_some_and(|until| until <= now);
+        let due = self.raw.with_wanted::<Stored<Speed>>(|speed| speed.0.factors.values().any(is_over));
+        for who in Vec::from_iter(due.map(|(who, _)| who)) {
+            self.speed_mut(who).into_iter().for_each(|speed| speed.factors.retain(|_, factor| !is_over(factor)));
+        }
+    }
+
+    /// Moves any entity by an offset over some time: a dash or a knock-back. It stops at walls and slides along them.
+    /// A player cannot steer meanwhile. The time is rounded up to ticks, and to what [`SPEED_MAX`] allows. Another
+    /// dash or a teleport ends it.
+    pub fn dash(&mut self, entity: Entity, by: Vec2, duration: Duration) -> Result {
+        self.local(entity)?;
+        if !by.is_finite() {
+            return Err(Error::Blocked(by));
+        }
+        let ms = millis(duration).max((by.length() * 1000.0 / SPEED_MAX) as u64).max(1);
+        Error::check_limit(ms as usize, millis(DASH_MAX) as usize, || "the milliseconds of a dash".into())?;
+        let ticks = ms.div_ceil(TICK_MS);
+        self.raw.dash(entity, (by * 1000.0 / (ticks * TICK_MS) as f32).into(), ticks as u8);
+        Ok(())
+    }
+
+    /// Whether an entity is in a [dash](Ctx::dash).
+    pub fn is_dashing(&self, entity: Entity) -> Result<bool> {
+        self.local(entity).map(|_| self.raw.is_dashing(entity))
+    }
+}

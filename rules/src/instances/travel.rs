@@ -1,0 +1,151 @@
+//! Further maps, and the way from one to another.
+//!
+//! Each map is a template with one persistent instance, which opens with its first visitor. `visit.rs` returns a
+//! character to its map after a dungeon or a sign-out.
+
+use glam::Vec2;
+use marchland_region_core::Record;
+
+use super::registry::{Members, Name, Registry, Request};
+use super::template::Templates;
+use super::visit::Visit;
+use crate::data::Stored;
+use crate::delivery::target::Terms;
+use crate::map::{Land, name_of};
+use crate::service::encode;
+use crate::service::mail::Draft;
+use crate::{Ctx, Entity, Error, Message, Result, Rules};
+
+/// The name of the main map.
+pub(crate) const WORLD: &str = "world";
+/// Its code. The others have the codes of their templates.
+const WORLD_CODE: u32 = 0;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Destination {
+    pub(crate) map: u32,
+    at: Option<Vec2>,
+}
+
+/// The part of a request to enter that only maps have.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandPassage")]
+pub(crate) struct Passage {
+    pub(super) map: u32,
+    pub(super) at: Option<Vec2>,
+    /// The serial of the instance in which the character asked. If it has left that meanwhile, it stays where it is.
+    pub(super) origin: u64,
+    /// The last position before the portal. The character keeps walking until the map sends for it.
+    pub(super) from: Option<Vec2>,
+}
+
+/// Finds maps and their points by name.
+pub(crate) struct Atlas<'a> {
+    pub(crate) world: &'a Land,
+    pub(crate) templates: &'a Templates,
+}
+
+impl<'a> Atlas<'a> {
+    /// The world, and then all templates.
+    pub(crate) fn lands(&self) -> impl Iterator<Item = (u32, &'a Land)> + use<'a> {
+        [(WORLD_CODE, self.world)]
+            .into_iter()
+            .chain(self.templates.plans.iter().map(|(code, plan)| (*code, &plan.land)))
+    }
+
+    /// The main map also answers to the name of its file.
+    pub(crate) fn names(&self) -> impl Iterator<Item = (&'static str, u32, &'a Land)> {
+        let file = self.world.map.as_ref().map(|map| name_of(map.path)).filter(|name| *name != WORLD);
+        let world = [WORLD].into_iter().chain(file).map(|name| (name, WORLD_CODE, self.world));
+        world.chain(self.templates.maps().map(|(code, plan)| (plan.name, code, &plan.land)))
+    }
+
+    /// `map` is a name or a path.
+    pub(crate) fn code(&self, map: &str) -> Result<u32> {
+        let find = |wanted: String| self.names().find(|(name, ..)| name.to_lowercase() == wanted).map(|it| it.1);
+        find(map.to_lowercase()).or_else(|| find(name_of(map).to_lowercase())).ok_or_else(|| {
+            let mut names = Vec::from_iter(self.names().map(|(name, ..)| name));
+            names.sort_unstable();
+            Error::Refused(format!("there is no map {map:?}; the game has {}", names.join(", ")).into())
+        })
+    }
+
+    pub(crate) fn destination(&self, map: u32, point: Option<&str>) -> Result<Destination> {
+        let land = self.templates.plans.get(&map).map_or(self.world, |plan| &plan.land);
+        Ok(Destination { map, at: point.map(|name| land.point(name)).transpose()? })
+    }
+}
+
+impl Rules {
+    pub(crate) fn atlas(&self) -> Atlas<'_> {
+        Atlas { world: &self.land, templates: &self.app.templates }
+    }
+
+    pub(crate) fn stay_of(&self, record: &Record) -> Option<(&'static str, [f32; 2])> {
+        let Stored(Visit { stay, inside, .. }) = record.get()?;
+        let ([x, _, z], stay) = (record.body.position, stay.filter(|stay| [0, stay.serial].contains(&inside))?);
+        Some((self.app.templates.get(stay.passage?.map).ok()?.name, if inside == 0 { stay.at.into() } else { [x, z] }))
+    }
+}
+
+impl Ctx<'_> {
+    /// The name of the map on which this handler runs: "world", that of a [further map](crate::App::maps), or that of an
+    /// instance's template.
+    #[must_use]
+    pub fn map_name(&self) -> &'static str {
+        self.plan().map_or(WORLD, |plan| plan.name)
+    }
+
+    pub(crate) fn map_code(&self) -> u32 {
+        self.plan().and_then(|plan| self.rules.app.templates.named(plan.name).ok()).map_or(WORLD_CODE, |(code, _)| code)
+    }
+
+    pub(crate) fn serial(&self) -> u64 {
+        self.raw.instance().map_or(0, |instance| instance.serial)
+    }
+
+    /// Sends a character to the object with the name `point` on a [map](crate::App::maps), as a portal does. Without a
+    /// point, it arrives at the map's spawn point, or where it left the world. It follows within a few ticks, or else
+    /// its player gets [`EntryRefused`](super::EntryRefused).
+    pub fn travel(&mut self, character: Entity, map: &str, point: Option<&str>) -> Result {
+        let atlas = self.rules.atlas();
+        let to = atlas.destination(atlas.code(map)?, point)?;
+        self.attempt(|ctx| ctx.go(character, to, None))
+    }
+
+    pub(crate) fn go(&mut self, who: Entity, Destination { map, at }: Destination, from: Option<Vec2>) -> Result {
+        let id = self.character(who)?.id;
+        let is_signing_in = !self.raw.is_pooled() && self.visit(who).is_some_and(|visit| visit.stay.is_some());
+        if is_signing_in {
+            self.raw.remove::<Stored<Visit>>(who);
+        }
+        if map == self.map_code() {
+            let at = at.or_else(|| (!is_signing_in).then(|| self.spawn_point()));
+            at.inspect(|at| self.put_at(who, *at));
+            return Ok(());
+        }
+        if map == WORLD_CODE {
+            let visit = self.visit_mut(who);
+            (visit.is_led_out, visit.exit, visit.stay, visit.lead) = (true, at, None, None);
+            return Ok(());
+        }
+        let passage = Some(Passage { map, at, origin: self.serial(), from });
+        let members = Members { ids: [id].into(), passage, ..Members::default() };
+        let request = Request::new(Name { template: map, id: String::new() }, encode(&()), Some(members));
+        self.send_draft(Draft::to_key::<Registry, _>("", &request), Terms { may_drop: true, ..Terms::default() })
+    }
+
+    /// See [`Game::move_to_map`](marchland_region_core::Game::move_to_map).
+    pub(crate) fn move_to_map(&mut self, who: Entity, map: &str, at: Option<Vec2>) -> bool {
+        if !map.is_empty() {
+            self.run_logged("moving a character to a map", Some(who), |ctx| {
+                ctx.go(who, Destination { map: ctx.rules.atlas().code(map)?, at }, None)
+            });
+            return true;
+        }
+        // It is signing in, and has not returned to its map yet.
+        let stay = self.visit(who).filter(|visit| visit.inside == 0).and_then(|visit| visit.stay);
+        let lead = stay.zip(at).map(|(stay, at)| super::visit::Lead { at, ..stay });
+        lead.inspect(|lead| self.visit_mut(who).lead = Some(*lead)).is_some()
+    }
+}

@@ -1,0 +1,190 @@
+//! Trigger areas and portals: the map objects that react to characters.
+//!
+//! Each tick tests the line that a character has moved along, so that no speed skips a thin area. The character carries
+//! the list of its areas, so a border or a failover repeats no handler.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use glam::Vec2;
+use marchland_region_core::WALKER_RADIUS_M;
+use marchland_region_core::boxes::{Boxes, around};
+
+use crate::app::Named;
+use crate::data::Stored;
+use crate::instances::travel::Destination;
+use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
+
+/// A little more than a character, so that it also touches a door that is drawn on a wall.
+const TOUCH_M: f32 = WALKER_RADIUS_M + 0.02;
+/// A character that has asked for another map asks again only after this long.
+const PORTAL_PAUSE: Duration = Duration::from_secs(1);
+
+type Hook = Named<dyn Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
+type Check = Box<dyn Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
+
+/// Each hook has its selector.
+#[derive(Default)]
+pub(crate) struct AreaHooks {
+    entered: Vec<(&'static str, Hook)>,
+    left: Vec<(&'static str, Hook)>,
+    portal_checks: Vec<Check>,
+}
+
+impl AreaHooks {
+    pub(crate) fn selectors(&self) -> impl Iterator<Item = &'static str> {
+        self.entered.iter().chain(&self.left).map(|(selector, _)| *selector)
+    }
+}
+
+pub(crate) struct Area {
+    pub(crate) object: MapObject,
+    pub(crate) outline: Vec<Vec2>,
+    pub(crate) portal: Option<Destination>,
+}
+
+/// Those of one map, by the ids of their objects.
+#[derive(Default)]
+pub(crate) struct Areas {
+    by_id: BTreeMap<u32, Area>,
+    index: Boxes<u32>,
+}
+
+impl Areas {
+    pub(crate) fn new(by_id: BTreeMap<u32, Area>) -> Self {
+        Self { index: by_id.iter().map(|(id, area)| (area.object.bounds().map(Into::into), *id)).collect(), by_id }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
+    }
+
+    fn touched(&self, line: [Vec2; 2]) -> BTreeSet<u32> {
+        let near = self.index.within(around(line.map(Into::into), TOUCH_M)).map(|(_, id)| *id);
+        near.filter(|id| touches(&self.by_id[id].outline, line)).collect()
+    }
+}
+
+fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2]) -> bool {
+    let is_near = |point: Vec2, [a, b]: [Vec2; 2]| {
+        let share = (point - a).dot(b - a) / (b - a).length_squared().max(f32::MIN_POSITIVE);
+        point.distance_squared(a + (b - a) * share.clamp(0.0, 1.0)) < TOUCH_M * TOUCH_M
+    };
+    let divides = |[a, b]: [Vec2; 2], [c, d]: [Vec2; 2]| (b - a).perp_dot(c - a) * (b - a).perp_dot(d - a) < 0.0;
+    let meets = |edge @ [a, b]: [Vec2; 2]| {
+        divides(edge, line) && divides(line, edge)
+            || [(from, edge), (to, edge), (a, line), (b, line)].into_iter().any(|(point, other)| is_near(point, other))
+    };
+    // A point is inside if a ray from it crosses an odd number of edges.
+    let is_east =
+        |[a, b]: &[Vec2; 2]| (a.y > to.y) != (b.y > to.y) && to.x < a.x + (to.y - a.y) / (b.y - a.y) * (b.x - a.x);
+    let edges = || outline.windows(2).map(|edge| [edge[0], edge[1]]);
+    outline.first() == outline.last() && edges().filter(is_east).count() % 2 == 1 || edges().any(meets)
+}
+
+#[derive(Message, Clone, Default)]
+#[message(name = "MarchlandAreas")]
+pub(crate) struct Inside {
+    /// The serial of the instance whose map has the areas, or 0 in the world.
+    serial: u64,
+    ids: BTreeSet<u32>,
+    portals_from: Time,
+}
+
+impl App {
+    /// Runs when a character begins to touch a map object whose class or layer is `selector`, on any map. That includes
+    /// a teleport or a sign-in.
+    pub fn on_area_entered<F>(&mut self, selector: &'static str, hook: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
+    {
+        self.areas.entered.push((selector, Named { name: std::any::type_name::<F>(), run: Box::new(hook) }));
+        self
+    }
+
+    /// Runs when a character no longer touches such an object, also because it signs out or leaves the map.
+    pub fn on_area_left<F>(&mut self, selector: &'static str, hook: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
+    {
+        self.areas.left.push((selector, Named { name: std::any::type_name::<F>(), run: Box::new(hook) }));
+        self
+    }
+
+    /// Decides whether a character may use a portal. Its player gets a refusal as the event
+    /// [`EntryRefused`](crate::instances::EntryRefused).
+    pub fn check_portal(
+        &mut self,
+        check: impl Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.areas.portal_checks.push(Box::new(check));
+        self.event::<crate::instances::EntryRefused>()
+    }
+}
+
+impl Ctx<'_> {
+    fn inside(&self, who: Entity) -> Option<&Inside> {
+        self.raw.get::<Stored<Inside>>(who).map(|inside| &inside.0).filter(|inside| inside.serial == self.serial())
+    }
+
+    pub(crate) fn cross_areas(&mut self, before: &[(Entity, [f32; 3])]) {
+        // All lines come first, because a handler can teleport any character.
+        let line = |&(who, [x, _, z]): &(Entity, [f32; 3])| Some((who, [Vec2::new(x, z), self.position(who).ok()?]));
+        for (who, line) in Vec::from_iter(before.iter().filter_map(line)) {
+            let touched = self.land().areas.touched(line);
+            if !touched.is_empty() || self.inside(who).is_some_and(|inside| !inside.ids.is_empty()) {
+                self.cross(who, line, &touched);
+            }
+        }
+    }
+
+    fn cross(&mut self, who: Entity, [from, to]: [Vec2; 2], touched: &BTreeSet<u32>) {
+        let (areas, hooks) = (&self.land().areas, &self.rules.app.areas);
+        let (Inside { ids: was, mut portals_from, .. }, ids) =
+            (self.inside(who).cloned().unwrap_or_default(), areas.touched([to; 2]));
+        let entered = touched - &was;
+        if entered.is_empty() && ids == was {
+            return;
+        }
+        self.run_area_hooks(&hooks.left, who, &(&was - &ids));
+        self.run_area_hooks(&hooks.entered, who, &entered);
+        self.run_area_hooks(&hooks.left, who, &(&entered - &ids));
+        // A character that has arrived on a portal must first step off it.
+        let mut walked_into = entered.iter().map(|id| &areas.by_id[id]).filter(|it| !touches(&it.outline, [from; 2]));
+        if let Some((portal, to)) = walked_into.find_map(|it| Some((&it.object, it.portal?)))
+            && portals_from <= self.now()
+        {
+            let used = self.attempt_guarded(who, |ctx| {
+                hooks.portal_checks.iter().try_for_each(|check| check(ctx, who, portal))?;
+                ctx.go(who, to, Some(from))
+            });
+            match used {
+                Ok(()) if to.map != self.map_code() => portals_from = self.now() + PORTAL_PAUSE,
+                Ok(()) => {}
+                Err(error) => {
+                    self.log_failure("using a portal", &error);
+                    self.tell_refusal(who, &error);
+                }
+            }
+        }
+        self.raw.set(who, Stored(Inside { serial: self.serial(), ids, portals_from }));
+    }
+
+    /// The character is about to sign out, or to leave this map.
+    pub(crate) fn leave_areas(&mut self, who: Entity) {
+        let ids = self.inside(who).map(|inside| inside.ids.clone()).unwrap_or_default();
+        self.raw.remove::<Stored<Inside>>(who);
+        self.run_area_hooks(&self.rules.app.areas.left, who, &ids);
+    }
+
+    fn run_area_hooks(&mut self, hooks: &[(&str, Hook)], who: Entity, ids: &BTreeSet<u32>) {
+        let areas = &self.land().areas;
+        for Area { object, .. } in ids.iter().filter_map(|id| areas.by_id.get(id)) {
+            for (_, hook) in hooks.iter().filter(|(selector, _)| object.is(selector)) {
+                if let Err(error) = self.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)) {
+                    self.log_failure(hook.name, &error);
+                }
+            }
+        }
+    }
+}

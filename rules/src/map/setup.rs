@@ -1,0 +1,167 @@
+//! Loads a game's maps, and checks that their objects and portals fit each other and the rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use marchland_region_core::{hash, mix};
+
+use super::areas::{Area, Areas};
+use super::{Land, Map, MapObject, name_of};
+use crate::app::Spawner;
+use crate::instances::travel::{Atlas, Destination, WORLD};
+use crate::rules::MapEntity;
+use crate::{App, Content, Result, SetupError, code_of, refuse};
+
+const OPEN_SIDE_M: f32 = 200.0;
+
+/// Tiled also saves tilesets as `.json`, and a game may have other JSON files.
+fn is_map(file: &Content) -> bool {
+    let json = || serde_json::from_str::<serde_json::Value>(marchland_types::text::decode(file.bytes).ok()?).ok();
+    match &*file.path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase() {
+        "tmx" | "tmj" => true,
+        "json" => json().is_some_and(|json| json["layers"].is_array() && json["tilewidth"].is_number()),
+        _ => false,
+    }
+}
+
+/// Where an object of the map with the code `on` leads, if it is a portal.
+fn portal(atlas: &Atlas<'_>, on: u32, object: &MapObject) -> Result<Option<Destination>> {
+    let property = |name: &str| object.drawn.properties.get(name).map(|it| it.trim()).filter(|it| !it.is_empty());
+    match (property("to_map"), property("to_point")) {
+        (None, None) if object.drawn.class.eq_ignore_ascii_case("portal") => refuse("it has no property `to_map`"),
+        (None, None) => Ok(None),
+        (map, point) => atlas.destination(map.map_or(Ok(on), |map| atlas.code(map))?, point).map(Some),
+    }
+}
+
+fn entities(spawners: &[(&'static str, Spawner)], land: &Land, errors: &mut Vec<SetupError>) -> Vec<MapEntity> {
+    let (mut entities, file) = (Vec::new(), land.file());
+    for &(selector, ref spawner) in spawners {
+        let mut ids = BTreeSet::new();
+        for (at, object) in land.objects().enumerate().filter(|(_, object)| object.is(selector)) {
+            let id = object.id;
+            match spawner(object) {
+                _ if !ids.insert(id) => errors.push(SetupError::ObjectId { file, id, selector }),
+                Ok(spawn) => {
+                    let key = u64::from(code_of(selector)) << 32 | u64::from(id);
+                    entities.push(MapEntity { key, position: object.position, spawn, is_added: at < land.added.len() });
+                }
+                Err(error) => errors.push(SetupError::MapObject { file, id, selector, error }),
+            }
+        }
+    }
+    entities
+}
+
+fn check_spawners(spawners: &[(&'static str, Spawner)], lands: &[&Land], errors: &mut Vec<SetupError>) {
+    let mut selectors = BTreeSet::new();
+    for &(selector, _) in spawners {
+        if !selectors.insert(selector) {
+            let (first, second) = ("one `map_object` call", "another");
+            errors.push(SetupError::Duplicate { what: "selector", name: selector, first, second });
+        }
+        check_used(selector, lands, errors);
+    }
+}
+
+fn check_used(selector: &'static str, lands: &[&Land], errors: &mut Vec<SetupError>) {
+    let known = BTreeSet::from_iter(lands.iter().flat_map(|land| land.objects()).flat_map(MapObject::selectors));
+    if known.is_empty() && !errors.iter().any(|error| matches!(error, SetupError::Map(_))) {
+        errors.push(SetupError::NoMap(selector));
+    } else if !known.is_empty() && !known.contains(selector) {
+        let known = Vec::from_iter(known.into_iter().filter(|name| !name.is_empty())).join(", ");
+        errors.push(SetupError::UnusedSelector { file: lands[0].file(), selector, known });
+    }
+}
+
+impl App {
+    /// Adds further maps with their tilesets, usually a [`content_folder!`](crate::content_folder), and turns portals
+    /// on. A map is named after its file. The files of [`App::map`] and of templates may be among them.
+    pub fn maps(&mut self, files: impl IntoIterator<Item = Content>) -> &mut Self {
+        self.further_maps.get_or_insert_default().extend(files);
+        self
+    }
+
+    /// Adds an object to the world's ground as if it were drawn on its map. It has no effect outside the world.
+    pub fn add_map_object(&mut self, object: MapObject) -> &mut Self {
+        self.added_objects.push(object);
+        self
+    }
+
+    /// Returns the world's land and the entities of its objects. Templates and further maps keep their own.
+    pub(crate) fn load_lands(&mut self) -> (Land, Vec<MapEntity>) {
+        let further = self.further_maps.clone().unwrap_or_default();
+        let used = self.templates.plans.values().filter_map(|plan| plan.map).chain(self.map);
+        let mut paths = BTreeSet::from_iter(used.map(|file| super::normalised(file.path.as_ref())));
+        for file in further.iter().filter(|file| is_map(file) && paths.insert(super::normalised(file.path.as_ref()))) {
+            self.add_map(*file);
+        }
+        let (files, reader) =
+            ([further, self.map_files.clone()].concat(), self.map_reader.unwrap_or(crate::MapReader::LATEST));
+        let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
+        let map = self.map.and_then(|map| load(map).map_err(|error| self.errors.push(error)).ok());
+        self.errors.extend(self.templates.load_maps(load));
+        let mut world = map.map_or_else(|| Land::open(self.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);
+        world.added = std::mem::take(&mut self.added_objects);
+
+        let Self { templates, spawners, errors, .. } = self;
+        for plan in templates.plans.values_mut() {
+            check_spawners(&plan.spawners, &[&plan.land], errors);
+            plan.map_entities = entities(if plan.is_map { spawners } else { &plan.spawners }, &plan.land, errors);
+        }
+        let maps = templates.maps().map(|(_, plan)| &plan.land);
+        check_spawners(spawners, &Vec::from_iter([&world].into_iter().chain(maps)), errors);
+        let entities = entities(spawners, &world, errors);
+        // A map that cannot be read would make every portal to it an error too.
+        if !errors.iter().any(|error| matches!(error, SetupError::Map(_))) {
+            self.find_areas(&mut world);
+        }
+        (world, entities)
+    }
+
+    fn add_map(&mut self, file: Content) {
+        let name = name_of(file.path);
+        let plans = self.templates.plans.values().map(|plan| (plan.name, plan.map.map_or("a template", |it| it.path)));
+        let main = self.map.map(|map| (name_of(map.path), map.path));
+        let same =
+            plans.chain(main).chain([(WORLD, "the main map")]).find(|it| it.0.to_lowercase() == name.to_lowercase());
+        match (same, crate::service::mail::check_key(name)) {
+            (Some((_, first)), _) => self.errors.push(SetupError::SameMap { name, first, second: file.path }),
+            (None, Err(error)) => self.errors.push(SetupError::Check { plugin: file.path, error }),
+            (None, Ok(())) => self.add_map_template(name, file),
+        }
+    }
+
+    fn find_areas(&mut self, world: &mut Land) {
+        let (atlas, errors) = (Atlas { world, templates: &self.templates }, &mut self.errors);
+        let lands = Vec::from_iter(atlas.lands().map(|(_, land)| land));
+        self.areas.selectors().for_each(|selector| check_used(selector, &lands, errors));
+        let found = Vec::from_iter(atlas.lands().map(|(code, land)| {
+            let (mut areas, file) = (BTreeMap::new(), land.file());
+            for object in land.objects() {
+                let (id, name) = (object.id, object.name().to_owned());
+                let portal = if self.further_maps.is_some() { portal(&atlas, code, object) } else { Ok(None) };
+                let portal =
+                    portal.map_err(|error| errors.push(SetupError::Portal { file, id, name, error })).ok().flatten();
+                if let Some(selector) = self.areas.selectors().find(|it| object.is(it)).or(portal.map(|_| "portal"))
+                    && areas.insert(id, Area { object: object.clone(), outline: object.outline(), portal }).is_some()
+                {
+                    errors.push(SetupError::ObjectId { file, id, selector });
+                }
+            }
+            Areas::new(areas)
+        }));
+        let lands = [world].into_iter().chain(self.templates.plans.values_mut().map(|plan| &mut plan.land));
+        self.has_areas = found.iter().any(|areas| !areas.is_empty());
+        lands.zip(found).for_each(|(land, areas)| land.areas = areas);
+    }
+
+    /// What the shapes of objects add to the content hash. That is nothing for a game whose rules cannot see them.
+    pub(crate) fn shapes_hash(&self, world: &Land) -> Option<u64> {
+        let atlas = Atlas { world, templates: &self.templates };
+        let corners = atlas.lands().flat_map(|(_, land)| land.objects()).flat_map(MapObject::outline);
+        let parts = corners.map(|at| mix(at.x.to_bits().into(), at.y.to_bits().into()));
+        let parts = parts.chain(self.areas.selectors().map(|selector| hash(0, selector.as_bytes())));
+        let is_seen = self.has_areas || self.has_walls() || self.templates.maps().next().is_some();
+        is_seen.then(|| parts.fold(self.further_maps.is_some().into(), mix))
+    }
+}
