@@ -52,6 +52,7 @@ export const MATERIALS = {
   field: { top: grid('field').repeated, rim: 'b', isSquare: true },
   bridge: { top: (x, y) => planks.recoloured({ t: 'u', u: 'U' }).repeated(y, x), rim: 'b', isSquare: true, halo: '-' },
   floor: { top: planks.repeated, rim: 'u', isSquare: true },
+  table: { top: speckled('U', '7a4e33', 'u', 6), rim: '#', isSquare: true, face: () => 'b', halo: '-' },
   rock: { top: speckled('j', 'k', 'i', 3), rim: 'K', face: (x, up) => ((x + (up >> 1)) % 4 ? 'k' : 'K'), halo: '-' },
   wall: { top: speckled('k', '7a7785', '918e9a'), rim: '#', isSquare: true, face: bricks.repeated, halo: '-' },
   roof: { top: shingles.recoloured(ROOFS[0]).repeated, rim: '#', isSquare: true, face: (x) => (x % 8 ? 'w' : 'U') },
@@ -143,6 +144,16 @@ function fountain() {
   return basin.outlined();
 }
 
+/** @param {number} leaf - how many pixels of the doorway the door covers */
+function door(leaf) {
+  return new Picture(CELL, CELL, (x, y) => {
+    if (x < 2 || x > 13 || y < 2) return 'ij'[((x >> 2) + (y >> 2)) % 2];
+    if (x >= 2 + leaf) return y > 11 ? 'y' : 'Y';
+    if (x === leaf && y === 9) return 'y';
+    return y === 5 || y === 12 ? 'K' : 'Ubu'[x % 3];
+  }).outlined();
+}
+
 /** @returns {Record<string, Picture[]>} */
 export function terrain() {
   const frames = (/** @type {Material} */ material) =>
@@ -156,5 +167,6 @@ export function terrain() {
     detail: ['tuft', 'daisies', 'poppies', 'violets', 'pebbles', 'ripple'].map(grid).map(cell),
     tree: [tree(oak, [...'mGfF']), pine(), tree(oak, [...'lgGf'], 'r'), tree(oak, [...'gGfF'])],
     fountain: [fountain()],
+    door: [door(12), door(3)],
   };
 }

@@ -7,7 +7,7 @@ const WALK = {
 };
 const ACTIONS = {
   Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', KeyP: 'people', Enter: 'talk',
-  KeyF: 'strike', KeyI: 'economy', Equal: 'nearer', Minus: 'farther',
+  KeyF: 'strike', KeyI: 'economy', Equal: 'nearer', Minus: 'farther', KeyQ: 'dash', KeyO: 'door',
 };
 
 export class Controls {
@@ -18,10 +18,12 @@ export class Controls {
     this.client = client;
     this.pointer = undefined;
     this.enabled = false;
+    this.isSprinting = false;
     this.act = act;
     this.toWorld = toWorld;
     window.addEventListener('keydown', (event) => this.keyDown(event));
     window.addEventListener('keyup', (event) => this.down.delete(event.code) && this.steer());
+    window.addEventListener('keyup', (event) => event.shiftKey || this.sprint(false));
     window.addEventListener('blur', () => this.release());
     canvas.addEventListener('pointerdown', (event) => {
       if (!this.enabled || event.button !== 0) return;
@@ -46,7 +48,13 @@ export class Controls {
     }, { passive: false });
   }
 
+  sprint(isOn) {
+    if (isOn !== this.isSprinting && this.enabled) this.act(isOn ? 'sprint' : 'walk');
+    this.isSprinting = isOn;
+  }
+
   release() {
+    this.sprint(false);
     if (this.down.size > 0) this.client().walk({ x: 0, y: 0 });
     this.down.clear();
     this.pointer = undefined;
@@ -55,6 +63,7 @@ export class Controls {
   keyDown(event) {
     const typing = event.target instanceof HTMLInputElement || event.target instanceof HTMLSelectElement;
     if (!this.enabled || typing || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.key === 'Shift') this.sprint(true);
     if (event.code in WALK) {
       this.down.add(event.code);
       this.steer();

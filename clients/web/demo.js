@@ -118,6 +118,7 @@ export class DemoWorld {
 
   /** @param {{ kind: number, look: Uint8Array, components?: import('./demo-types.js').Components }} entity */
   sprite({ kind, look, components }) {
+    if (components?.Wall) return { sprite: 'door', frame: Number(components.Wall.is_open), name: 'Inn', isOnTop: true };
     const lots = components?.Pile?.lots;
     if (lots) return { sprite: 'goods', frame: frameOf(lots.length === 1 ? lots[0].asset : '') };
     const { variant = 0, left = 0, form = 0 } = read(frontier.Look, look) ?? {};

@@ -22,10 +22,12 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @property {number[]} [bars] - from 0 to 1
  * @property {string} [name] - one or more lines
  * @property {boolean} [own]
+ * @property {boolean} [isOnTop] - whether it is drawn over the roof of its house
  *
  * @typedef {object} Scene
  * @property {number[]} centre - in metres
  * @property {Shown[]} entities
+ * @property {readonly import('./index.js').Obstacle[]} [obstacles]
  * @property {number[]} [target] - where the player is walking to
  * @property {import('./servers.js').Region[]} [regions]
  * @property {Map<string, { text: string, until: number }>} [says] - by name
@@ -110,11 +112,12 @@ export class Drawing {
     context.imageSmoothingEnabled = false;
     this.#moveTo(0, 0, this.#scale);
     const props = this.#terrain ? this.#drawGround(this.#terrain) : [];
+    for (const obstacle of scene.obstacles ?? []) this.#drawObstacle(obstacle);
     if (scene.target) this.#ring(scene.target[0], scene.target[1], 3.5 + Math.sin(scene.now / 150), PAPER);
     const [x, y] = scene.centre.map((metres) => metres * this.#pixelsPerM);
     const standing = [
       ...props.filter(({ room }) => !room || x < room[0] || y < room[1] || x > room[2] || y > room[3]),
-      ...scene.entities.map((entity) => ({ y: entity.z * this.#pixelsPerM, entity })),
+      ...scene.entities.map((entity) => ({ y: entity.isOnTop ? Infinity : entity.z * this.#pixelsPerM, entity })),
     ];
     for (const one of standing.sort((a, b) => a.y - b.y)) {
       if ('entity' in one) this.#drawEntity(one.entity, scene.now);
@@ -179,6 +182,15 @@ export class Drawing {
     for (const stamp of flat) drawStamp(context, this.#sheet, stamp);
     this.#chunks.set(`${column} ${row}`, { picture, props });
     return { picture, props };
+  }
+
+  /** @param {import('./index.js').Obstacle} obstacle */
+  #drawObstacle({ min, max }) {
+    const context = this.#context;
+    this.#moveTo(min.x, min.y, this.#scale * this.#pixelsPerM);
+    Object.assign(context, { fillStyle: '#8a5a36', strokeStyle: INK, lineWidth: 1 / this.#pixelsPerM });
+    context.fillRect(0, 0, max.x - min.x, max.y - min.y);
+    context.strokeRect(0, 0, max.x - min.x, max.y - min.y);
   }
 
   /** @param {import('./terrain.js').Prop} prop */

@@ -14,6 +14,7 @@ import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
 import { Instances } from './instances.js';
 import { Lobby } from './lobby.js';
+import { Moves } from './moves.js';
 import { Servers } from './servers.js';
 import { fetchPage } from './sign-in.js';
 import { Social } from './social.js';
@@ -27,7 +28,7 @@ const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fe
 const SAY_MAX_BYTES = 200;
 const BUTTONS = {
   gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people', 'economy-toggle': 'economy',
-  cave: 'cave', duel: 'duel', house: 'house', strike: 'strike', 'instance-leave': 'leaveInstance',
+  cave: 'cave', duel: 'duel', house: 'house', strike: 'strike', 'instance-leave': 'leaveInstance', door: 'door',
 };
 
 const WORDS = {
@@ -71,6 +72,7 @@ const state = {
   game: undefined, // what the page knows of the game: DemoWorld, AnyGame or DescribedGame
   social: undefined, // the demo's chat and people
   instances: undefined, // the demo's cave, arena and house
+  moving: undefined, // the demo's sprint, dash and door
   economy: undefined, // the demo's bag, vendor, trade, mail and market
   says: new Map(),
   enteredAt: new WeakMap(),
@@ -148,6 +150,7 @@ function describe(description) {
   state.client.schema = description ? (description.schema ?? undefined) : demoSchema;
   state.social = description ? undefined : new Social(state.client, gamePage);
   state.instances = description ? undefined : new Instances(state.client, gamePage);
+  state.moving = description ? undefined : new Moves(state.client, gamePage);
   state.economy = description ? undefined : new Economy(state.client, gamePage);
   if (description?.schema) state.game = new DescribedGame(description, gamePage, state.client);
   else state.game = description ? new AnyGame(description, gamePage) : new DemoWorld(gamePage);
@@ -269,6 +272,12 @@ function act(name) {
     case 'leaveInstance':
       state.instances?.act(name);
       break;
+    case 'sprint':
+    case 'walk':
+    case 'dash':
+    case 'door':
+      state.moving?.act(name);
+      break;
     case 'borders':
       state.showsBorders = !state.showsBorders && !state.client.currentInstance;
       hud.showRegions(state.showsBorders);
@@ -326,7 +335,8 @@ function scene(now) {
   const self = { ...figure(client, now), name: state.name, own: true, sprite, ...state.instances?.look(client) };
   const target = client.destination && [client.destination.x, client.destination.y];
   const regions = state.showsBorders ? state.servers.latest.regions : undefined;
-  return { centre: [self.x, self.z], entities: [...others, self], target, regions, says: state.says, now };
+  const obstacles = client.nearbyObstacles;
+  return { centre: [self.x, self.z], entities: [...others, self], target, obstacles, regions, says: state.says, now };
 }
 
 function picture() {

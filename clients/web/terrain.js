@@ -22,9 +22,9 @@ export const CHUNK_CELLS = 16;
 export const HOUSE_MAX_CELLS = 12;
 const CELL_M = 2;
 const WALKABLE = ['grass', 'meadow', 'forest', 'field', 'path', 'sand', 'floor', 'bridge', 'water'];
-const SOLID = ['water', 'rock', 'tree', 'wall', 'roof'];
+const SOLID = ['water', 'rock', 'tree', 'wall', 'roof', 'table'];
 /** By an instance's template. */
-const FLOORS = new Map([['arena', 'sand'], ['house', 'floor']]);
+const FLOORS = new Map([['arena', 'sand'], ['house', 'floor'], ['inn', 'floor']]);
 /** @type {Record<string, number[]>} frames of `detail`, each as likely as 1 in 32 */
 const DETAILS = { grass: [0, 0, 0, 0, 1], meadow: [0, 0, 1, 1, 2, 3], forest: [0, 0], path: [4], water: [5, 5, 5, 5] };
 
@@ -51,8 +51,10 @@ export function village() {
 export function interior(walls, template) {
   const { wide: width, deep: height, tileM } = walls;
   const solid = Array.from({ length: width * height }, (_, at) => +walls.isSolid(at % width, Math.floor(at / width)));
-  const names = [FLOORS.get(template) ?? 'path', 'rock'];
-  return new TileGround({ width, height, tile_m: tileM, solid, kinds: solid, kind_names: names });
+  const names = [FLOORS.get(template) ?? 'path', ...(template === 'inn' ? ['wall', 'table'] : ['rock', 'rock'])];
+  const isInner = (/** @type {number} */ at) => (at + 1) % width > 1 && at > width && at < solid.length - width;
+  const kinds = solid.map((one, at) => one && 1 + Number(isInner(at)));
+  return new TileGround({ width, height, tile_m: tileM, solid, kinds, kind_names: names });
 }
 
 export class Terrain {

@@ -11,7 +11,7 @@ import { Trip } from './trip.js';
 export const INPUT_MS = 50;
 const INPUT_MAX_MS = 250;
 /** A region queues 32 moves and drops the rest, so moves get longer when this many are pending. */
-const LONG_MOVES_FROM = 24;
+const LONG_MOVES_FROM = 28;
 const LONG_MOVE_MS = 125;
 
 export class Walker {

@@ -196,7 +196,8 @@ func _arrange() -> void:
 	var top := 120.0 if is_narrow else 10.0
 	people.size = PEOPLE_SIZE.min(size - Vector2(20.0, top + 64.0))
 	people.position = Vector2(size.x - people.size.x - 10.0, top)
-	for button: Button in [%Gather, %PickUp, %Strike, %Borders, _people_toggle, %EconomyToggle]:
+	var keyed := [%Gather, %PickUp, %Strike, %Door, %Borders, _people_toggle, %EconomyToggle]
+	for button: Button in keyed:
 		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
 		button.text = button.text.get_slice("  ", 0) + key
 

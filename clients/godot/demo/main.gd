@@ -7,15 +7,20 @@ const OUTAGE_S := 10.0
 const STALL_MS := 2000
 ## A pointer that is this far from the character makes it walk at full speed.
 const FULL_SPEED_PIXELS := 32.0
+## A shorter press of the pointer is a click, which walks to its place.
+const CLICK_MS := 250
 
 var economy: DemoEconomy
 
 # Whether the pointer or a finger is held on the ground, and where on the screen.
 var _follows_pointer := false
 var _pointer := Vector2.ZERO
+var _pressed_ms := 0
+var _pressed_at := Vector2.ZERO
 var _is_stalled := false
 var _social: DemoSocial
 var _instances: DemoInstances
+var _moves: DemoMoves
 var _world_terrain: DemoTerrain
 
 @onready var client: MarchlandClient = $MarchlandClient
@@ -40,11 +45,13 @@ func _ready() -> void:
 	_instances = DemoInstances.new(client, hud)
 	_instances.fight_changed.connect(_show_health)
 	_instances.fight_ended.connect(_on_fight_ended)
+	_moves = DemoMoves.new(client, hud)
 	var game := FrontierGame.new(client)
 	game.bag_changed.connect(refresh_items.unbind(1))
 	economy = DemoEconomy.new(client, game, hud)
 	hud.add_child(economy)
 	spawner.scenes[FrontierGame.EntityKind.PILE] = preload("ore.tscn")
+	spawner.scenes[FrontierGame.EntityKind.WALL] = preload("door.tscn")
 	spawner.spawned.connect(_show_health_of)
 	client.instance_changed.connect(_on_instance_changed)
 	client.walls.changed.connect(_on_walls_changed)
@@ -68,6 +75,7 @@ func _process(_delta: float) -> void:
 	if not hud.visible:
 		return
 	client.walk = _direction()
+	_moves.update(Input.is_action_pressed("sprint") and not _is_typing())
 	player.position = client.position
 	player.facing = client.facing
 	DemoCharacter.thin_out_names($World.get_children(), player)
@@ -85,6 +93,11 @@ func _unhandled_input(event: InputEvent) -> void:
 		if event.is_pressed():
 			get_viewport().gui_release_focus()
 			_follows_pointer = mouse.button_mask & MOUSE_BUTTON_MASK_LEFT != 0
+			_pressed_ms = Time.get_ticks_msec()
+			_pressed_at = ground.get_canvas_transform().affine_inverse() * _pointer
+		elif event is InputEventMouseButton and _follows_pointer:
+			if Time.get_ticks_msec() - _pressed_ms < CLICK_MS:
+				client.walk_to(_pressed_at)
 	elif event.is_action_pressed("economy"):
 		economy.toggle()
 	elif economy.has_keyboard():
@@ -95,6 +108,10 @@ func _unhandled_input(event: InputEvent) -> void:
 		pick_up()
 	elif event.is_action_pressed("strike"):
 		_instances.strike()
+	elif event.is_action_pressed("dash"):
+		_moves.dash()
+	elif event.is_action_pressed("door"):
+		_moves.toggle_door()
 	elif event.is_action_pressed("speak"):
 		hud.start_speaking()
 	elif event.is_action_pressed("borders"):
@@ -177,9 +194,13 @@ func _tell(how: String, reply: MarchlandReply, came: Frontier.Gathered) -> void:
 	refresh_items()
 
 
+func _is_typing() -> bool:
+	return get_viewport().gui_get_focus_owner() is LineEdit or economy.has_keyboard()
+
+
 ## Where the player wants to go: by keys, or to where the pointer or a finger is held.
 func _direction() -> Vector2:
-	if get_viewport().gui_get_focus_owner() is LineEdit or economy.has_keyboard():
+	if _is_typing():
 		return Vector2.ZERO
 	_follows_pointer = _follows_pointer and Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT)
 	if _follows_pointer:

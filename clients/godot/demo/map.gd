@@ -8,9 +8,9 @@ extends RefCounted
 const WALKABLE: Array[String] = [
 	"grass", "meadow", "forest", "field", "path", "sand", "floor", "bridge", "water"
 ]
-const SOLID: Array[String] = ["water", "rock", "tree", "wall", "roof"]
+const SOLID: Array[String] = ["water", "rock", "tree", "wall", "roof", "table"]
 ## By an instance's template.
-const FLOORS: Dictionary[String, String] = {"arena": "sand", "house": "floor"}
+const FLOORS: Dictionary[String, String] = {"arena": "sand", "house": "floor", "inn": "floor"}
 const OPENING_BRACKET := 91
 const CLOSING_BRACKET := 93
 
@@ -72,16 +72,20 @@ static func village() -> DemoMap:
 ## The map of an instance, of which the demo knows only the walls.
 static func interior(walls: MarchlandWalls, template: String) -> DemoMap:
 	var solid: Array[int] = []
+	var kinds: Array[int] = []
+	var inner := Rect2i(Vector2i.ZERO, walls.size).grow(-1)
 	for y in walls.size.y:
 		for x in walls.size.x:
 			solid.append(int(walls.is_solid(Vector2i(x, y))))
+			kinds.append(solid[-1] * (1 + int(inner.has_point(Vector2i(x, y)))))
+	var solid_names := ["wall", "table"] if template == "inn" else ["rock", "rock"]
 	var page := {
 		"width": walls.size.x,
 		"height": walls.size.y,
 		"tile_m": walls.tile_m,
-		"kinds": solid,
+		"kinds": kinds,
 		"solid": solid,
-		"kind_names": [FLOORS.get(template, "path"), "rock"],
+		"kind_names": [FLOORS.get(template, "path")] + solid_names,
 	}
 	var map := parse(JSON.stringify(page).to_utf8_buffer())
 	if map != null:
