@@ -154,7 +154,11 @@ static func _place(tiles: Vector2) -> String:
 
 
 static func _pixels(tiles: Vector2) -> Array[String]:
-	return [String.num(tiles.x * TILE_PIXELS, 3), String.num(tiles.y * TILE_PIXELS, 3)]
+	return [in_pixels(tiles.x), in_pixels(tiles.y)]
+
+
+static func in_pixels(tiles: float) -> String:
+	return String.num(tiles * TILE_PIXELS, 3)
 
 
 ## XML has no way to write other control characters, so they become U+FFFD.
