@@ -32,7 +32,7 @@ fn list(root: &Path, folder: &str, paths: &mut Vec<String>) -> io::Result<()> {
         let (path, extension) = (format!("{folder}/{name}"), name.rsplit_once('.').map(|it| it.1.to_ascii_lowercase()));
         match extension {
             // Such as `.godot`, and the `._map.tmx` that macOS leaves on other file systems.
-            _ if name.starts_with('.') => {}
+            _ if name.starts_with('.') || name == "drafts" => {}
             _ if root.join(&path).is_dir() => list(root, &path, paths)?,
             Some(extension) if EXTENSIONS.contains(&&*extension) => paths.push(path),
             _ => {}

@@ -51,6 +51,8 @@ pub enum SetupError {
     Portal { file: &'static str, id: u32, name: String, error: Error },
     #[error("{first} and {second} are both named `{name}`; rename the file")]
     SameMap { name: &'static str, first: &'static str, second: &'static str },
+    #[error("`maps` adds only further maps; choose the main one with `map` or `open_ground`")]
+    NoMainMap,
     #[error("the maximum speed must be a positive number, not {0}")]
     Speed(f32),
     #[error("the number of service groups must be between 1 and 64, not {0}")]

@@ -56,6 +56,8 @@ pub(crate) struct Hooks {
     pub(crate) character_created: Vec<EntityHook>,
     pub(crate) entered: Vec<EntityHook>,
     pub(crate) left: Vec<EntityHook>,
+    pub(crate) map_entered: Vec<EntityHook>,
+    pub(crate) map_left: Vec<EntityHook>,
 }
 
 impl App {
@@ -176,6 +178,21 @@ impl App {
     /// Runs each time that a character enters the world.
     pub fn on_entered(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
         self.hooks.entered.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs when a character has arrived on a [further map](App::maps), also by signing in.
+    pub fn on_map_entered(
+        &mut self,
+        hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.hooks.map_entered.push(EntityHook::new(hook));
+        self
+    }
+
+    /// Runs just before a character leaves a further map in any way.
+    pub fn on_map_left(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.hooks.map_left.push(EntityHook::new(hook));
         self
     }
 

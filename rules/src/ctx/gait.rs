@@ -107,7 +107,9 @@ impl Ctx<'_> {
             return Err(Error::Blocked(by));
         }
         let ms = millis(duration).max((by.length() * 1000.0 / SPEED_MAX) as u64).max(1);
-        Error::check_limit(ms as usize, millis(DASH_MAX) as usize, || "the milliseconds of a dash".into())?;
+        Error::check_limit(ms as usize, millis(DASH_MAX) as usize, || {
+            format!("the milliseconds of a dash, at up to {SPEED_MAX} m/s,")
+        })?;
         let ticks = ms.div_ceil(TICK_MS);
         self.raw.dash(entity, (by * 1000.0 / (ticks * TICK_MS) as f32).into(), ticks as u8);
         Ok(())

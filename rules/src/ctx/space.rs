@@ -151,6 +151,9 @@ impl<'a> Ctx<'a> {
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
     pub fn walk_towards(&mut self, entity: Entity, target: Vec2, speed: f32) -> Result<Walk> {
         let from = self.position(entity)?;
+        if self.raw.get::<Stored<crate::Wall>>(entity).is_some_and(|wall| !wall.0.is_open) {
+            return Err(Error::Misused("a closed Wall blocks its own path; move it with `walk` or `dash`"));
+        }
         let next = self
             .is_on_map(target)
             .then(|| self.raw.obstacles().way(self.raw.ground(), from.into(), target.into(), PATH_WITHIN_M));

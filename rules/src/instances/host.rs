@@ -82,9 +82,17 @@ impl<'a> Ctx<'a> {
         self.hosted().is_some_and(|hosted| hosted.info.serial == serial && hosted.phase == Phase::Open)
     }
 
-    /// The instance in which this handler runs, or `None` in the world.
+    /// The instance in which this handler runs, or `None` in the world and on its further maps.
     #[must_use]
     pub fn instance(&self) -> Option<&InstanceInfo> {
+        self.info().filter(|_| !self.is_further_map())
+    }
+
+    pub(super) fn is_further_map(&self) -> bool {
+        self.plan().is_some_and(|plan| plan.is_map)
+    }
+
+    pub(crate) fn info(&self) -> Option<&InstanceInfo> {
         self.hosted().map(|hosted| &hosted.info)
     }
 
@@ -102,7 +110,7 @@ impl<'a> Ctx<'a> {
 
     /// Publishes a property of this instance, which lists show and can filter by.
     pub fn set_property(&mut self, name: &str, value: impl Display) -> Result {
-        let (known, value) = (&self.instance().or_refuse("this is not an instance")?.properties, value.to_string());
+        let (known, value) = (&self.info().or_refuse("this is not an instance")?.properties, value.to_string());
         if known.get(name) == Some(&value) {
             return Ok(());
         }
@@ -115,7 +123,7 @@ impl<'a> Ctx<'a> {
 
     /// Closes this instance at the end of the tick. Its players return to where they entered.
     pub fn close_instance(&mut self) -> Result {
-        if self.hosted().or_refuse("this is not an instance")?.phase == Phase::Open {
+        if self.hosted().filter(|_| !self.is_further_map()).or_refuse("this is not an instance")?.phase == Phase::Open {
             self.hosted_mut().phase = Phase::Closing;
         }
         Ok(())
@@ -128,7 +136,7 @@ impl<'a> Ctx<'a> {
     }
 
     pub(super) fn tell_watchers(&mut self, change: InstanceChange) {
-        let Some(instance) = self.instance().cloned() else { return };
+        let Some(instance) = self.info().cloned() else { return };
         let (key, body) = (instance.id.clone(), Bytes::from(encode(&InstanceEvent { instance, change })));
         let handlers = self.rules.app.services.handlers.keys();
         let watchers = handlers.filter(|it| it.message == InstanceEvent::CODE && !it.is_returned);
@@ -196,7 +204,7 @@ impl<'a> Ctx<'a> {
         let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (decode(order), self.plan()) else { return };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
         *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
-        self.rules.spawn_map_objects(self, |ctx, error| ctx.log_failure("spawning a map object", &error));
+        self.rules.spawn_map_objects(self, None, |ctx, error| ctx.log_failure("spawning a map object", &error));
         if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
             self.hosted_mut().phase = Phase::Closing;
             self.report_closing();

@@ -165,7 +165,13 @@ fn resolve(cx: &ServiceCtx<'_>, id: String, template: Option<String>) -> Result<
     if let Some(template) = template {
         return Ok(Name { template: templates.named(&template)?.0, id });
     }
-    match &with_id(cx, &id)?[..] {
+    let map = templates.maps().map(|(_, plan)| plan.name).find(|name| name.to_lowercase() == id.to_lowercase());
+    let exact = with_id(cx, &id)?;
+    let found = match map {
+        Some(map) if exact.is_empty() => with_id(cx, map)?,
+        _ => exact,
+    };
+    match &found[..] {
         [] => refuse(format!("there is no instance {id:?}")),
         [(name, _)] => Ok(name.clone()),
         [(_, one), (_, other), ..] => {

@@ -19,12 +19,12 @@ use crate::{Ctx, Entity, Error, Message, Result, Rules};
 /// The name of the main map.
 pub(crate) const WORLD: &str = "world";
 /// Its code. The others have the codes of their templates.
-const WORLD_CODE: u32 = 0;
+pub(super) const WORLD_CODE: u32 = 0;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Destination {
     pub(crate) map: u32,
-    at: Option<Vec2>,
+    pub(super) at: Option<Vec2>,
 }
 
 /// The part of a request to enter that only maps have.

@@ -6,7 +6,7 @@
 use glam::Vec2;
 use marchland_types::{RegionId, planted};
 
-use super::travel::Passage;
+use super::travel::{Destination, Passage, WORLD_CODE};
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
 use crate::map::is_free;
@@ -74,10 +74,10 @@ impl Ctx<'_> {
         visit.is_some_and(|visit| self.is_open(visit.inside) && !visit.is_led_out && visit.lead.is_none())
     }
 
-    /// The characters in this instance. In the world there are none.
+    /// The characters in this instance or on this further map. In the world there are none.
     #[must_use]
     pub fn visitors(&self) -> Vec<Entity> {
-        let serial = self.instance().map(|instance| instance.serial);
+        let serial = self.info().map(|instance| instance.serial);
         let inside = self.raw.with_wanted::<Stored<Visit>>(|visit| Some(visit.0.inside) == serial);
         inside.map(|(who, _)| who).collect()
     }
@@ -89,18 +89,21 @@ impl Ctx<'_> {
     }
 
     /// Returns a character from its instance to the map and place that it came from, at the end of this tick.
-    /// From a further map, it returns to the world.
     pub fn lead_out(&mut self, character: Entity) -> Result {
         self.character(character)?;
-        self.raw.is_pooled().or_refuse("you are not in an instance")?;
+        (self.raw.is_pooled() && !self.is_further_map()).or_refuse("you are not in an instance")?;
         self.visit_mut(character).is_led_out = true;
         Ok(())
     }
 
-    /// Like [`Ctx::lead_out`], to any free place of the world's map, such as a graveyard.
+    /// Like [`Ctx::lead_out`], to any free place of the world's map, such as a graveyard. It also works on a
+    /// further map.
     pub fn lead_out_to(&mut self, character: Entity, to: Vec2) -> Result {
         if !self.raw.ground().of_world().map_or_else(|| self.rules.land.is_free(to), |ground| is_free(ground, to)) {
             return Err(Error::Blocked(to));
+        }
+        if self.is_further_map() {
+            return self.go(character, Destination { map: WORLD_CODE, at: Some(to) }, None);
         }
         self.lead_out(character).map(|()| self.visit_mut(character).exit = Some(to))
     }
@@ -127,7 +130,7 @@ impl Ctx<'_> {
 
     /// It also counts if the character has only just arrived.
     fn is_in_match(&self, who: Entity) -> bool {
-        self.instance().zip(self.plan()).is_some_and(|(instance, plan)| {
+        self.info().zip(self.plan()).is_some_and(|(instance, plan)| {
             let is_match = plan.is_exclusive || !plan.is_map && instance.id == instance.serial.to_string();
             is_match && self.is_open(instance.serial) && !self.is_led_out(who)
         })
@@ -194,7 +197,7 @@ impl Ctx<'_> {
         let (id, until) =
             (self.character_id(who).filter(|id| self.is_inside(*id))?, self.now() + self.plan()?.rejoin_within?);
         self.hosted_mut().seats.insert(id, until);
-        let (serial, region, at) = (self.instance()?.serial, self.raw.region().0, self.position(who).ok()?);
+        let (serial, region, at) = (self.info()?.serial, self.raw.region().0, self.position(who).ok()?);
         Some(Lead {
             serial,
             region,
@@ -209,9 +212,9 @@ impl Ctx<'_> {
     fn leave_instance(&mut self, who: Entity) {
         let inside = self.visit(who).map(|visit| visit.inside);
         if let (Some(plan), Ok(character)) = (self.plan(), self.character(who))
-            && self.instance().is_some_and(|instance| Some(instance.serial) == inside)
+            && self.info().is_some_and(|instance| Some(instance.serial) == inside)
         {
-            run_hooks(self, &plan.left, who);
+            run_hooks(self, if plan.is_map { &self.rules.app.hooks.map_left } else { &plan.left }, who);
             self.visit_mut(who).inside = 0;
             self.count_visitors();
             self.tell_watchers(InstanceChange::Left { character });
@@ -227,7 +230,7 @@ impl Ctx<'_> {
 
     fn count_visitors(&mut self) {
         let players = self.visitors().len() as u32;
-        if self.instance().is_some_and(|instance| instance.players != players) {
+        if self.info().is_some_and(|instance| instance.players != players) {
             self.change_info(|info| info.players = players);
         }
     }
@@ -287,7 +290,7 @@ impl Ctx<'_> {
         self.put_at(who, at);
         self.count_visitors();
         self.tell_watchers(InstanceChange::Joined { character });
-        run_hooks(self, &plan.entered, who);
+        run_hooks(self, if plan.is_map { &self.rules.app.hooks.map_entered } else { &plan.entered }, who);
         Ok(())
     }
 }

@@ -17,6 +17,8 @@ use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
 
 /// A little more than a character, so that it also touches a door that is drawn on a wall.
 const TOUCH_M: f32 = WALKER_RADIUS_M + 0.02;
+/// A closed wall locks a portal if it is this near to the character, on the way to the portal's centre.
+const DOOR_WITHIN_M: f32 = 2.0;
 /// A character that has asked for another map asks again only after this long.
 const PORTAL_PAUSE: Duration = Duration::from_secs(1);
 
@@ -82,13 +84,15 @@ fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2]) -> bool {
     outline.first() == outline.last() && edges().filter(is_east).count() % 2 == 1 || edges().any(meets)
 }
 
-#[derive(Message, Clone, Default)]
+#[derive(Message, Clone, Default, PartialEq)]
 #[message(name = "MarchlandAreas")]
 pub(crate) struct Inside {
     /// The serial of the instance whose map has the areas, or 0 in the world.
     serial: u64,
     ids: BTreeSet<u32>,
     portals_from: Time,
+    /// A portal that it has walked into, and that takes it once the door or the pause is out of the way.
+    waits_at: Option<u32>,
 }
 
 impl App {
@@ -139,35 +143,43 @@ impl Ctx<'_> {
     }
 
     fn cross(&mut self, who: Entity, [from, to]: [Vec2; 2], touched: &BTreeSet<u32>) {
-        let (areas, hooks) = (&self.land().areas, &self.rules.app.areas);
-        let (Inside { ids: was, mut portals_from, .. }, ids) =
-            (self.inside(who).cloned().unwrap_or_default(), areas.touched([to; 2]));
-        let entered = touched - &was;
-        if entered.is_empty() && ids == was {
-            return;
-        }
-        self.run_area_hooks(&hooks.left, who, &(&was - &ids));
+        let (areas, hooks, was) =
+            (&self.land().areas, &self.rules.app.areas, self.inside(who).cloned().unwrap_or_default());
+        let (entered, ids) = (touched - &was.ids, areas.touched([to; 2]));
+        self.run_area_hooks(&hooks.left, who, &(&was.ids - &ids));
         self.run_area_hooks(&hooks.entered, who, &entered);
         self.run_area_hooks(&hooks.left, who, &(&entered - &ids));
         // A character that has arrived on a portal must first step off it.
-        let mut walked_into = entered.iter().map(|id| &areas.by_id[id]).filter(|it| !touches(&it.outline, [from; 2]));
-        if let Some((portal, to)) = walked_into.find_map(|it| Some((&it.object, it.portal?)))
-            && portals_from <= self.now()
-        {
-            let used = self.attempt_guarded(who, |ctx| {
-                hooks.portal_checks.iter().try_for_each(|check| check(ctx, who, portal))?;
-                ctx.go(who, to, Some(from))
-            });
-            match used {
-                Ok(()) if to.map != self.map_code() => portals_from = self.now() + PORTAL_PAUSE,
-                Ok(()) => {}
-                Err(error) => {
-                    self.log_failure("using a portal", &error);
-                    self.tell_refusal(who, &error);
-                }
+        let is_new = |id: &&u32| {
+            was.waits_at == Some(**id) || entered.contains(id) && !touches(&areas.by_id[id].outline, [from; 2])
+        };
+        let portal =
+            touched.iter().filter(is_new).map(|id| &areas.by_id[id]).find_map(|it| Some((&it.object, it.portal?)));
+        let mut inside = Inside { serial: self.serial(), ids, waits_at: None, ..was };
+        if let Some((portal, destination)) = portal {
+            let ahead = to.move_towards(portal.middle(), DOOR_WITHIN_M);
+            if self.now() < was.portals_from || self.raw.obstacles().sight(to.into(), ahead.into()) < 1.0 {
+                inside.waits_at = Some(portal.id).filter(|id| inside.ids.contains(id));
+            } else if self.use_portal(who, portal, destination, from) && destination.map != self.map_code() {
+                inside.portals_from = self.now() + PORTAL_PAUSE;
             }
         }
-        self.raw.set(who, Stored(Inside { serial: self.serial(), ids, portals_from }));
+        if inside != was {
+            self.raw.set(who, Stored(inside));
+        }
+    }
+
+    /// Returns whether the character may.
+    fn use_portal(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec2) -> bool {
+        let used = self.attempt_guarded(who, |ctx| {
+            ctx.rules.app.areas.portal_checks.iter().try_for_each(|check| check(ctx, who, portal))?;
+            ctx.go(who, to, Some(from))
+        });
+        if let Err(error) = &used {
+            self.log_failure("using a portal", error);
+            self.tell_refusal(who, error);
+        }
+        used.is_ok()
     }
 
     /// The character is about to sign out, or to leave this map.

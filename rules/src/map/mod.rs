@@ -188,7 +188,8 @@ impl Map {
         let mut read = |path: &Path| {
             let wanted = normalised(path);
             let file = files.iter().chain([&map]).find(|file| normalised(file.path.as_ref()) == wanted);
-            let missing = || io::Error::other("the game does not include it; add it with `app.map_file`");
+            let missing =
+                || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
             file.map(|file| file.bytes.to_vec()).ok_or_else(missing)
         };
         let Loaded { map: drawn, ids, shapes, report, .. } =

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::{hash, mix};
 
 use super::areas::{Area, Areas};
-use super::{Land, Map, MapObject, name_of};
+use super::{Land, Map, MapObject, name_of, plain};
 use crate::app::Spawner;
 use crate::instances::travel::{Atlas, Destination, WORLD};
 use crate::rules::MapEntity;
@@ -15,20 +15,27 @@ const OPEN_SIDE_M: f32 = 200.0;
 
 /// Tiled also saves tilesets as `.json`, and a game may have other JSON files.
 fn is_map(file: &Content) -> bool {
-    let json = || serde_json::from_str::<serde_json::Value>(marchland_types::text::decode(file.bytes).ok()?).ok();
     match &*file.path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase() {
         "tmx" | "tmj" => true,
-        "json" => json().is_some_and(|json| json["layers"].is_array() && json["tilewidth"].is_number()),
+        "json" => {
+            let text = String::from_utf8_lossy(file.bytes).replace(['\0', '\u{feff}', '\u{fffd}'], "");
+            // The reader says what is wrong with a damaged one.
+            serde_json::from_str::<serde_json::Value>(&text)
+                .map_or(text.contains("\"layers\""), |json| json["layers"].is_array() && json["tilewidth"].is_number())
+        }
         _ => false,
     }
 }
 
 /// Where an object of the map with the code `on` leads, if it is a portal.
 fn portal(atlas: &Atlas<'_>, on: u32, object: &MapObject) -> Result<Option<Destination>> {
-    let property = |name: &str| object.drawn.properties.get(name).map(|it| it.trim()).filter(|it| !it.is_empty());
+    let properties = || object.drawn.properties.iter().filter(|(_, value)| !value.trim().is_empty());
+    let property = |name: &str| properties().find(|it| plain(it.0) == plain(name)).map(|(_, value)| value.trim());
+    let misspelt = properties().find(|it| it.0.starts_with("to_") && plain(it.0) != plain("to_map"));
     match (property("to_map"), property("to_point")) {
         (None, None) if object.drawn.class.eq_ignore_ascii_case("portal") => refuse("it has no property `to_map`"),
         (None, None) => Ok(None),
+        (_, None) if let Some((name, _)) = misspelt => refuse(format!("it has `{name}`, but no property `to_point`")),
         (map, point) => atlas.destination(map.map_or(Ok(on), |map| atlas.code(map))?, point).map(Some),
     }
 }
@@ -90,6 +97,9 @@ impl App {
     /// Returns the world's land and the entities of its objects. Templates and further maps keep their own.
     pub(crate) fn load_lands(&mut self) -> (Land, Vec<MapEntity>) {
         let further = self.further_maps.clone().unwrap_or_default();
+        if self.further_maps.is_some() && self.map.is_none() && self.open_side_m.is_none() && self.wrapped.is_none() {
+            self.errors.push(SetupError::NoMainMap);
+        }
         let used = self.templates.plans.values().filter_map(|plan| plan.map).chain(self.map);
         let mut paths = BTreeSet::from_iter(used.map(|file| super::normalised(file.path.as_ref())));
         for file in further.iter().filter(|file| is_map(file) && paths.insert(super::normalised(file.path.as_ref()))) {

@@ -154,8 +154,12 @@ impl Game for Rules {
     }
 
     fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<AnyGround, BadParameters> {
-        let missing =
-            |_| BadParameters(format!("an instance of {template} is open, but the game has no such template"));
+        let missing = |_| {
+            BadParameters(format!(
+                "an instance of {template} is open, but the game has no such template or map; \
+                 close it with `admin instance despawn`"
+            ))
+        };
         let ground = self.app.templates.named(template).map_err(missing)?.1.land.ground();
         Ok(ground.within(self.wrapped().map(|game| game.ground(parameters)).transpose()?))
     }
@@ -195,7 +199,7 @@ impl Game for Rules {
 
     fn redrawn(&self, raw: &mut Context<'_, Self>, before: Option<[[f32; 2]; 2]>) {
         self.wrapped().inspect(|game| game.redrawn(raw, before));
-        self.with_ctx(raw, |ctx| self.redraw(ctx, before.is_some()));
+        self.with_ctx(raw, |ctx| self.redraw(ctx, before.map(|area| area.map(Into::into))));
     }
 
     fn enter(&self, raw: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn {
@@ -298,7 +302,7 @@ impl Game for Rules {
             _ if timer == ALARM => self.with_ctx(raw, |ctx| ctx.retry_waiting()),
             // It only wakes the region, whose tick looks at the deadlines.
             (None, _) if timer.code == FRAMEWORK_CODE && raw.is_pooled() => {}
-            (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx)),
+            (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx, ctx.area())),
             (_, Some(game)) if !self.app.messages.contains_key(&timer.code) => game.timer(raw, timer),
             (Some(entity), _) => self.with_ctx(raw, |ctx| ctx.fire(entity, &timer)),
             (None, _) => {}

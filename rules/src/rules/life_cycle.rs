@@ -20,11 +20,11 @@ pub(crate) fn run_hooks(ctx: &mut Ctx<'_>, hooks: &[EntityHook], entity: Entity)
     }
 }
 
-/// Whether a position is in this region's area. Each position of the map is in exactly one.
-fn owns(ctx: &Ctx<'_>, position: Vec2) -> bool {
+/// Whether a position is in a region's area. Each position of the map is in exactly one.
+fn owns(ctx: &Ctx<'_>, area: Option<[Vec2; 2]>, position: Vec2) -> bool {
     let [low, high] = ctx.raw.ground().bounds().map(Vec2::from);
     let position = position.min(Vec2::new(high.x.next_down(), high.y.next_down())).max(low);
-    ctx.area().is_some_and(|[low, high]| position.cmpge(low).all() && position.cmplt(high).all())
+    area.is_some_and(|[low, high]| position.cmpge(low).all() && position.cmplt(high).all())
 }
 
 impl Rules {
@@ -35,9 +35,14 @@ impl Rules {
         all.iter().filter(|entity| known.insert(entity.key)).collect()
     }
 
-    pub(crate) fn spawn_map_objects(&self, ctx: &mut Ctx<'_>, mut failed: impl FnMut(&Ctx<'_>, crate::Error)) {
+    pub(crate) fn spawn_map_objects(
+        &self,
+        ctx: &mut Ctx<'_>,
+        area: Option<[Vec2; 2]>,
+        mut failed: impl FnMut(&Ctx<'_>, crate::Error),
+    ) {
         for entity in self.record_map_objects(ctx) {
-            if (ctx.raw.is_pooled() || owns(ctx, entity.position))
+            if (ctx.raw.is_pooled() || owns(ctx, area, entity.position))
                 && (!entity.is_added || ctx.is_on_map(entity.position))
                 && let Err(error) = (entity.spawn)(ctx)
             {
@@ -47,10 +52,13 @@ impl Rules {
     }
 
     /// Runs in a new region's first tick. Its genesis is too early, because the region does not know the time yet.
-    pub(super) fn create(&self, ctx: &mut Ctx<'_>) {
+    pub(super) fn create(&self, ctx: &mut Ctx<'_>, area: Option<[Vec2; 2]>) {
+        if record(ctx).is_redrawn_at_once {
+            return;
+        }
         ctx.greet_registry();
-        self.spawn_map_objects(ctx, |ctx, error| ctx.log_failure("spawning a map object", &error));
-        if owns(ctx, self.land.spawn_points[0]) {
+        self.spawn_map_objects(ctx, area, |ctx, error| ctx.log_failure("spawning a map object", &error));
+        if owns(ctx, area, self.land.spawn_points[0]) {
             ctx.announce_behaviour();
             run_systems(ctx, &self.app.hooks.world_created);
         }
@@ -64,9 +72,9 @@ impl Rules {
             ctx.announce_behaviour();
             ctx.greet_registry();
         }
-        let is_standby = ctx.raw.is_pooled() && ctx.instance().is_none();
+        let is_standby = ctx.raw.is_pooled() && ctx.info().is_none();
         if !is_standby {
-            self.spawn_map_objects(ctx, |_, error| panic!("cannot spawn a new map object: {error}"));
+            self.spawn_map_objects(ctx, ctx.area(), |_, error| panic!("cannot spawn a new map object: {error}"));
         }
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
@@ -82,8 +90,13 @@ impl Rules {
         }
     }
 
-    pub(super) fn redraw(&self, ctx: &mut Ctx<'_>, had_area: bool) {
-        if !had_area {
+    pub(super) fn redraw(&self, ctx: &mut Ctx<'_>, before: Option<[Vec2; 2]>) {
+        if ctx.raw.tick().0 == 1 && ctx.behaviour() >= 4 {
+            // Other regions may have begun under the first map. All must use that one, or objects are lost or doubled.
+            before.inspect(|_| self.create(ctx, before));
+            record(ctx).is_redrawn_at_once = true;
+        }
+        if before.is_none() {
             // A split gave it an area, and the entities come from the region that had that.
             self.record_schema(ctx);
             self.record_map_objects(ctx);

@@ -27,6 +27,8 @@ pub(super) struct Record {
     detail: String,
     /// The signature of every asset, including retired ones.
     assets: BTreeMap<String, String>,
+    /// Its area changed in its first tick, so it has already filled the area that it began with.
+    pub(super) is_redrawn_at_once: bool,
 }
 
 #[derive(Default, Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! Further maps, portals and trigger areas.
 
+use marchland::engine::testing::Country;
 use marchland::instances::{EntryRefused, lead};
 use marchland::{Content, Wall};
 
@@ -119,7 +120,11 @@ fn a_map_that_closes_returns_its_characters_to_the_world() {
     let [ada, bo] = ["Ada", "Bo"].map(|name| world.join(name));
     [ada, bo].into_iter().for_each(|who| travel(&mut world, who, "Town", Some("South Gate")));
     world.leave(bo);
-    world.run(ada, |ctx| ctx.close_instance()).unwrap();
+    let as_a_dungeon = move |ctx: &mut Ctx<'_>| {
+        Ok([ctx.instance().is_some(), ctx.close_instance().is_ok(), ctx.lead_out(ada).is_ok()])
+    };
+    assert_eq!(world.run(ada, as_a_dungeon), Ok([false; 3]));
+    world.service_command("instance.despawn", "", marchland::json!({ "id": "town" })).unwrap();
     assert_at(&mut world, ada, "world", [5.0, 5.0]);
     // The town's region now hosts another map.
     travel(&mut world, ada, "inn", None);
@@ -163,6 +168,36 @@ fn each_entry_into_an_area_has_one_exit() {
 }
 
 #[test]
+fn a_closed_door_locks_the_portal_under_it() {
+    let mut world = TestWorld::new(|app: &mut App| {
+        let door = MapObject::new(99, "door", Vec2::new(5.0, 9.0), Vec2::new(2.0, 1.0));
+        app.plugin(game).add_map_object(door.with("toMap", "Town"));
+        app.on_map_entered(|ctx, who| ctx.insert(who, Sign::default()))
+            .on_map_left(|ctx, who| ctx.remove::<Sign>(who).map(drop));
+    });
+    let (ada, door) = (world.join("Ada"), world.all::<Wall>()[0]);
+    world.walk_for(ada, Vec2::Y, SECOND);
+    assert_at(&mut world, ada, "world", [5.0, 8.2]);
+    world.run(door, move |ctx| ctx.get_mut::<Wall>(door).map(|door| door.is_open = true)).unwrap();
+    assert_eq!((&*world.map_of(ada), world.has::<Sign>(ada)), ("Town", true));
+    travel(&mut world, ada, "world", None);
+    assert_eq!((&*world.map_of(ada), world.has::<Sign>(ada)), ("world", false));
+}
+
+#[test]
+fn an_object_is_spawned_once_if_a_border_moves_before_some_regions_have_begun() {
+    let door = MapObject::new(1, "door", Vec2::new(150.0, 50.0), Vec2::ONE);
+    let rules = App::new("test").add_map_object(door).map_object("door", Wall::of).build().unwrap();
+    let mut country = Country::with_cells(rules.into(), &[], [2, 1], [0.0; 2], [100.0, 200.0]);
+    country.stop(2, true);
+    country.tick();
+    country.stop(2, false);
+    country.redraw([1, 2], [0.0; 2], [200.0, 100.0]);
+    country.ticks(40);
+    assert_eq!(Vec::from_iter(country.regions().map(|region| region.world().entity_count())), [1, 0]);
+}
+
+#[test]
 fn mistakes_in_maps_stop_the_start() {
     let far = "name='far' x='90' y='5'>";
     for (path, objects, expected) in [
@@ -173,11 +208,15 @@ fn mistakes_in_maps_stop_the_start() {
         ("a.tmx", &[&portal("x", 9, "", "pool"), LAVA, LAVA], "has 2 objects named"),
         ("a.tmx", &[&portal("x", 9, "", "far"), far], "outside the map"),
         ("a.tmx", &["type='door' x='1' y='1'>"], "a wall needs a size"),
+        ("a.tmx", &[&portal("x", 9, "inn", "pool").replace("to_point", "to_pont")], "it has `to_pont`"),
         ("old/INN.tmx", &[], "content/inn.tmx and old/INN.tmx are both named"),
         ("world.tmx", &[], "the main map and world.tmx"),
     ] {
         assert_contains(App::new("test").plugin(game).maps([map(path, objects)]).build().err().unwrap(), expected);
     }
+    let damaged = Content { path: "cut.json", bytes: br#"{"layers": ["# };
+    assert_contains(App::new("test").plugin(game).maps([damaged]).build().err().unwrap(), "cut.json");
+    assert_contains(App::new("test").maps([]).build().err().unwrap(), "choose the main one");
     let misspelt = App::new("test").plugin(game).on_area_left("laav", |_, _, _| Ok(())).build();
     assert_contains(misspelt.err().unwrap(), "`laav`");
 }

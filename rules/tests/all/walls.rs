@@ -58,6 +58,21 @@ fn a_wall_has_no_gap_in_a_merge_or_a_split_and_leaves_nothing_behind() {
 }
 
 #[test]
+fn a_region_that_gains_area_knows_the_walls_of_a_neighbour_that_is_down() {
+    let mut world = TestWorld::with_grid(game, 4, 1);
+    world.redraw(2, 1);
+    let ada = world.join("Ada");
+
+    world.spawn(Vec2::new(161.0, 200.0), Wall::new(Vec2::new(0.25, 20.0)));
+    world.place(ada, Vec2::new(156.0, 200.0));
+    world.pause_region(2, true);
+    world.redraw(2, 2);
+    assert_eq!(world.region_of(ada), Some(3));
+    world.walk_for(ada, Vec2::X, 2 * SECOND);
+    assert_near(world.position(ada), [160.575, 200.0]);
+}
+
+#[test]
 fn a_closing_door_moves_a_character_aside_and_a_failed_handler_moves_no_door() {
     let mut world = TestWorld::new(game);
     let (ada, door) = before_a_wall(&mut world, 50.0);
@@ -89,6 +104,7 @@ fn bad_walls_are_refused() {
     }
     assert_contains(world.run(ada, move |ctx| ctx.insert(ada, Wall::new(Vec2::ONE))).unwrap_err(), "character");
     assert_contains(world.run(ada, move |ctx| ctx.show_to(door, Audience::group("red"))).unwrap_err(), "hidden");
+    assert_contains(world.run(ada, move |ctx| ctx.walk_towards(door, Vec2::ONE, 1.0)).unwrap_err(), "its own path");
     let many = world.run(ada, |ctx| (0..4096).try_for_each(|_| ctx.spawn(Vec2::ONE, Wall::new(Vec2::ONE)).map(drop)));
     assert_contains(many.unwrap_err(), "closed walls");
 }
@@ -96,9 +112,9 @@ fn bad_walls_are_refused() {
 proptest! {
     #![proptest_config(seeded(48))]
 
-    /// Both ends lie close to the wall, often in a tile that it divides.
+    /// Both ends lie close to the wall, often in a tile that it divides. The start can also be inside it.
     #[test]
-    fn a_path_leads_around_a_wall(x in 50.0..51.0_f32, gaps in [0.4..2.0_f32, 0.4..2.0], y in 48.0..52.0_f32) {
+    fn a_path_leads_around_a_wall(x in 50.0..51.0_f32, gaps in [0.01..2.0_f32, 0.4..2.0], y in 48.0..52.0_f32) {
         let mut world = TestWorld::new(game);
         world.spawn(Vec2::new(x, 50.0), Wall::new(Vec2::new(0.1, 6.5)));
         let (wolf, to) = (world.spawn(Vec2::new(x - gaps[0], y), Sign::default()), Vec2::new(x + gaps[1], 50.2));

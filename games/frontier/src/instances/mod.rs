@@ -28,6 +28,6 @@ pub fn plugin(app: &mut App) {
         if ctx.parameters::<Cave>().is_ok() && ctx.visitors() == [who] {
             ctx.close_instance()?;
         }
-        ctx.lead_out(who)
+        if ctx.map_name() == "inn" { ctx.travel(who, "world", None) } else { ctx.lead_out(who) }
     });
 }

@@ -83,6 +83,9 @@ impl Obstacles {
     /// Like [`Ground::way`]. A path avoids every tile that an obstacle reaches into.
     #[must_use]
     pub fn way(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {
+        if let exit @ Some(_) = self.way_out(ground, from) {
+            return exit;
+        }
         let is_open = ground.tiles().is_none() && self.is_clear(from, to);
         if is_open || self.within(around([from; 2], within_m)).next().is_none() {
             return ground.way(from, to, within_m);

@@ -97,16 +97,13 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Empties a spare region: walls first, then players. It is shown no ghosts, so it does not wait for any.
+    /// Empties a spare region, players first. No neighbour shows it ghosts, so it does not wait to hear one.
     fn hand_off_all(&mut self, effects: &mut Effects<G>) {
         // Planted: a merged region keeps what it has.
         if planted!("spare-keeps-entities") {
             return;
         }
-        let turn = |view: EntityView<'_>| {
-            let is_wall = self.world.get_at::<crate::wall::Solid>(view.slot).is_some();
-            ((!is_wall, view.identity.character.is_none()), view.identity.entity)
-        };
+        let turn = |view: EntityView<'_>| (view.identity.character.is_none(), view.identity.entity);
         let mut all: Vec<_> = self.world.entities().map(turn).collect();
         // What a full neighbour has sent back waits, like any arrival.
         all.retain(|(_, entity)| !self.world.state.borders.entered.contains_key(entity));

@@ -210,7 +210,7 @@ impl<G: Game> Region<G> {
             self.world.state.core.ledger.arrived += record.inventory.items.len() as u64;
             self.world.state.borders.entered.insert(record.entity(), now_ms);
             self.note_came(slot, record.entity());
-            self.world.note_wall_arrived(slot);
+            self.world.note_arrival_for_walls(slot, record.entity());
             if let Some(character) = record.identity.character {
                 self.world.state.borders.stubs.remove(character);
                 self.note_location(slot, true);

@@ -72,6 +72,7 @@ impl<G: Game> Region<G> {
             Some(Body::Expel(expel)) => self.expel(expel, effects),
             Some(Body::MapChange(change)) => self.take_map(change, effects),
             Some(Body::Handoff(handoff)) => self.take_handoff(from, handoff, effects),
+            Some(Body::Game(walls)) if walls.code == crate::wall::WALLS_CODE => self.world.inherit_walls(&walls.body),
             Some(Body::Game(letter)) => self.take_letter(from, letter, effects),
             Some(Body::Fin(_)) => self.world.state.channels.inbox_mut(from).finished = true,
             Some(Body::DropStub(drop)) => self.drop_stub(drop),
@@ -115,6 +116,7 @@ impl<G: Game> Region<G> {
                 game.redrawn(ctx, before);
                 Ok::<_, std::convert::Infallible>(())
             });
+            before.inspect(|before| self.pass_walls_on(*before));
         }
     }
 
