@@ -12,7 +12,7 @@ import { badge, banner, button, card, empty, input, json, shown, table } from '.
 
 const RESULTS_MAX = 50;
 const EFFECTS = {
-  region_command: 'This runs in every region, or in the one that you name. It cannot be undone.',
+  region_command: 'This runs in every region, or in the region or map that you name. It cannot be undone.',
   online_command: 'This runs on a character that is online. It cannot be undone.',
   character_command: 'This runs once on the character, now or when it next signs in. It cannot be undone.',
   service_command: 'This runs once in its service. Any change that it makes cannot be undone.',
@@ -54,7 +54,7 @@ async function callRegions(body) {
 function open(command) {
   const [{ name }, kind, { controls, read }] = [command, kindOf(command), formOf(command)];
   const target = {
-    region_command: input('Region (optional)', 'region', { type: 'number', min: 1 }),
+    region_command: [input('Region (optional)', 'region', { type: 'number', min: 1 }), input('Map (optional)', 'map')],
     // The built-in commands for instances have one key.
     service_command: !name.startsWith('instance.') && input('Key', 'target', {}, "Such as a guild's or board's name."),
   }[String(kind)] ?? input('Character', 'target', { required: true });
@@ -68,7 +68,8 @@ function open(command) {
     async run(values, key) {
       const common = { arguments: read(values), reason: values.reason };
       if (command.kind) return callService({ ...common, name, kind, target: values.target ?? '', key });
-      return callRegions({ ...common, command: name, character: values.target, region: +values.region || undefined });
+      const place = { region: +values.region || undefined, map: values.map || undefined };
+      return callRegions({ ...common, ...place, command: name, character: values.target });
     },
   });
 }

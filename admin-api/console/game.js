@@ -1,5 +1,5 @@
 // @ts-check
-// The Game page, and its tabs for instances, service groups, failed handlers and the event log.
+// The Game page, and its tabs for maps, instances, service groups, failed handlers and the event log.
 
 import { callService, commands } from './commands.js';
 import { ask, reason } from './dialog.js';
@@ -9,6 +9,7 @@ import { guilds } from './guilds.js';
 import { leaderboards } from './leaderboards.js';
 import { cluster, watch } from './live.js';
 import { messages } from './messages.js';
+import { offers, read } from './services.js';
 import { badge, button, card, code, empty, heading, hint, json, pager, shown, table, tabs } from './widgets.js';
 import { webhooks } from './webhooks.js';
 
@@ -46,6 +47,19 @@ export function instances({ query, operator }) {
       && ((it) => button('Despawn', () => despawn(it), 'danger', `Despawn ${it.template} ${it.id}`)),
   }, empty('No open instances', 'Dungeons, matches and houses appear here.')), pager(query, 'after', page.next)]),
   live.data && hint(`${count(live.data.regions, 'region')}, ${live.data.standbys} on standby`));
+}
+
+/** @type {(view: View) => Child} */
+function maps({ query, operator }) {
+  const request = { name: 'instance.maps', target: '', arguments: { after: query.get('after') ?? '' } };
+  if (!offers(operator, request.name)) return card('Maps', empty('No further maps', 'Towns and inns appear here.'));
+  /** @type {Live<{ maps: { name: string, region?: number, players: number }[], next?: string }>} */
+  const live = read(request);
+  return card('Maps', shown(live, (page) => [table(page.maps, {
+    Map: (it) => h('strong', {}, it.name),
+    Players: (it) => it.players,
+    Region: (it) => it.region ?? 'Not visited yet',
+  }), pager(query, 'after', page.next)]));
 }
 
 const services = () => card('Service groups', shown(cluster(), (world) => table(world.services, {
@@ -87,7 +101,7 @@ function events({ query }) {
 }
 
 const TABS = new Map(Object.entries({
-  instances, guilds, leaderboards, commands, services, messages, failures, events, webhooks,
+  instances, maps, guilds, leaderboards, commands, services, messages, failures, events, webhooks,
 }));
 
 /** @type {(view: View) => Child} */

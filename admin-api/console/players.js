@@ -81,8 +81,8 @@ function guildLink(key) {
   return link(`#/game/guilds?${new URLSearchParams({ guild })}`, written(guild));
 }
 
-/** @type {(character: Character, hasLedger: boolean) => Child} */
-function character({ id, name, online, region, position, components, items = [], ...rest }, hasLedger) {
+/** @type {(character: Character, hasLedger: boolean, hasMaps: boolean) => Child} */
+function character({ id, name, online, region, map, position, components, items = [], ...rest }, hasLedger, hasMaps) {
   const [target, x, z] = [{ id }, Math.round(position?.[0] ?? 0), Math.round(position?.at(-1) ?? 0)];
   const kick = () => ask({
     title: `Kick ${name}`,
@@ -92,13 +92,20 @@ function character({ id, name, online, region, position, components, items = [],
     fields: shownReason(),
     run: (values) => act({ action: 'kick', target, ...values }, `Kicked ${name}.`),
   });
-  const metres = { type: 'number', step: 'any', required: true };
+  const metres = { type: 'number', step: 'any', required: !hasMaps };
   const move = () => ask({
     title: `Move ${name}`,
     effect: `The character moves to the nearest free place${online ? ' at once' : ' when it next enters'}.`,
     verb: 'Move',
-    fields: [input('Metres east', 'x', { ...metres, value: x }), input('Metres south', 'z', { ...metres, value: z })],
-    run: (to) => act({ action: 'move', target, x: Number(to.x), z: Number(to.z) }, `Moved ${name}.`),
+    fields: [
+      hasMaps && input('Map', 'map', { value: map ?? 'world' }, 'Clear the position to use its spawn point.'),
+      input('Metres east', 'x', { ...metres, value: x }),
+      input('Metres south', 'z', { ...metres, value: z }),
+    ],
+    run(to) {
+      const [x, z] = [to.x, to.z].map((it) => (it ? Number(it) : undefined));
+      return act({ action: 'move', target, x, z, map: to.map || undefined }, `Moved ${name}.`);
+    },
   });
   const guild = components?.SocialMemberships?.seats?.find((seat) => seat.kind === 'Guild')?.key.replace(/^guild /, '');
   const [parts, place] = [Object.entries(components ?? {}), `x ${x}, z ${z}${region ? ` in region ${region}` : ''}`];
@@ -106,8 +113,9 @@ function character({ id, name, online, region, position, components, items = [],
     facts({
       'Id': id,
       'Created': rest.created_ms ? time(rest.created_ms) : undefined,
-      'Place': position && link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place),
-      'Will move to': rest.moves_to?.join(', '),
+      'Map': map ? link('#/game/maps', map) : undefined,
+      'Place': position && (map ? place : link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place)),
+      'Will move to': [rest.moves_to_map ?? [], rest.moves_to ?? []].flat().join(', ') || undefined,
       'Guild': components && (guild ? guildLink(guild) : 'None'),
       'Goods': hasLedger ? link(`#/ledger/statement?find=id:${id}`, 'Statement') : undefined,
     }),
@@ -138,7 +146,8 @@ function account(operator, target) {
         'Created': it.built_in ? time(it.built_in.created_ms) : undefined,
         'Characters': `${it.characters.length} of ${it.slots}`,
       }), sanction('mute', it, name), sanction('ban', it, name)),
-      it.characters.map((each) => character(each, offers(operator, 'ledger.statement'))),
+      it.characters.map((each) => character(each, offers(operator, 'ledger.statement'),
+        offers(operator, 'instance.maps'))),
       card('Logins', table(it.built_in?.logins ?? [], {
         'Device': (login) => h('span.long', {}, login.label || 'Unnamed'),
         'Signed in': (login) => time(login.created_ms),

@@ -96,6 +96,7 @@ interface Found {
 interface Sanction { reason: string; until_ms: number | null }
 interface Character {
   id: number; name: string; created_ms: number; online: boolean; erase_at_ms: number | null; region: number | null;
+  map?: string | null; moves_to_map?: string | null;
   position?: number[]; moves_to: number[] | null; items?: { id: string; kind: number; hex: string }[];
   components?: Record<string, unknown> & { SocialMemberships?: { seats?: { kind: string; key: string }[] } };
 }

@@ -220,6 +220,9 @@ const steps = {
     await open('game/events');
     await shows('tbody', /OreGranted.*"ore": 3/);
     for (const id of ['north', 'south']) await admin(`instance spawn cave --param level=3 --id ${id}`);
+    await open('game/maps');
+    await shows('tbody', /inn.*Not visited yet/);
+    await inspect('maps');
     await open('game/instances');
     await press('Despawn cave south');
     await confirm('Despawn', 'it is stuck');
@@ -333,6 +336,11 @@ const steps = {
     await page.getByRole('link', { name: NAME }).click();
     await shows('.facts', 'miners');
     await shows('tbody', 'a phone');
+    await press(`Move ${NAME}`);
+    for (const [label, value] of [['map', 'inn'], ['x', ''], ['z', '']]) await page.fill(`[name=${label}]`, value);
+    await inspect('move');
+    await press('Move', 'dialog');
+    await shows('#toast', 'Moved');
     await press('Ban');
     await press('Ban', 'dialog');
     assert.equal((await accounts.characters()).ban, null, 'it needs a reason');
