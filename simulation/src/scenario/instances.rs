@@ -137,7 +137,7 @@ struct Guest {
     fault: Option<String>,
 }
 
-fn call(route: &str, request: &impl Message) -> Action {
+pub(super) fn call(route: &str, request: &impl Message) -> Action {
     Action { code: code_of(route), body: request.encode().into() }
 }
 

@@ -18,6 +18,8 @@ mod instances;
 #[cfg(feature = "demo")]
 mod lost_folder;
 #[cfg(feature = "demo")]
+mod maps;
+#[cfg(feature = "demo")]
 mod mishaps;
 #[cfg(feature = "demo")]
 mod odd_replica;
@@ -128,6 +130,8 @@ pub static ALL: &[Scenario] = &[
     instances::SCENARIO,
     #[cfg(feature = "demo")]
     economy::SCENARIO,
+    #[cfg(feature = "demo")]
+    maps::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

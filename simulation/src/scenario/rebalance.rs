@@ -21,7 +21,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects,
 };
 
-const VARIATION: Variation =
+pub(super) const VARIATION: Variation =
     Variation { grid: ONE_REGION, players: 4, borders_move: 0.0, is_rebalanced: true, ..borders::VARIATION };
 /// Room for three regions in a row.
 const SIDE_M: f32 = 200.0;
