@@ -79,7 +79,7 @@ async fn profile(desk: &Desk<'_>, name: &str) -> anyhow::Result<Value> {
 }
 
 /// Calls a route, and reads until it has succeeded and the client is shown this template, or the world.
-async fn go(client: &mut Client, route: &str, request: impl Message, template: Option<&str>) -> anyhow::Result<()> {
+pub async fn go(client: &mut Client, route: &str, request: impl Message, template: Option<&str>) -> anyhow::Result<()> {
     let seq = client.input(What::Action(Action { code: code_of(route), body: request.encode().into() }), 0)?;
     let arrived = async {
         let mut is_answered = false;

@@ -30,6 +30,7 @@ mod launcher;
 mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
+mod maps;
 mod moving_borders;
 mod nodes;
 mod odd_replica;
@@ -176,6 +177,10 @@ const TESTS: &[Test] = &[
     alone("instances: operators spawn instances, and a backup with players inside restores", |scene| {
         Box::pin(instances::run(scene))
     }),
+    shared("maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
+        Box::pin(maps::run(scene))
+    }),
+    shared("stored_maps: a stored world keeps its doors, and who is in the inn", |scene| Box::pin(stored::maps(scene))),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))
     }),

@@ -171,6 +171,23 @@ pub async fn economy(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("goods in bags, letters, listings and guild banks, and their ledger".into()))
 }
 
+pub async fn maps(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    MAPS.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    for region in 1..=3 {
+        desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
+    }
+    cluster.start().await?;
+    MAPS.is_in(scene, &cluster).await?;
+    let mut ada = crate::maps::enter(&cluster, 1).await?;
+    ensure!(crate::maps::place(&ada.view).0 == "inn");
+    desk.admin("player move Ada --map world --x 335 --z 87").await?;
+    crate::maps::until(&mut ada, "a closed door", |view| view.obstacles().len() == 1).await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a character in the inn, and a closed door".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -420,6 +437,17 @@ const ECONOMY: Stored = Stored {
     characters: 4,
     items: 6,
     operations: 2,
+};
+
+/// The demo with its door and inn, at behaviour 4.
+const MAPS: Stored = Stored {
+    file: "cluster-maps.tar.zst",
+    cluster: "dev-81c3c5ef",
+    nodes: 1,
+    regions: 3,
+    characters: 1,
+    items: 0,
+    operations: 1,
 };
 
 impl Stored {
