@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 
 use marchland_proto::records::OwnState;
-use marchland_types::limits::{QUEUED_MOVES_MAX, TICK_MS, UNACKED_COMMANDS_MAX};
+use marchland_types::limits::{INPUT_MAX_MS, QUEUED_MOVES_MAX, TICK_MS, UNACKED_COMMANDS_MAX};
 use marchland_types::prefetch::prefetch;
 
 /// Movement that waits in the region, in milliseconds, from which on there is something to catch up with. A client that
@@ -68,7 +68,7 @@ impl Pace {
         self.allowance_ms = match self.allowance_ms {
             Some(allowance_ms) if waits_ms > CAUGHT_UP_MS => Some((allowance_ms + LET_THROUGH_MS).min(SAVED_MAX_MS)),
             // Moves come unevenly: one that is early is not to be cut.
-            None if waits_ms > BEHIND_MS => Some(2 * LET_THROUGH_MS),
+            None if waits_ms > BEHIND_MS => Some(INPUT_MAX_MS),
             _ => None,
         };
     }
