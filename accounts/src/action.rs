@@ -169,7 +169,8 @@ pub enum Action {
         #[command(flatten)]
         target: Target,
         /// Metres east.
-        #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "z", required_unless_present = "map")]
+        #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "z")]
+        #[arg(required_unless_present = "map")]
         x: Option<f32>,
         /// Metres south.
         #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "x")]

@@ -115,8 +115,8 @@ impl Shape {
         Self { form: None, size_px: size_m.map(f64::from), degrees: 0.0, m_per_px: [1.0; 2] }
     }
 
-    /// Its outline, in metres from [`MapObject::at`](crate::MapObject::at). It has at least two points. If the shape has an
-    /// inside, the last point is the first again.
+    /// Its outline, in metres from [`MapObject::at`](crate::MapObject::at). It has at least two points. If the shape
+    /// has an inside, the last point is the first again.
     #[must_use]
     pub fn outline(&self) -> Vec<[f32; 2]> {
         let outline = Outline::of(self.form.as_ref(), self.size_px).filter(|outline| outline.points.len() > 1);

@@ -1,4 +1,5 @@
-//! A game's further maps, which the registry of instances knows by name. `ask` is as for [`Call::run`](super::Call::run).
+//! A game's further maps, which the registry of instances knows by name.
+//! `ask` is as for [`Call::run`](super::Call::run).
 
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, ServiceRequest, service_request};

@@ -389,7 +389,7 @@ impl Viewer {
                 candidates.push((counted * facts.nearness, key));
             }
         }
-        // One integer compares without branches. Entities that must be in view are negative, and the nearest come first.
+        // One integer compares without branches. Entities that must be in view are negative, nearest first.
         let order = |(nearness, key): &(f32, u32)| i64::from(nearness.to_bits() as i32) << 32 | i64::from(*key);
         let most = config.visible_max.min(self.capacity).saturating_sub(self.limbo.len());
         if scratch.candidates.len() > most {
@@ -424,7 +424,7 @@ impl Viewer {
         self.seen.append(&mut tail);
         changes.enters_from = self.seen.len();
         if candidates.len() + self.limbo.len() + changes.leaves.len() > VISIBLE_WIDE_MAX {
-            // The aliases that were just freed cannot be used yet, so the least important entities wait for a later pick.
+            // Aliases that were just freed cannot be used yet, so the least important entities wait for a later pick.
             candidates.retain(|(_, key)| marks[*key as usize] == mark_chosen);
             candidates.sort_unstable_by_key(order);
         }

@@ -605,7 +605,7 @@ mod tests {
             (|c| c.node = 9, "not listed in members"),
             (|c| c.raft.election_ms = 200, "election_ms"),
             (|c| c.storage.reserve_mb = 1, "reserve_mb"),
-            (|c| c.edge.visible_max = 65, "visible_max"),
+            (|c| c.edge.visible_max = 257, "visible_max"),
             (|c| c.rules.stuck_after_ms = 999, "stuck_after_ms"),
         ];
         for (break_it, word) in cases {

@@ -21,8 +21,8 @@ impl Ctx<'_> {
         Ok(())
     }
 
-    /// Adds a character to the audience [`Audience::group`] of this name, such as a team or a phase of a quest. It stays
-    /// a member across borders, maps and sign-ins.
+    /// Adds a character to the audience [`Audience::group`] of this name, such as a team or a phase of a quest. It
+    /// stays a member across borders, maps and sign-ins.
     pub fn join_audience(&mut self, character: Entity, group: &str) -> Result {
         self.set_in_audience(character, group, true)
     }

@@ -89,8 +89,8 @@ impl Rules {
 }
 
 impl Ctx<'_> {
-    /// The name of the map on which this handler runs: "world", that of a [further map](crate::App::maps), or that of an
-    /// instance's template.
+    /// The name of the map on which this handler runs: "world", that of a [further map](crate::App::maps), or that of
+    /// an instance's template.
     #[must_use]
     pub fn map_name(&self) -> &'static str {
         self.plan().map_or(WORLD, |plan| plan.name)

@@ -188,7 +188,8 @@ fn a_closed_door_locks_the_portal_under_it() {
 fn an_object_is_spawned_once_if_a_border_moves_before_some_regions_have_begun() {
     let door = MapObject::new(1, "door", Vec2::new(150.0, 50.0), Vec2::ONE);
     let rules = App::new("test").add_map_object(door).map_object("door", Wall::of).build().unwrap();
-    let mut country = Country::with_cells(rules.into(), &[], [2, 1], [0.0; 2], [100.0, 200.0]);
+    let mut country =
+        Country::with_behaviour(rules.into(), &[], [2, 1], [[0.0; 2], [100.0, 200.0]], marchland::BEHAVIOUR);
     country.stop(2, true);
     country.tick();
     country.stop(2, false);

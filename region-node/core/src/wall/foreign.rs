@@ -1,7 +1,7 @@
 //! What a region knows of its neighbours' walls.
 //!
-//! They come with the ghosts. Unlike a ghost, a wall does not expire when its region is silent, or a failover would open
-//! every door near a border. Two more rules leave no gap when a border moves:
+//! They come with the ghosts. Unlike a ghost, a wall does not expire when its region is silent, or a failover would
+//! open every door near a border. Two more rules leave no gap when a border moves:
 //!
 //! - A region that loses area first sends the walls that it knows there through the channel, ahead of any character.
 //! - A region that hands a wall off keeps showing it, until the new owner has had time to do so.
