@@ -134,18 +134,19 @@ pub(super) fn drive(
     if let Some(table) = stage.table.borrow().clone() {
         return conclude_placed(world, stage, &table, notes.len() as u64);
     }
-    let all = stage.holders.get();
+    // A standby region may still be created, if a player has just opened a map.
+    let all = || stage.holders.get();
     let told = || {
         let finals = stage.finals.borrow();
         finals.len() == stage.voters.get().unwrap_or(SHARDS as usize)
-            && finals.values().all(|regions| regions.len() == all)
+            && finals.values().all(|regions| regions.len() == all())
     };
     until(world, CONCLUDE_WITHIN_MS, told, || {
         let have: Vec<(u32, usize)> =
             stage.finals.borrow().iter().map(|(node, regions)| (*node, regions.len())).collect();
         Violation::new(
             "replicas-agree",
-            format!("of {all} regions and vaults each, only {have:?} (node, how many) reached the last cut"),
+            format!("of {} regions and vaults each, only {have:?} (node, how many) reached the last cut", all()),
         )
     })?;
     for (node, regions) in stage.finals.borrow().iter() {
