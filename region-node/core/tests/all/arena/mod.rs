@@ -144,7 +144,6 @@ impl Game for Arena {
 
     fn leaving(&self, ctx: &mut Context<'_, Self>, who: EntityId) {
         ctx.change(who, |mood: &mut Mood| mood.0 += 100);
-        ctx.report_speed(who);
     }
 
     fn command(&self, ctx: &mut Context<'_, Self>, who: EntityId, action: Action<'_>) -> Result<Bytes, Refusal> {
@@ -237,7 +236,6 @@ impl Game for Arena {
         match timer.code {
             1 => {
                 ctx.change(entity, |mood: &mut Mood| mood.0 = mood.0.wrapping_add(1));
-                ctx.report_speed(entity);
                 if timer.argument > 0 {
                     let delay_ms = 30 + u64::from(ctx.random(3).below(400));
                     ctx.after(delay_ms, Timer { argument: timer.argument - 1, ..timer });
@@ -270,7 +268,6 @@ impl Game for Arena {
         }
         if let Some(to) = letter.to {
             ctx.change(to, |mood: &mut Mood| mood.0 ^= letter.code);
-            ctx.report_speed(to);
         }
     }
 
