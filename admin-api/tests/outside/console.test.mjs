@@ -340,7 +340,7 @@ const steps = {
     for (const [label, value] of [['map', 'inn'], ['x', ''], ['z', '']]) await page.fill(`[name=${label}]`, value);
     await inspect('move');
     await press('Move', 'dialog');
-    await shows('#toast', 'Moved');
+    await shows('#toast p', 'Moved');
     await press('Ban');
     await press('Ban', 'dialog');
     assert.equal((await accounts.characters()).ban, null, 'it needs a reason');
