@@ -36,6 +36,11 @@ try {
   const hasBegun = async () => (await see('inventory'))?.length > 0 && (await own('Health.left')) === health;
   await until('a sound beginning', hasBegun, 20);
 
+  const clickTowards = async (east, south) => {
+    const scale = (800 / 34) * Math.min(1, 11 / Math.hypot(east, south));
+    await page.mouse.click(640 + east * scale, 400 + south * scale);
+    await page.waitForTimeout(500);
+  };
   // To the nearest well, by clicks on the ground. Returns the gold that is in the purse.
   const draw = async () => {
     const place = (await see('self'))?.server;
@@ -50,9 +55,7 @@ try {
       // The button is away while the player is.
       await page.getByRole('button', { name: 'well.draw' }).click({ timeout: 500 }).catch(() => undefined);
     } else {
-      const scale = (800 / 34) * Math.min(1, 11 / far(well));
-      await page.mouse.click(640 + (well.x - x) * scale, 400 + (well.z - z) * scale);
-      await page.waitForTimeout(500);
+      await clickTowards(well.x - x, well.z - z);
     }
     return own('Purse.gold');
   };
@@ -80,6 +83,9 @@ try {
     const gold = await own('Purse.gold');
     return gold > 0 && (await see('looks')).some((name) => name.includes(`Ada ${gold}`));
   }, 10);
+  // One well is just outside the wolf's range, so walk part of the way to its den.
+  const [den, { x, z }] = [{ x: 49, z: 45 }, (await see('self')).server];
+  await clickTowards(den.x - x, den.z - z);
   await until('the wolf bites', async () => (await own('Health.left')) < 100, 90);
   if (process.env.MARCHLAND_PLAY_PICTURE) await page.screenshot({ path: process.env.MARCHLAND_PLAY_PICTURE });
   assert.deepEqual(problems, []);
