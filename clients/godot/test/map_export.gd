@@ -21,6 +21,8 @@ func _initialize() -> void:
 		_areas_keep_their_shapes,
 		_doors_are_not_walls,
 		_omissions_are_reported,
+		_a_side_view_has_air_and_platforms,
+		_players_start_on_a_floor_of_a_side_view,
 		_a_folder_is_exported_if_its_portals_match,
 	]:
 		_scene = Node2D.new()
@@ -324,6 +326,49 @@ func _omissions_are_reported() -> void:
 		"Barrel: left", "one-way", "Stairs: not", "Buried: walls", "Beyond: no path"
 	]:
 		_expect_message(text)
+
+
+func _a_side_view_has_air_and_platforms() -> void:
+	_scene.set_meta("movement", "side_view")
+	_scene.set_meta("gravity", 30)
+	var layer := TileMapLayer.new()
+	_scene.add_child(layer)
+	layer.tile_set = TileSet.new()
+	layer.tile_set.add_physics_layer()
+	var atlas := TileSetAtlasSource.new()
+	atlas.texture = GradientTexture2D.new()
+	atlas.create_tile(Vector2i.ZERO)
+	layer.set_cell(Vector2i.ZERO, layer.tile_set.add_source(atlas), Vector2i.ZERO)
+	var tile := atlas.get_tile_data(Vector2i.ZERO, 0)
+	tile.add_collision_polygon(0)
+	tile.set_collision_polygon_points(0, 0, MarchlandOutlines.of_cell(layer.tile_set))
+	_expect_message("17x17 tiles of 1.0 m, 1 solid")
+	tile.set_collision_polygon_one_way(0, 0, true)
+	_expect_message("0 solid, 0 wall shapes")
+	_check(_objects()[""].get("one_way") == "true", str(_objects()))
+	var text := MarchlandTmx.new(MarchlandDrawing.new(_scene), 1.0).text
+	_check('"side_view"' in text and '"gravity" type="float" value="30.0"' in text, text)
+	_check("jump_height" not in text, "the server has the defaults")
+	_scene.set_meta("jump_height", 10)
+	_expect_message("17x20 tiles")
+	var ledge := _add_at(StaticBody2D.new(), "Ledge", 2, 2)
+	ledge.get_child(0).set("one_way_collision", true)
+	_expect_message("2 one-way shapes")
+	ledge.set("rotation", PI)
+	_expect_message("one-way collision blocks both ways")
+
+
+func _players_start_on_a_floor_of_a_side_view() -> void:
+	_scene.set_meta("movement", "side_view")
+	_add_at(StaticBody2D.new(), "Block", 0, 0)
+	_expect_message("players start at (16.0, 0.0)")
+	var spawn := TestTown.add_marker(_scene, "Spawn", Vector2(16, 0))
+	var centre := _expect_message("side view").contents.spawns()[0].position
+	_check(centre.is_equal_approx(Vector2(16, -14.4)), "lifted by half a body: %s" % centre)
+	spawn.position = Vector2(16, 20)
+	_expect_refusal("Spawn: this spawn point is in a wall")
+	spawn.position = Vector2(50, 0)
+	_expect_refusal("Spawn: this spawn point has no floor")
 
 
 func _a_folder_is_exported_if_its_portals_match() -> void:

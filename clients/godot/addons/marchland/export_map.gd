@@ -3,6 +3,7 @@
 extends SceneTree
 ## Exports a scene as a map from the command line:
 ## [code]godot --headless -s addons/marchland/export_map.gd -- town.tscn town.tmx[/code].
+## A 3D scene becomes a [code].level[/code] file.
 ## Given two folders, it exports all levels of the first to the second.
 ## Relative paths start in the project's folder.
 
@@ -10,7 +11,7 @@ extends SceneTree
 func _initialize() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	if arguments.size() != 2:
-		_fail("Expected two arguments after --: a scene and a .tmx file, or two folders.")
+		_fail("Expected two arguments after --: a scene and a .tmx or .level file, or two folders.")
 		return
 	if DirAccess.dir_exists_absolute(arguments[0]):
 		var maps := MarchlandFolderExport.save(arguments[0], arguments[1])

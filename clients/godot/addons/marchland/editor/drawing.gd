@@ -2,7 +2,7 @@
 @warning_ignore_start("inferred_declaration", "return_value_discarded")
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandDrawing
-extends RefCounted
+extends MarchlandMapContents
 ## The walls and objects of a scene, and a grid of squares or diamonds that covers them.
 ##
 ## All positions are in the scene's coordinates. [MarchlandSceneReader] fills it.
@@ -13,14 +13,18 @@ const SOLID_NAMES: Array[String] = ["solid", "collides", "collision"]
 const DEFAULT_TILE_SIZE := 32.0
 ## The fraction of a tile that counts as a rounding error.
 const TOLERANCE := 0.001
+## The air around a side view, whose top is a ceiling. Only a higher jump changes the map's size.
+const AIR_M := 8.0
 
-var report := MarchlandMapReport.new()
-## Why the scene cannot be exported.
-var problems: PackedStringArray:
-	get:
-		return report.problems
 ## Outlines of walls. One with only two points is a line.
 var walls: Array[PackedVector2Array] = []
+## Outlines of one-way platforms. Only a side view has any.
+var platforms: Array[PackedVector2Array] = []
+## Null unless the scene is a side view.
+var side_view: MarchlandLevelSettings
+## The positions of the scene's player characters.
+var players := PackedVector2Array()
+var tile_m := 1.0
 ## Each is solid on the negative side of its x axis.
 var half_planes: Array[Transform2D] = []
 ## Outlines of the cells of all tile layers.
@@ -29,11 +33,7 @@ var cells: Array[PackedVector2Array] = []
 var backdrops: Array[PackedVector2Array] = []
 ## Points that the map must cover.
 var extent := PackedVector2Array()
-## Arrays of [MarchlandMarker], by object layer.
-var markers: Dictionary[String, Array] = {}
 var navigation: MarchlandMapNavigation
-## The files of the scenes that are part of this one.
-var instanced: Dictionary[String, bool] = {}
 ## The grid's north-west corner.
 var origin := Vector2.ZERO
 ## The side of a square, or the width of a diamond.
@@ -44,17 +44,26 @@ var size := Vector2i.ZERO
 
 # The edges of a tile whose size is 1.
 var _axes := Transform2D.IDENTITY
-var _paths_by_id: Dictionary[int, String] = {}
 
 
 func _init(scene: Node) -> void:
-	navigation = MarchlandMapNavigation.new(scene, report)
+	var movement := str(scene.get_meta("movement", "top_down"))
+	if movement == "side_view":
+		side_view = MarchlandLevelSettings.new(scene, report, true)
+	elif movement != "top_down":
+		report.warn(scene.name, "exported top-down, because the metadata movement is not side_view")
+	tile_m = number_of(scene, "tile_m", tile_m)
+	navigation = MarchlandMapNavigation.new(
+		scene, MarchlandMapReport.new() if side_view else report
+	)
 	MarchlandSceneReader.new(scene, self).read()
 	if tile_size == INF:
 		tile_size = DEFAULT_TILE_SIZE
 		for backdrop in backdrops:
 			extent.append_array(backdrop)
 	tile_size = number_of(scene, "tile_size", tile_size)
+	if side_view and is_isometric:
+		report.refuse(scene.name, "a side view cannot have isometric tiles")
 	if extent.is_empty() and problems.is_empty():
 		report.refuse(scene.name, "the scene has no tiles, 2D static bodies or Marker2D nodes")
 	if problems.is_empty():
@@ -102,60 +111,9 @@ func align(layer: TileMapLayer, transform: Transform2D) -> void:
 
 
 func add(object: MarchlandMarker) -> void:
-	if object.id == 0:
-		var why := "the metadata id must be an integer from 1 to %d" % MarchlandMarker.ID_MAX
-		report.refuse(object.path, why)
-	elif object.id in _paths_by_id:
-		var why := "it has the same id as %s; change its metadata id" % _paths_by_id[object.id]
-		report.refuse(object.path, why)
-	_paths_by_id[object.id] = object.path
-	if object.layer not in markers:
-		markers[object.layer] = []
-	markers[object.layer].append(object)
+	super(object)
 	if object.needs_room():
 		extent.append(object.position)
-
-
-func objects() -> Array[MarchlandMarker]:
-	var all: Array[MarchlandMarker] = []
-	for layer in markers:
-		all.append_array(markers[layer])
-	return all
-
-
-## The objects at which the server starts players.
-func spawns() -> Array[MarchlandMarker]:
-	var found: Array[MarchlandMarker] = []
-	if MarchlandMarker.SPAWN_LAYER in markers:
-		found.assign(markers[MarchlandMarker.SPAWN_LAYER])
-	for field: String in ["name", "layer", "type"]:
-		if found.is_empty():
-			for object in objects():
-				if MarchlandMarker.is_start(str(object.get(field))):
-					found.append(object)
-	return found
-
-
-func portals() -> Array[MarchlandMarker]:
-	return objects().filter(func(object: MarchlandMarker) -> bool: return object.is_portal())
-
-
-func named(name: String) -> Array[MarchlandMarker]:
-	var key := MarchlandMarker.folded(name)
-	return objects().filter(
-		func(object: MarchlandMarker) -> bool: return MarchlandMarker.folded(object.name) == key
-	)
-
-
-## Why the server would refuse a portal that leads to this map, or an empty string.
-func arrival_problem(portal: MarchlandMarker) -> String:
-	if not portal.has_target():
-		return "a portal needs to_map or to_point"
-	var count := named(portal.to_point()).size()
-	if portal.to_point().is_empty() or count == 1:
-		return ""
-	var map := portal.to_map() if portal.to_map() else "this map"
-	return "to_point needs one object named %s, but %s has %d" % [portal.to_point(), map, count]
 
 
 func _fit_grid() -> void:
@@ -165,6 +123,9 @@ func _fit_grid() -> void:
 			var around := grid().translated(object.position - origin)
 			extent.append_array(around * MarchlandOutlines.corners(Rect2().grow(0.45)))
 	var box := bounds(grid().affine_inverse()).grow(-TOLERANCE)
+	if side_view:
+		var more_m := maxf(side_view.jump_height + side_view.height - AIR_M, 0.0)
+		box = box.grow(AIR_M / tile_m).grow_side(SIDE_TOP, more_m / tile_m)
 	origin = grid() * box.position.floor()
 	size = Vector2i((box.end.ceil() - box.position.floor()).clampf(1.0, 1e9))
 	for edge in half_planes:

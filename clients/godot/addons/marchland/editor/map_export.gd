@@ -3,13 +3,15 @@
 @warning_ignore_start("shadowed_global_identifier")
 class_name MarchlandMapExport
 extends RefCounted
-## Exports a 2D scene's tile layers, static bodies, areas and markers as a map for the server.
+## Exports a 2D or 3D scene's static colliders, areas and markers as a map for the server.
 ##
 ## [codeblock]
 ## var result := MarchlandMapExport.save(scene, "res://town.tmx")
 ## print(result.message)
 ## [/codeblock]
 
+## For 2D and 3D scenes.
+const EXTENSIONS: Array[String] = ["tmx", "level"]
 ## The server's limits.
 const TILES_MAX := 4096
 const TILE_MIN_M := 0.7
@@ -24,7 +26,15 @@ var message := ""
 var warnings := PackedStringArray()
 ## For [member MarchlandClient.placement]. It is also saved next to the scene, if that has a file.
 var placement: MarchlandPlacement
-var drawing: MarchlandDrawing
+## For [member MarchlandClient.levels]. A 3D scene has this instead of a placement.
+var level: MarchlandLevel
+## One of [constant EXTENSIONS].
+var extension := ""
+var contents: MarchlandMapContents
+## The contents of a 2D scene, or null.
+var drawing: MarchlandDrawing:
+	get:
+		return contents as MarchlandDrawing
 ## Whether the scene has a spawn point, a portal or a map name of its own.
 var is_level := false
 
@@ -33,16 +43,19 @@ var _tile_m := 1.0
 var _outside := PackedInt32Array()
 
 
-## Writes [param scene], which need not be in the tree, to the [code].tmx[/code] file at [param
-## path].
+## Writes [param scene], which need not be in the tree, to [param path]: a [code].tmx[/code] file
+## for its 2D nodes, or a [code].level[/code] file for its 3D nodes.
 static func save(scene: Node, path: String) -> MarchlandMapExport:
 	var result := MarchlandMapExport.new()
 	if scene == null:
 		result._fail(ERR_INVALID_PARAMETER, "There is no scene to export.")
-	elif path.get_extension() != "tmx":
-		result._fail(ERR_FILE_BAD_PATH, "The name of the map must end in .tmx: %s" % path)
+	elif path.get_extension() not in EXTENSIONS:
+		result._fail(
+			ERR_FILE_BAD_PATH,
+			"The name of the map must end in .%s: %s" % [extension_of(scene), path]
+		)
 	else:
-		result._read(scene)
+		result._read(scene, path.get_extension())
 		result.write(path)
 	return result
 
@@ -50,17 +63,45 @@ static func save(scene: Node, path: String) -> MarchlandMapExport:
 ## The first half of [method save], for checking several scenes before writing any.
 static func read(scene: Node) -> MarchlandMapExport:
 	var result := MarchlandMapExport.new()
-	result._read(scene)
+	result._read(scene, extension_of(scene))
 	return result
 
 
-func _read(scene: Node) -> void:
+## A 3D scene that contains a 2D ground plan counts as 2D.
+static func extension_of(scene: Node) -> String:
+	var is_3d := _has(scene, ["CollisionObject3D", "CSGShape3D", "GridMap", "Marker3D"])
+	return "level" if is_3d and not _has(scene, ["TileMapLayer", "StaticBody2D"]) else "tmx"
+
+
+static func _has(node: Node, classes: Array) -> bool:
+	if node is Viewport or node is CanvasLayer:
+		return false
+	return classes.any(node.is_class) or node.get_children().any(_has.bind(classes))
+
+
+func _read(scene: Node, file_extension: String) -> void:
 	_scene_file = scene.scene_file_path
-	drawing = MarchlandDrawing.new(scene)
+	extension = file_extension
+	if extension == "level":
+		contents = MarchlandStage.new(scene)
+	else:
+		contents = MarchlandDrawing.new(scene)
 	is_level = (
-		drawing.spawns() or drawing.portals() or scene.has_meta(MarchlandMapProperties.MAP_NAME)
+		contents.spawns() or contents.portals() or scene.has_meta(MarchlandMapProperties.MAP_NAME)
 	)
-	_tile_m = drawing.number_of(scene, "tile_m", 1.0)
+	if drawing != null:
+		_settle_drawing(scene)
+	elif contents.problems.is_empty():
+		MarchlandStageSpawns.new(contents as MarchlandStage).settle(scene.name)
+	if contents.problems and extension != extension_of(scene):
+		contents.report.refuse(scene.name, "export this scene to a .%s file" % extension_of(scene))
+	for portal in contents.portals():
+		if portal.to_map().is_empty() and contents.arrival_problem(portal):
+			contents.report.warn(portal.path, contents.arrival_problem(portal))
+
+
+func _settle_drawing(scene: Node) -> void:
+	_tile_m = drawing.tile_m
 	var report := drawing.report
 	var size := drawing.size
 	if _tile_m < TILE_MIN_M or _tile_m > TILE_MAX_M:
@@ -70,37 +111,63 @@ func _read(scene: Node) -> void:
 		report.refuse(scene.name, why % [size.x, size.y, TILES_MAX, SIDE_MAX_M])
 	if not report.problems.is_empty():
 		return
+	if drawing.side_view:
+		report.notes.append("It is a side view with %d one-way shapes." % drawing.platforms.size())
+		MarchlandSideSpawns.new(drawing).settle(scene.name)
+		return
 	var grid := MarchlandTileGrid.new(drawing)
 	drawing.navigation.bound(grid, drawing.spawns())
 	_outside = grid.outside
 	MarchlandEntrances.new(drawing, grid).settle(scene.name, _tile_m)
-	for portal in drawing.portals():
-		if portal.to_map().is_empty() and drawing.arrival_problem(portal):
-			report.warn(portal.path, drawing.arrival_problem(portal))
 
 
 ## The second half of [method save].
 func write(path: String) -> void:
-	if not drawing.problems.is_empty():
-		_fail(ERR_INVALID_DATA, "\n".join(drawing.problems))
+	if not contents.problems.is_empty():
+		_fail(ERR_INVALID_DATA, "\n".join(contents.problems))
 		return
-	var tmx := MarchlandTmx.new(drawing, _tile_m, _outside)
+	message = "Exported %s: " % path
+	var bytes := _encode_drawing() if drawing != null else _encode_stage()
 	var file := FileAccess.open(path, FileAccess.WRITE)
-	if file == null or not file.store_string(tmx.text):
+	if file == null or not file.store_buffer(bytes):
 		_fail_to_write(path, FileAccess.get_open_error() if file == null else ERR_FILE_CANT_WRITE)
 		return
 	file.close()
-	var size := drawing.size
-	var counts := [path, size.x, size.y, _tile_m, tmx.solid_tiles, tmx.shapes, _markers()]
-	message = "Exported %s: %dx%d tiles of %s m, %d solid, %d wall shapes, %s." % counts
-	if tmx.solid_tiles + tmx.shapes == 0:
-		message += " The map has no walls."
-	for note in drawing.report.notes:
+	for note in contents.report.notes:
 		message += " " + note
-	_save_placement()
-	warnings = drawing.report.warnings()
+	if drawing != null:
+		_save_placement()
+	else:
+		_save_level(bytes)
+	warnings = contents.report.warnings()
 	for warning in warnings:
 		message += "\n  Warning: " + warning
+
+
+func _encode_drawing() -> PackedByteArray:
+	var tmx := MarchlandTmx.new(drawing, _tile_m, _outside)
+	var counts := [drawing.size.x, drawing.size.y, _tile_m, tmx.solid_tiles, tmx.shapes, _markers()]
+	message += "%dx%d tiles of %s m, %d solid, %d wall shapes, %s." % counts
+	if tmx.solid_tiles + tmx.shapes + drawing.platforms.size() == 0:
+		message += " The map has no walls."
+	return tmx.text.to_utf8_buffer()
+
+
+func _encode_stage() -> PackedByteArray:
+	var stage := contents as MarchlandStage
+	var size := stage.bounds.size
+	var counts := [size.x, size.z, stage.triangle_count(), stage.samples, _markers()]
+	message += "%dx%d m, %d triangles, %d height samples, %s." % counts
+	return MarchlandLevelWriter.encode(stage)
+
+
+func _save_level(bytes: PackedByteArray) -> void:
+	var path := _scene_file.get_basename() + "_level.res"
+	level = ResourceLoader.get_cached_ref(path) as MarchlandLevel
+	if level == null:
+		level = MarchlandLevel.new()
+	level.file = bytes
+	_save_resource(level, path, " Add %s to the client's levels.")
 
 
 func _save_placement() -> void:
@@ -114,19 +181,23 @@ func _save_placement() -> void:
 	placement.units_per_metre = grid.x.length() / _tile_m
 	placement.x_axis = grid.x / grid.x.length()
 	placement.y_axis = grid.y / grid.x.length()
+	_save_resource(placement, path, " Set the client's placement to %s.")
+
+
+func _save_resource(resource: Resource, path: String, advice: String) -> void:
 	if _scene_file.is_empty():
 		return
-	var outcome := ResourceSaver.save(placement, path)
+	var outcome := ResourceSaver.save(resource, path)
 	if outcome == OK:
-		message += " Set the client's placement to %s." % path
+		message += advice % path
 	else:
 		_fail_to_write(path, outcome)
 
 
 func _markers() -> String:
 	var counts := PackedStringArray()
-	for layer in drawing.markers:
-		counts.append("%d on %s" % [drawing.markers[layer].size(), layer.c_escape()])
+	for layer in contents.markers:
+		counts.append("%d on %s" % [contents.markers[layer].size(), layer.c_escape()])
 	return "markers: " + ", ".join(counts)
 
 

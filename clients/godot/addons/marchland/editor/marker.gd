@@ -26,6 +26,10 @@ var type := ""
 var path := ""
 ## The centre of the outline, if there is one.
 var position := Vector2.ZERO
+## In 3D, [member position] is x and z, and this is the y of a point or of a shape's underside.
+var elevation := 0.0
+## Of a 3D shape.
+var height := 0.0
 ## Empty for a point.
 var outline := PackedVector2Array()
 ## The remaining metadata, and the exported variables of the node's script.
@@ -37,7 +41,7 @@ var _is_marker := false
 func _init(node: Node, scene_position: Vector2, node_path: String) -> void:
 	name = node.name
 	path = node_path
-	_is_marker = node is Marker2D
+	_is_marker = node is Marker2D or node is Marker3D
 	position = scene_position
 	type = str(node.get_meta("class", DOOR if is_door(node) else _word(name)))
 	properties = MarchlandMapProperties.of(node)
@@ -62,7 +66,7 @@ func _init(node: Node, scene_position: Vector2, node_path: String) -> void:
 
 static func is_door(node: Node) -> bool:
 	var is_marked := node.is_in_group(DOOR) or str(node.get_meta("class", "")).to_lower() == DOOR
-	return is_marked and node is not Marker2D
+	return is_marked and node is not Marker2D and node is not Marker3D
 
 
 ## A name in the form in which the server compares it.
@@ -81,6 +85,10 @@ func set_outline(part_outline: PackedVector2Array, part: int) -> void:
 	if part > 0:
 		name += "#%d" % (part + 1)
 		id = ("%d#%d" % [id, part]).md5_buffer().decode_u32(0) % ID_MAX + 1
+
+
+func position_3d() -> Vector3:
+	return Vector3(position.x, elevation, position.y)
 
 
 func points() -> PackedVector2Array:

@@ -24,7 +24,8 @@ func _ask_for_path() -> void:
 	if scene == null or scene.scene_file_path.is_empty():
 		_show_error("Open and save the scene that you want to export.")
 		return
-	var beside := ProjectSettings.globalize_path(scene.scene_file_path.get_basename() + ".tmx")
+	var file := scene.scene_file_path.get_basename() + "." + MarchlandMapExport.extension_of(scene)
+	var beside := ProjectSettings.globalize_path(file)
 	_ask("Export Marchland Map", scene.scene_file_path, beside, _export)
 
 
@@ -45,9 +46,9 @@ func _ask(title: String, key: String, default: String, then: Callable) -> void:
 	var dialog := EditorFileDialog.new()
 	EditorInterface.get_base_control().add_child(dialog)
 	dialog.access = EditorFileDialog.ACCESS_FILESYSTEM
-	if default.ends_with(".tmx"):
+	if default.get_extension() in MarchlandMapExport.EXTENSIONS:
 		dialog.file_mode = EditorFileDialog.FILE_MODE_SAVE_FILE
-		dialog.add_filter("*.tmx", "Tiled map")
+		dialog.add_filter("*." + default.get_extension(), "Marchland map")
 		dialog.current_path = last
 	else:
 		dialog.file_mode = EditorFileDialog.FILE_MODE_OPEN_DIR

@@ -54,23 +54,21 @@ func _read(node: Node, parent_transform: Transform2D, path: String) -> void:
 		var outlines: Array[PackedVector2Array] = _drawing.walls.slice(first_wall)
 		_drawing.walls.resize(first_wall)
 		_drawing.navigation.openings.append_array(outlines)
-		_add_shaped(node, outlines, transform.origin, label)
+		_drawing.add_shaped(node, outlines, transform.origin, label)
 	elif is_door or node is Area2D:
 		_read_area(node, transform, label)
 	elif node is not Marker2D and (node.has_meta("to_map") or "to_map" in node):
 		_report.warn(label, "not a portal; set to_map on an Area2D")
 	elif _doors == 0 and _drawing.walls.size() > first_wall:
-		if (
-			MarchlandMarker.DOOR in node.name.to_snake_case().split("_")
-			or node.is_in_group("doors")
-		):
-			_report.warn(label, "a permanent wall; add it to the group door if it opens")
+		_drawing.warn_if_named_door(node, label)
 
 
 func _is_left_out(node: Node, transform: Transform2D, path: String) -> bool:
 	var moves := node is CharacterBody2D or node is RigidBody2D or node is AnimatableBody2D
 	if moves and _doors == 0 and not MarchlandMarker.is_door(node):
-		if not MarchlandWallMask.is_player(node):
+		if MarchlandWallMask.is_player(node):
+			_drawing.players.append(transform.origin)
+		else:
 			_report.warn(path, "left out, because this kind of body moves")
 		return true
 	var is_flat := not transform.is_finite() or is_zero_approx(transform.determinant())
@@ -112,7 +110,10 @@ func _read_collider(node: Node, transform: Transform2D, path: String) -> void:
 	if layers != 0:
 		for outline in outlines:
 			_drawing.extent.append_array(transform * outline)
-	if not _add_walls(outlines, transform, layers, path):
+	# A shape that is turned on its side or upside down is no platform.
+	var is_upright := transform.y.y > absf(transform.y.x) / 2.0
+	var is_one_way: bool = node.get("one_way_collision")
+	if not _add_walls(outlines, transform, layers, path, is_one_way and is_upright):
 		return
 	if node.get("shape") is WorldBoundaryShape2D:
 		var boundary: WorldBoundaryShape2D = node.get("shape")
@@ -121,17 +122,27 @@ func _read_collider(node: Node, transform: Transform2D, path: String) -> void:
 		_drawing.extent.append(transform * edge.origin)
 	elif outlines.is_empty():
 		_report.warn(path, "left out, because its shape is missing or has no outline")
-	if node.get("one_way_collision"):
+	if is_one_way and not is_upright:
 		_report.warn(path, ONE_WAY)
 
 
 ## Returns false if players pass through [param layers].
 func _add_walls(
-	outlines: Array[PackedVector2Array], transform: Transform2D, layers: int, path: String
+	outlines: Array[PackedVector2Array],
+	transform: Transform2D,
+	layers: int,
+	path: String,
+	is_one_way: bool
 ) -> bool:
 	var blocks := _doors > 0 or _mask.accepts(layers, path)
+	var into := _drawing.walls if blocks else _drawing.navigation.openings
+	if blocks and is_one_way:
+		if _drawing.side_view and _doors == 0:
+			into = _drawing.platforms
+		else:
+			_report.warn(path, ONE_WAY)
 	for outline in outlines:
-		(_drawing.walls if blocks else _drawing.navigation.openings).append(transform * outline)
+		into.append(transform * outline)
 	return blocks
 
 
@@ -143,32 +154,7 @@ func _read_area(node: Node, transform: Transform2D, path: String) -> void:
 				outlines.append(_transform(child, transform) * outline)
 	if _is_marked_solid(node) and not MarchlandMarker.is_door(node):
 		_report.warn(path, "an area is never a wall; use a StaticBody2D")
-	_add_shaped(node, outlines, transform.origin, path)
-
-
-func _add_shaped(
-	node: Node, outlines: Array[PackedVector2Array], position: Vector2, path: String
-) -> void:
-	var script: Script = node.get_script()
-	if script != null and not script.can_instantiate():
-		if not Engine.is_editor_hint():
-			_report.warn(path, "its script has errors, so its variables are left out")
-		elif "to_map" in node and not (node.get("to_map") or node.get("to_point")):
-			_report.warn(path, "to_map is empty; the editor runs a getter only in a @tool script")
-	var parts := MarchlandOutlines.merged(outlines)
-	for part in maxi(parts.size(), 1):
-		var object := MarchlandMarker.new(node, position, path)
-		# Otherwise the server would take a class or layer like "collision_zone" for a wall.
-		object.properties["collides"] = false
-		if parts:
-			object.set_outline(parts[part], part)
-		elif object.layer != MarchlandMarker.SPAWN_LAYER:
-			_report.warn(path, "exported as a point, because it has no enabled shape")
-		if object.is_portal() and not object.has_target() and not node.has_meta("class"):
-			# Its name alone must not keep the server from starting.
-			object.type = "area"
-			_report.warn(path, "not a portal, because it has neither to_map nor to_point")
-		_drawing.add(object)
+	_drawing.add_shaped(node, outlines, transform.origin, path)
 
 
 func _read_layer(layer: TileMapLayer, transform: Transform2D, path: String) -> void:
@@ -219,12 +205,12 @@ func _read_tile(layer: TileMapLayer, data: TileData, transform: Transform2D, pat
 	if layer.navigation_enabled:
 		_drawing.navigation.add_tile(tiles, data, transform, path)
 	for index in tiles.get_physics_layers_count() if layer.collision_enabled else 0:
-		var outlines := MarchlandOutlines.of_tile(data, index)
 		var layers := tiles.get_physics_layer_collision_layer(index)
-		if outlines and _add_walls(outlines, transform, layers, path):
-			for polygon in data.get_collision_polygons_count(index):
-				if data.is_collision_polygon_one_way(index, polygon):
-					_report.warn(path, ONE_WAY)
+		for polygon in data.get_collision_polygons_count(index):
+			var outline := data.get_collision_polygon_points(index, polygon)
+			if MarchlandOutlines.is_drawn(outline):
+				var is_one_way := data.is_collision_polygon_one_way(index, polygon)
+				_add_walls([outline], transform, layers, path, is_one_way)
 
 
 func _read_scene_tile(

@@ -15,7 +15,7 @@ const HEADER := """<?xml version="1.0" encoding="UTF-8"?>
 <!-- Exported from Godot. The next export overwrites any changes. -->
 <map version="1.10" orientation="orthogonal" width="{width}" height="{height}"
   tilewidth="{pixels}" tileheight="{pixels}" infinite="0">
- <properties><property name="tile_m" type="float" value="{tile_m}"/></properties>
+ <properties><property name="tile_m" type="float" value="{tile_m}"/>{settings}</properties>
  <tileset firstgid="1" name="godot" tilewidth="{pixels}" tileheight="{pixels}" tilecount="2"
    columns="0">
   <tile id="0" type="grass"/>
@@ -48,7 +48,7 @@ func _init(drawing: MarchlandDrawing, tile_m: float, outside := PackedInt32Array
 		_lines.append(" </objectgroup>")
 	var gids := PackedInt32Array()
 	gids.resize(drawing.size.x * drawing.size.y)
-	gids.fill(GROUND_GID)
+	gids.fill(0 if drawing.side_view else GROUND_GID)
 	for tile in outside:
 		gids[tile] = WALL_GID
 	var outlines: Array[PackedVector2Array] = []
@@ -61,20 +61,34 @@ func _init(drawing: MarchlandDrawing, tile_m: float, outside := PackedInt32Array
 			outlines.append(outline)
 	solid_tiles = gids.count(WALL_GID)
 	shapes = outlines.size()
-	if shapes > 0:
+	if outlines or drawing.platforms:
 		_lines.append(' <objectgroup name="walls">')
 		for outline in outlines:
 			_write_shape(outline)
+		for outline in drawing.platforms:
+			_write_shape(
+				to_tiles * outline, "<properties>%s</properties>" % _property("one_way", true)
+			)
 		_lines.append(" </objectgroup>")
 	var values := {
 		"width": drawing.size.x,
 		"height": drawing.size.y,
 		"pixels": TILE_PIXELS,
 		"tile_m": tile_m,
+		"settings": _settings(),
 		"data":
 		Marshalls.raw_to_base64(gids.to_byte_array().compress(FileAccess.COMPRESSION_DEFLATE)),
 	}
 	text = "%s\n%s\n</map>\n" % [HEADER.format(values), "\n".join(_lines)]
+
+
+func _settings() -> String:
+	if not _drawing.side_view:
+		return ""
+	var lines := "\n  " + _property("movement", "side_view")
+	for key in _drawing.side_view.given:
+		lines += "\n  " + _property(key, _drawing.side_view.given[key])
+	return lines
 
 
 ## The tile whose four corners are [param outline], or -1.
@@ -91,11 +105,11 @@ func _index_of_tile(outline: PackedVector2Array) -> int:
 	return tile.y * _drawing.size.x + tile.x
 
 
-func _write_shape(outline: PackedVector2Array) -> void:
+func _write_shape(outline: PackedVector2Array, properties := "") -> void:
 	_last_shape_id += 1
 	while _last_shape_id in _marker_ids:
 		_last_shape_id += 1
-	var values := [_last_shape_id, _place(outline[0]), _polygon(outline, outline[0])]
+	var values := [_last_shape_id, _place(outline[0]), properties + _polygon(outline, outline[0])]
 	_lines.append('  <object id="%d" %s>%s</object>' % values)
 
 
