@@ -37,6 +37,8 @@ signal session_ended(code: int, reason: String)
 signal event(code: int, body: PackedByteArray)
 ## An event nearby, which can be lost. [param where] is in the same space as [member position].
 signal area_event(kind: int, where: Vector2, body: PackedByteArray)
+## Follows each [signal area_event], with [param where] in the space of [member position_3d].
+signal area_event_3d(kind: int, where: Vector3, body: PackedByteArray)
 ## Pushed events have begun to arrive, or some may have been missed. Fetch the state that they
 ## describe. Only a game with services emits it.
 signal resync
@@ -49,8 +51,15 @@ signal instance_changed(instance: MarchlandMessages.InstanceMessage)
 ## [member map] has changed. It is also emitted before [signal entered], so one handler can load
 ## every scene and set its [member placement].
 signal map_changed(map_name: String)
+## The character is shown landing after a jump or a fall.
+signal landed
+## The server's 3D level is none of [member levels], so the game probably shows another version of
+## it. Also emitted if a level's file is not available at all. The session continues.
+signal level_mismatch(level_id: String)
 
 const _NOTICE_EVENT := 1000002
+## So many levels stay loaded, for players who return to them.
+const _LEVELS_KEPT := 4
 
 ## WebSocket addresses of the world's edges, like [code]wss://play.example.org:7301[/code]. One is
 ## enough, because the server advertises the others.
@@ -58,9 +67,16 @@ const _NOTICE_EVENT := 1000002
 ## Scene units per metre of the world: 1 in 3D, and the pixels per metre in 2D.
 @export_range(0.001, 1000.0, 0.001, "or_greater") var units_per_metre := 1.0:
 	get:
+		if is_3d:
+			return 1.0
 		return placement.units_per_metre if placement != null else units_per_metre
 ## Lines positions up with a scene that was exported as the map. Overrides [member units_per_metre].
 @export var placement: MarchlandPlacement
+## The game's exported 3D levels. Movement is predicted with the one that the server names.
+@export var levels: Array[MarchlandLevel] = []
+## Where to download a level that is neither in [member levels] nor small enough for the server to
+## send, like [code]https://play.example.org/play/level/[/code]. The level's id is appended.
+@export var level_url := ""
 ## Whether the character faces the direction it walks in. Otherwise, set [member facing].
 @export var looks_where_it_walks := true
 ## Seconds after which a sign-in that gets no answer fails.
@@ -88,11 +104,20 @@ var facing: float:
 var position: Vector2:
 	get:
 		return to_scene(_walker.shown(_now_ms()))
-## The same for 3D scenes: east, up and south.
+## The same for 3D scenes: east, up and south. In a 3D level, these are the feet.
 var position_3d: Vector3:
 	get:
 		var on_ground := position
-		return Vector3(on_ground.x, _height * units_per_metre, on_ground.y)
+		var height := _level_walker.in_level.shown_3d().y if _level_walker != null else _height
+		return Vector3(on_ground.x, height * units_per_metre, on_ground.y)
+## Whether the character is shown in a jump or a fall.
+var is_airborne: bool:
+	get:
+		return _level_walker != null and _level_walker.in_level.is_airborne
+## Whether the map is a 3D level. [member units_per_metre] and [member placement] then do not apply.
+var is_3d := false
+## Whether the map is a side view.
+var is_side_view := false
 ## The dungeon, room or match that the character is in, or [code]null[/code] in the world.
 var instance: MarchlandMessages.InstanceMessage
 ## The name of the character's map: the template of [member instance], or empty in the world.
@@ -143,6 +168,13 @@ var handovers: int:
 
 var _session := MarchlandSession.new()
 var _walker := MarchlandWalker.new(_session)
+# The same as `_walker` in a level, and otherwise null.
+var _level_walker: MarchlandLevelWalker
+# The current level, and the recent ones by id.
+var _loader: MarchlandLevelLoader
+var _loaders: Dictionary[String, MarchlandLevelLoader] = {}
+var _is_loading := false
+var _level_content_hash := 0
 var _height := 0.0
 # The walls of the next frame's map, until they are in use.
 var _next_walls: MarchlandMessages.WallsMessage
@@ -238,12 +270,18 @@ func act(code: int, body := PackedByteArray(), reply := MarchlandReply.new()) ->
 
 
 ## Walks around walls to within [param within] of [param target], both in units of the scene. A
-## [member walk] other than zero cancels the trip. Awaiting the outcome is optional.
+## [member walk] other than zero cancels the trip. Awaiting the outcome is optional. In a level, the
+## character walks in a straight line.
 func walk_to(target: Vector2, within := 0.0) -> MarchlandTrip.Outcome:
 	stop_walking()
 	if not is_in_session() or not target.is_finite():
 		return MarchlandTrip.Outcome.CANCELLED
-	var trip := MarchlandTrip.new(_walker.prediction, to_world(target), within / units_per_metre)
+	var within_m := within / units_per_metre
+	var trip: MarchlandTrip
+	if _level_walker != null:
+		trip = MarchlandLevelTrip.new(_walker.prediction, to_world(target), within_m)
+	else:
+		trip = MarchlandTrip.new(_walker.prediction, to_world(target), within_m)
 	_walker.trip = trip
 	_open_calls += 1
 	var outcome: MarchlandTrip.Outcome = await trip.ended
@@ -255,6 +293,18 @@ func walk_to(target: Vector2, within := 0.0) -> MarchlandTrip.Outcome:
 func stop_walking() -> void:
 	_steering.direction = Vector2.ZERO
 	_walker.cancel_trip()
+
+
+## Jumps in a level, if the character stands or lands within 100 ms.
+func jump() -> void:
+	if _level_walker != null:
+		_level_walker.jump(false)
+
+
+## In a side view, drops through the one-way platform that the character stands on.
+func drop() -> void:
+	if _level_walker != null and not is_3d:
+		_level_walker.jump(true)
 
 
 ## Whether the character is shown in a dash or a knock-back. It does not walk meanwhile.
@@ -281,11 +331,13 @@ func is_connected_to_world() -> bool:
 
 ## Converts a position on the server's ground, in metres, to the space of [member position].
 func to_scene(metres: Vector2) -> Vector2:
-	return placement.to_scene(metres) if placement != null else metres * units_per_metre
+	return placement.to_scene(metres) if placement and not is_3d else metres * units_per_metre
 
 
 ## The reverse of [method to_scene].
 func to_world(scene_position: Vector2) -> Vector2:
+	if is_3d:
+		return scene_position
 	return placement.to_world(scene_position) if placement else scene_position / units_per_metre
 
 
@@ -348,12 +400,79 @@ func _advance() -> void:
 	# Real time, which Engine.time_scale does not affect.
 	var now_ms := _now_ms()
 	_steering.expire()
-	var direction := placement.direction_to_world(walk) if placement != null else walk
+	var direction := placement.direction_to_world(walk) if placement and not is_3d else walk
+	if is_side_view:
+		direction.y = 0.0
 	var heading := _walker.heading() if _walker.trip != null else direction
 	if looks_where_it_walks and not heading.is_zero_approx():
 		facing = heading.angle()
 	_walker.hold(direction, now_ms)
 	world.advance(now_ms)
+	if _level_walker != null and _level_walker.in_level.has_landed:
+		_level_walker.in_level.has_landed = false
+		landed.emit()
+	if _is_loading:
+		_load_level()
+
+
+## Switches to the level or the 2D map that the server has described.
+func _choose_level(sent: MarchlandMessages.WallsMessage) -> void:
+	var id := sent.level_id
+	_level_content_hash = sent.content_hash
+	if _loader != null and _loader.id == id and (_is_loading or _loader.step != null):
+		return
+	if id.is_empty() != (_level_walker == null):
+		_swap_walker()
+	_loader = _loaders.get(id)
+	_is_loading = not id.is_empty()
+	is_3d = false
+	is_side_view = false
+	if id.is_empty():
+		return
+	if _loader == null or _loader.file == null:
+		_loader = MarchlandLevelLoader.new(sent, levels, level_url, tls_options)
+	_loaders.erase(id)
+	_loaders[id] = _loader
+	if _loaders.size() > _LEVELS_KEPT:
+		_loaders.erase(_loaders.keys()[0])
+	_use_level()
+
+
+## A character in a level then follows the server.
+func _forget_level() -> void:
+	_loader = null
+	_is_loading = false
+	if _level_walker != null:
+		_level_walker.in_level.step = null
+
+
+func _swap_walker() -> void:
+	var before := _walker
+	if _level_walker != null:
+		_level_walker.end_move()
+	_level_walker = MarchlandLevelWalker.new(_session) if _level_walker == null else null
+	_walker = _level_walker if _level_walker != null else MarchlandWalker.new(_session)
+	_walker.take_over(before)
+	_steering.interrupted.connect(_walker.cancel_trip)
+
+
+func _use_level() -> void:
+	_level_walker.in_level.step = _loader.step
+	if _loader.file != null:
+		is_side_view = _loader.file.is_side_view
+		is_3d = not is_side_view
+
+
+func _load_level() -> void:
+	_is_loading = not _loader.poll()
+	_use_level()
+	if _is_loading:
+		return
+	if _walker.prediction.is_known:
+		_walker.prediction.correct(self_state)
+	if _loader.mismatch():
+		push_warning("MarchlandClient: " + _loader.mismatch())
+		level_mismatch.emit(_loader.id)
 
 
 func _close_calls_and_free() -> void:
@@ -392,6 +511,8 @@ func _on_ended(code: int, reason: String) -> void:
 	own.clear()
 	_walker.cancel_trip()
 	walls.obstacles = []
+	walls.blocks = []
+	_forget_level()
 	_next_walls = null
 	if instance != null:
 		instance = null
@@ -407,8 +528,9 @@ func _take_notice(code: int, body: PackedByteArray) -> void:
 
 
 func _on_walls(sent: MarchlandMessages.WallsMessage) -> void:
-	_are_walls_described = sent.width > 0
-	if instance == null:
+	_are_walls_described = sent.width > 0 or not sent.level_id.is_empty()
+	if instance == null and _level_walker == null and sent.level_id.is_empty():
+		_next_walls = null
 		walls.take(sent)
 	else:
 		# A resume begins with the world's walls, even if the character is still inside.
@@ -429,6 +551,7 @@ func _change_map(to: MarchlandMessages.InstanceMessage) -> void:
 	# All maps of a world have one content hash, so the old map's walls would pass for the new one's.
 	if not _are_walls_described and not is_same_template:
 		walls.forget()
+		_choose_level(MarchlandMessages.WallsMessage.new())
 	# Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
 	world.clear()
 
@@ -441,9 +564,14 @@ func _announce_map() -> void:
 
 func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 	var is_on_other_map := _is_on_other_map(frame)
+	var walker := _walker
 	if is_on_other_map:
 		_change_map(frame.instance)
 	if _next_walls != null:
+		if _are_walls_described:
+			_choose_level(_next_walls)
+		elif _next_walls.content_hash != _level_content_hash:
+			_forget_level()
 		walls.take(_next_walls)
 		_next_walls = null
 	if not world.apply(frame, _now_ms()):
@@ -463,8 +591,10 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 			_walker.begin(frame.self_value.yaw)
 		self_state = frame.self_value
 		_height = self_state.y
+		# Without a level's file, only a height tells it from a side view.
+		is_3d = is_3d or (_loader != null and _loader.file == null and _height != 0.0)
 		_walker.prediction.correct(self_state)
-	elif has_other_obstacles and _walker.prediction.is_known:
+	elif (has_other_obstacles or _walker != walker) and walker.prediction.is_known:
 		_walker.prediction.correct(self_state)
 	if is_on_other_map:
 		instance_changed.emit(instance)
@@ -475,6 +605,8 @@ func _on_frame(frame: MarchlandMessages.FrameMessage) -> void:
 	for near in frame.area_events:
 		var where := to_scene(Vector2(near.x, near.z) * MarchlandEntity.QUANTUM_M)
 		area_event.emit(near.kind, where, near.body)
+		var height := near.y * MarchlandEntity.QUANTUM_M * units_per_metre
+		area_event_3d.emit(near.kind, Vector3(where.x, height, where.y), near.body)
 	for push in frame.pushes:
 		event.emit(push.code, push.body)
 	if frame.resync:

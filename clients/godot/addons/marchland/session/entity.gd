@@ -39,6 +39,10 @@ var look := PackedByteArray()
 var decoded_look: RefCounted
 ## Where to draw it now: east, up and south, in metres. See [method MarchlandClient.to_scene].
 var position := Vector3.ZERO
+## The same as [member position]. In a 3D level, it matches [member MarchlandClient.position_3d].
+var position_3d: Vector3:
+	get:
+		return position
 ## The direction that it faces, in radians: 0 is east, and a quarter turn is south.
 var facing := 0.0
 ## How fast it moves on the ground, in metres a second. Good for choosing an animation.

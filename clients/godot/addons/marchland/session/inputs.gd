@@ -12,6 +12,8 @@ const PER_MESSAGE_MAX := 64
 ## Of the 4,096 bytes that a message may have.
 const MESSAGE_BYTES := 2500
 const BODY_BYTES_MAX := 1024
+## Added to the yaw of a move that begins with a jump.
+const JUMP := 4096
 
 ## Time from an input to the frame that acknowledges it; negative until it is known.
 var acknowledged_ms := -1.0
@@ -35,7 +37,7 @@ func add_move(direction: Vector2, yaw: int, duration_ms: int, now_ms: float) -> 
 	input.move = MarchlandMessages.MoveMessage.new()
 	input.move.x = direction.x
 	input.move.z = direction.y
-	input.move.yaw = yaw & 255
+	input.move.yaw = yaw & (255 | JUMP)
 	return _add(input, now_ms)
 
 

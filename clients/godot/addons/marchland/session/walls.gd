@@ -27,6 +27,8 @@ var obstacles: Array[Rect2] = []:
 		if value != obstacles:
 			obstacles = value
 			obstacles_changed.emit()
+## The same with their heights, which only a 3D level has.
+var blocks: Array[AABB] = []
 
 var _content_hash: int = 0
 var _copy: Vector2i = Vector2i.ONE
@@ -78,14 +80,19 @@ func walk(from: Vector2, way: Vector2, movement: Callable = Callable()) -> Vecto
 
 ## Takes the obstacles of a frame, and returns whether they have changed.
 func take_obstacles(frame: MarchlandMessages.FrameMessage) -> bool:
+	if frame.obstacles == null and not frame.full:
+		return false
 	var boxes: Array[Rect2] = []
+	var before: Array[AABB] = blocks
+	blocks = []
 	if frame.obstacles != null:
 		for box: MarchlandMessages.ObstacleMessage in frame.obstacles.boxes:
 			var half: Vector2 = Vector2(box.half_x, box.half_z) * MarchlandEntity.QUANTUM_M
 			boxes.append(Rect2(Vector2(box.x, box.z) * MarchlandEntity.QUANTUM_M - half, 2 * half))
-	elif not frame.full:
-		return false
-	var have_changed: bool = boxes != obstacles
+			var low: Vector3 = Vector3(box.x - box.half_x, box.y, box.z - box.half_z)
+			var sides: Vector3 = Vector3(2 * box.half_x, box.height, 2 * box.half_z)
+			blocks.append(AABB(low * MarchlandEntity.QUANTUM_M, sides * MarchlandEntity.QUANTUM_M))
+	var have_changed: bool = boxes != obstacles or blocks != before
 	obstacles = boxes
 	return have_changed
 
@@ -94,6 +101,9 @@ func take_obstacles(frame: MarchlandMessages.FrameMessage) -> bool:
 func take(sent: MarchlandMessages.WallsMessage) -> void:
 	var copy: Vector2i = Vector2i(sent.width, sent.height)
 	var bytes: int = (copy.x * copy.y + 7) >> 3
+	if not sent.level_id.is_empty():
+		forget()
+		return
 	if copy != copy.clampi(1, SIDE_MAX) or not sent.tile_m > 0.0:
 		forget_unless_of(sent.content_hash)
 		return
