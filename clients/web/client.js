@@ -7,7 +7,8 @@ import { Calls, deadline } from './calls.js';
 import { Code, CodecError } from './codec.js';
 import { Entity, radians, sameBytes } from './entities.js';
 import { RefusedError, SessionError } from './errors.js';
-import { groundFrom, groundFromWalls } from './ground.js';
+import { NO_WALLS, groundFrom, groundFromWalls } from './ground.js';
+import { Levels } from './levels.js';
 import { Codec, splitComponents } from './schema.js';
 import { Session } from './session.js';
 import { developmentToken, fetchPage, reachable } from './sign-in.js';
@@ -15,7 +16,7 @@ import { ARRIVED_M } from './trip.js';
 import { INPUT_MS, Walker } from './walker.js';
 import { World, metres } from './world.js';
 
-/** @import { ClientOptions, GameEvent, Ground, Instance, Listeners, Schema, State, Vec2, Walls } from './index.js' */
+/** @import { ClientOptions, GameEvent, Instance, Listeners, Schema, State, Vec2, Vec3, Walls } from './index.js' */
 /** @import { client_Walls } from './codec.js' */
 
 /** The event that carries changes of the player's own components. */
@@ -24,8 +25,8 @@ const OWN_COMPONENTS = 1_000_000;
 const OWN_WITHIN_FRAMES = 40;
 /** The event that carries a game master's notice, in UTF-8. */
 const NOTICE = 1_000_002;
-/** @type {Ground} */
-const NO_OBSTACLES = { walk: ([x, y], [east, south]) => [x + east, y + south] };
+/** A node may be unable to serve a level for a while, during a restart or an upgrade. */
+const LEVEL_RETRY_MS = 10_000;
 
 export class Client {
   #options;
@@ -46,6 +47,10 @@ export class Client {
   #instanceWalls;
   /** @type {client_Walls|undefined} what the current walls are, or are being, unpacked from */
   #packedWalls;
+  #levels;
+  /** @type {{ walls: client_Walls, attempts: number, dueAt: number }|undefined} a level that is not loaded yet */
+  #wantedLevel;
+  #wasAirborne = false;
   /** @type {Map<bigint, Entity>} */
   #entities = new Map();
   /** @type {Map<number, Uint8Array>|undefined} */
@@ -70,7 +75,8 @@ export class Client {
       throw new TypeError('a client needs the option name, and either url or signIn');
     }
     this.#options = options;
-    this.#worldGround = options.ground ?? NO_OBSTACLES;
+    this.#levels = new Levels(options);
+    this.#worldGround = options.ground ?? NO_WALLS;
     this.#walker = new Walker(this.#worldGround);
     this.schema = options.schema;
   }
@@ -101,6 +107,28 @@ export class Client {
   get serverPosition() {
     const { server } = this.#walker.prediction;
     return server ? { x: server.x, y: server.z } : this.position;
+  }
+
+  get position3d() {
+    return this.#walker.position3d;
+  }
+
+  /** @returns {Vec3} */
+  get serverPosition3d() {
+    const { x, y, z } = this.#walker.prediction.server ?? this.position3d;
+    return { x, y, z };
+  }
+
+  get isInLevel() {
+    return Boolean(this.#walker.inLevel);
+  }
+
+  get currentLevel() {
+    return this.#walker.inLevel?.level;
+  }
+
+  get isAirborne() {
+    return this.#walker.inLevel?.isAirborne ?? false;
   }
 
   get facing() {
@@ -178,7 +206,10 @@ export class Client {
     });
     this.#session = session;
     this.#calls = new Calls(session, this.#options.callTimeoutMs ?? 30_000);
-    this.#steps = setInterval(() => this.#walker.step(session, this.#world.clock.rate), INPUT_MS);
+    this.#steps = setInterval(() => {
+      this.#walker.step(session, this.#world.clock.rate);
+      this.#checkLanded();
+    }, INPUT_MS);
     this.#trouble = 'the server did not answer';
     await /** @type {Promise<void>} */ (new Promise((resolve, reject) => {
       this.#entering = { resolve, reject, frames: 0 };
@@ -195,14 +226,27 @@ export class Client {
     if (this.#session?.socket) this.#session.lose(this.#session.socket, 'the connection was dropped');
   }
 
-  /** @param {Vec2} direction */
+  /** @param {Vec2|Vec3} direction */
   walk(direction) {
-    this.#walker.walk(direction);
+    this.#walker.walk(this.#onGround(direction));
   }
 
-  /** @param {Vec2} target */
+  /** @param {Vec2|Vec3} target */
   async walkTo(target, withinM = ARRIVED_M) {
-    return this.#calls ? this.#walker.walkTo(target, withinM) : false;
+    return this.#calls ? this.#walker.walkTo(this.#onGround(target), withinM) : false;
+  }
+
+  /** @type {(vector: Vec2|Vec3) => Vec2} TypeScript accepts a `Vec3` as a `Vec2`, but its `y` is a height. */
+  #onGround(vector) {
+    return this.isInLevel && 'z' in vector ? { x: vector.x, y: vector.z } : vector;
+  }
+
+  startJump() {
+    this.#walker.jump();
+  }
+
+  dropDown() {
+    this.#walker.jump(true);
   }
 
   /**
@@ -244,7 +288,7 @@ export class Client {
 
   /**
    * @param {string} name
-   * @param {(event: any, at: Vec2|undefined) => void} listener
+   * @param {(event: any, at: Vec2|undefined, at3d: Vec3|undefined) => void} listener
    */
   onEvent(name, listener) {
     return this.#listen(`event ${name}`, listener);
@@ -294,7 +338,8 @@ export class Client {
       if (url && !ground && this.#entering) {
         const map = await fetchPage(url, 'map.json');
         // A game may serve a map in a format of its own.
-        if (map.open || map.solid) this.#walker.prediction.ground = this.#worldGround = groundFrom(map);
+        const isFlat = (map.open || map.solid) && !map.level_id && !this.isInLevel;
+        if (isFlat) this.#walker.prediction.ground = this.#worldGround = groundFrom(map);
       }
       return { urls: url ? edges.map((edge) => reachable(edge, url)) : edges, token, characterName: name };
     } catch (error) {
@@ -382,17 +427,23 @@ export class Client {
   /** @param {import('./codec.js').client_Frame} frame */
   #onFrame(frame) {
     const { instance, walls } = /** @type {Session} */ (this.#session);
+    const levelBefore = this.currentLevel;
     const isOtherMap = instance !== this.#instance;
     if (isOtherMap) this.#changeMap(instance);
     // A listener may have ended the session.
     if (!this.#calls) return;
-    const needsWalls = instance || this.#worldGround === NO_OBSTACLES;
+    const needsWalls = instance || this.#worldGround === NO_WALLS || walls?.level_id;
     if (needsWalls && walls && walls !== this.#packedWalls) this.#unpack(walls);
+    if (this.#wantedLevel) this.#loadLevel();
     this.#world.apply(frame, performance.now());
     this.#walker.apply(frame);
     if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
     if (isOtherMap && this.#calls) this.#emit('instance', instance);
-    for (const { kind, body, x, z } of frame.area_events) this.#onEvent(kind, body, { x: metres(x), y: metres(z) });
+    if (levelBefore && !this.currentLevel) this.#emit('level', undefined);
+    this.#checkLanded();
+    for (const { kind, body, x, y, z } of frame.area_events) {
+      this.#onEvent(kind, body, { x: metres(x), y: metres(y), z: metres(z) });
+    }
     for (const { code, body } of frame.pushes) this.#onEvent(code, body, undefined);
     this.#calls?.flush();
     this.#checkEntered();
@@ -403,9 +454,10 @@ export class Client {
   /** @param {Instance|null} instance */
   #changeMap(instance) {
     this.#instance = instance;
-    this.#instanceWalls = this.#packedWalls = undefined;
+    this.#instanceWalls = this.#packedWalls = this.#wantedLevel = undefined;
+    this.#wasAirborne = false;
     this.#walker.changeMap();
-    this.#walker.useGround(instance ? NO_OBSTACLES : this.#worldGround);
+    this.#walker.useGround(instance ? NO_WALLS : this.#worldGround);
     // Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
     this.#world.byAlias.clear();
     this.#updateEntities();
@@ -415,19 +467,55 @@ export class Client {
   async #unpack(packed) {
     const [before, instance] = [this.#packedWalls, this.#instance];
     // A resume repeats the walls, or comes through an edge that cannot describe them.
-    const isKnown = before && before.width > 0 && before.content_hash === packed.content_hash;
+    const isKnown = before && (before.width > 0 || before.level_id) && before.content_hash === packed.content_hash;
     if (isKnown) return;
     this.#packedWalls = packed;
+    this.#wantedLevel = undefined;
+    // A level that an edge cannot describe during an upgrade is most likely still a level.
+    if (packed.level_id || (this.isInLevel && packed.width === 0)) return this.#enterLevel(packed);
+    if (this.isInLevel) this.#walker.useGround(NO_WALLS);
     const walls = packed.width === 0 ? undefined : await groundFromWalls(packed).catch((error) => {
       this.#emit('error', new CodecError(`the server's walls cannot be read: ${error.message}`));
       return undefined;
     });
     if (packed !== this.#packedWalls || instance !== this.#instance) return;
-    if (!instance) return this.#walker.useGround(walls ?? NO_OBSTACLES);
+    if (!instance) return this.#walker.useGround(walls ?? NO_WALLS);
     if (walls === this.#instanceWalls) return;
     this.#instanceWalls = walls;
-    this.#walker.useGround(walls ?? NO_OBSTACLES);
+    this.#walker.useGround(walls ?? NO_WALLS);
     this.#emit('walls', walls);
+  }
+
+  /** @param {client_Walls} walls */
+  #enterLevel(walls) {
+    if (walls.level_id === this.currentLevel?.id) return;
+    if (!this.#instance) this.#worldGround = NO_WALLS;
+    if (walls.level_id) this.#wantedLevel = { walls, attempts: 0, dueAt: 0 };
+    this.#instanceWalls = undefined;
+    this.#walker.useLevel(undefined);
+  }
+
+  async #loadLevel() {
+    const wanted = this.#wantedLevel;
+    if (!wanted || performance.now() < wanted.dueAt) return;
+    wanted.dueAt = Infinity;
+    const { level, mismatch } = await this.#levels.find(wanted.walls);
+    if (wanted !== this.#wantedLevel) return;
+    if (this.#options.url) wanted.dueAt = performance.now() + LEVEL_RETRY_MS * 2 ** wanted.attempts;
+    if (level) {
+      this.#wantedLevel = undefined;
+      this.#walker.useLevel(level);
+      this.#emit('level', level);
+    }
+    if (wanted.attempts++ > 0 || !mismatch) return;
+    if (!this.#listeners.get('levelMismatch')?.size) console.warn(`marchland: ${mismatch}`);
+    this.#emit('levelMismatch', wanted.walls.level_id, mismatch);
+  }
+
+  #checkLanded() {
+    const hasLanded = this.#wasAirborne && !this.isAirborne;
+    this.#wasAirborne = this.isAirborne;
+    if (hasLanded) this.#emit('landed');
   }
 
   /** @param {{ command_seq: number, code: number, body: Uint8Array }} reply */
@@ -448,6 +536,8 @@ export class Client {
     const lacksOwn = !this.#ownBytes && this.schema?.components.some(({ type }) => type);
     if (lacksOwn && ++this.#entering.frames < OWN_WITHIN_FRAMES) return;
     this.#stopGivingUp();
+    // The download has its own time limit.
+    if (this.#wantedLevel?.attempts === 0) return;
     this.#entering.resolve();
     this.#entering = undefined;
   }
@@ -455,16 +545,17 @@ export class Client {
   /**
    * @param {number} code
    * @param {Uint8Array} body
-   * @param {Vec2|undefined} at
+   * @param {Vec3|undefined} at3d
    */
-  #onEvent(code, body, at) {
+  #onEvent(code, body, at3d) {
+    const at = at3d && { x: at3d.x, y: at3d.z };
     if (code === NOTICE && !at) return this.#emit('notice', new TextDecoder().decode(body));
     const known = this.schema?.events.find((event) => event.code === code);
     const value = known && this.#decode(known.type, body);
     /** @type {GameEvent} */
-    const event = { code, body, at, name: value === undefined ? undefined : known?.name, value };
+    const event = { code, body, at, at3d, name: value === undefined ? undefined : known?.name, value };
     this.#emit('event', event);
-    if (event.name) this.#emit(`event ${event.name}`, value, at);
+    if (event.name) this.#emit(`event ${event.name}`, value, at, at3d);
   }
 
   #updateEntities() {

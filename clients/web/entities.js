@@ -39,6 +39,15 @@ export class Entity {
     return { x: metres(this.#record.x), y: metres(this.#record.z) };
   }
 
+  get position3d() {
+    const { x, y, z } = this.#world.place(this.#record, performance.now());
+    return { x, y, z };
+  }
+
+  get serverPosition3d() {
+    return { x: metres(this.#record.x), y: metres(this.#record.y), z: metres(this.#record.z) };
+  }
+
   get facing() {
     return radians(this.#world.place(this.#record, performance.now()).yaw);
   }

@@ -12,6 +12,9 @@ export const distance = (a, b) => Math.hypot(a[0] - b[0], a[1] - b[1]);
 /** @type {(a: number[], b: number[]) => number[]} */
 export const minus = (a, b) => [a[0] - b[0], a[1] - b[1]];
 
+/** @type {import('./index.js').Ground} */
+export const NO_WALLS = { walk: ([x, y], [east, south]) => [x + east, y + south] };
+
 // From what `/play/map.json` says: `{ open: true, side_m }`, or `{ width, height, tile_m, solid, kinds, kind_names }` and how often
 // that lies side by side: `columns` and `rows`. Where two copies meet, the outermost tiles of both are free.
 export function groundFrom(map) {

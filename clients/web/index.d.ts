@@ -6,6 +6,24 @@ export interface Vec2 {
   y: number;
 }
 
+/** A position in metres: `x` points east, `y` up and `z` south. In a 3D level, a character's position is its feet. */
+export interface Vec3 {
+  x: number;
+  y: number;
+  z: number;
+}
+
+/** A map with gravity. */
+export interface Level {
+  /** Differs between any two versions of its file. */
+  readonly id: string;
+  /** In a side view, `position` is the centre of a body on the 2D map, and its `y` points down. */
+  readonly isSideView: boolean;
+  /** A character's size, in metres. */
+  readonly radius: number;
+  readonly height: number;
+}
+
 /** The types of one game. `marchland generate` writes them. */
 export interface GameTypes {
   routes: { [name: string]: { request: unknown; reply: unknown } };
@@ -29,6 +47,11 @@ export interface ClientOptions {
   signIn?: () => Promise<{ token: string; edges: string[] }>;
   /** Predicts collisions outside instances. The default is the map at `url`, or else the server's walls. */
   ground?: Ground;
+  /**
+   * The `.level` files of the 3D scenes that the game draws. Any other level comes from the server if it is at most
+   * 128 KiB, or else from `url`. The constructor throws if one is not a level file.
+   */
+  levels?: readonly (Uint8Array | ArrayBuffer)[];
   /** Time for `enter`, not counting time in the server's sign-in queue. The default is 15,000. */
   enterTimeoutMs?: number;
   /** Time to restore a lost connection before the session ends. The default is 120,000. */
@@ -51,6 +74,9 @@ export interface Entity<Components = Untyped['components']> {
   readonly position: Vec2;
   /** Its position in the latest frame. */
   readonly serverPosition: Vec2;
+  /** The same two with their height. */
+  readonly position3d: Vec3;
+  readonly serverPosition3d: Vec3;
   /** In radians: 0 is east, and a quarter turn is south. */
   readonly facing: number;
   /** The components that everyone sees. */
@@ -63,6 +89,9 @@ export interface Entity<Components = Untyped['components']> {
 export interface Obstacle {
   readonly min: Vec2;
   readonly max: Vec2;
+  /** In a 3D level, the heights between which it blocks. */
+  readonly bottom?: number;
+  readonly top?: number;
 }
 
 /** A dungeon, a room, a match, or one of the game's further maps. It has its own walls and its own coordinates. */
@@ -79,6 +108,7 @@ export interface GameEvent {
   body: Uint8Array;
   /** Where it happened. Undefined for an event that was sent to this player only. */
   at: Vec2 | undefined;
+  at3d?: Vec3 | undefined;
   name: string | undefined;
   value: unknown;
 }
@@ -111,6 +141,15 @@ export interface Listeners<Components = Untyped['components']> {
   instance(instance: Instance | null): void;
   /** `instanceWalls` were unpacked, shortly after `instance`, or an upgrade has changed them. */
   walls(walls: Walls | undefined): void;
+  /** `currentLevel` has changed. */
+  level(level: Level | undefined): void;
+  /**
+   * The server's 3D level is not among a non-empty option `levels`, or its file is damaged or unavailable. The game
+   * continues. Without a listener, `reason` is logged as a warning.
+   */
+  levelMismatch(levelId: string, reason: string): void;
+  /** A jump or a fall has ended, as predicted. */
+  landed(): void;
   /** A notify route failed, or a message did not match the schema. */
   error(error: Error): void;
 }
@@ -155,6 +194,9 @@ export class Client<G extends GameTypes = Untyped> {
   readonly position: Vec2;
   /** The last position that the server confirmed. */
   readonly serverPosition: Vec2;
+  /** The same two with their height. */
+  readonly position3d: Vec3;
+  readonly serverPosition3d: Vec3;
   /** In radians: 0 is east, and a quarter turn is south. */
   readonly facing: number;
   /** The target of `walkTo`, until it is reached or abandoned. */
@@ -171,20 +213,32 @@ export class Client<G extends GameTypes = Untyped> {
   readonly nearbyObstacles: readonly Obstacle[];
   /** Whether the character is shown in a dash or a knock-back. It does not walk meanwhile. */
   readonly isDashing: boolean;
+  /** Whether the map is a 3D level or a side view. */
+  readonly isInLevel: boolean;
+  /** Undefined on a 2D map, and while the level's file is missing. Movement in a level is predicted only with it. */
+  readonly currentLevel: Level | undefined;
+  /** Whether the character jumps or falls, as predicted. */
+  readonly isAirborne: boolean;
   readonly statistics: Statistics;
 
-  /** Signs in. Resolves when `position` and `own` are known, or rejects with a `SessionError`. */
+  /** Signs in. Resolves when `position`, `own` and `currentLevel` are known, or rejects with a `SessionError`. */
   enter(): Promise<void>;
   /** Removes the character from the world and ends the session. */
   leave(): void;
   /** Drops the connection, as a network failure would. The session resumes. */
   reconnect(): void;
-  /** Walks until told otherwise. A length of 1 is full speed, and 0 stops. */
+  /** Walks until told otherwise. A length of 1 is full speed, and 0 stops. A level also takes a `Vec3`'s x and z. */
   walk(direction: Vec2): void;
+  /** Jumps, in a level. In the air, it has an effect only if the character lands within about 100 ms. */
+  startJump(): void;
+  /** Drops through a one-way platform, in a side view. */
+  dropDown(): void;
   /**
    * Walks around walls. Resolves to true once the server has the character within `withinM` metres, and to false
    * if another walk begins, the map changes or the session ends. Without a path, the character walks as near as it
    * can, and the result is false.
+   *
+   * In a level, it walks straight, ignores the target's height, and gives up when it makes no progress.
    */
   walkTo(target: Vec2, withinM?: number): Promise<boolean>;
   /** Calls a route. Rejects with `RefusedError`, `UnknownOutcomeError` or `CodecError`. */
@@ -201,7 +255,7 @@ export class Client<G extends GameTypes = Untyped> {
   /** Listens to one of the game's events. `at` is undefined for an event that was sent to this player only. */
   onEvent<E extends keyof G['events'] & string>(
     name: E,
-    listener: (event: G['events'][E], at: Vec2 | undefined) => void,
+    listener: (event: G['events'][E], at: Vec2 | undefined, at3d: Vec3 | undefined) => void,
   ): () => void;
   /** Listens to one of the character's components. The value is undefined after it was removed. */
   onOwn<C extends keyof G['components'] & string>(name: C, listener: (value: G['components'][C]) => void): () => void;

@@ -7,9 +7,10 @@ import { metres } from './world.js';
 /** @import { Ground, Obstacle } from './index.js' */
 
 /** @type {(box: import('./codec.js').client_Obstacle) => Obstacle} */
-export const obstacleFrom = ({ x, z, half_x, half_z }) => ({
+export const obstacleFrom = ({ x, z, half_x, half_z, y, height }) => ({
   min: { x: metres(x - half_x), y: metres(z - half_z) },
   max: { x: metres(x + half_x), y: metres(z + half_z) },
+  ...(height > 0 && { bottom: metres(y), top: metres(y + height) }),
 });
 
 /** @type {(box: Obstacle, axis: number) => number[]} the range that a character's centre cannot enter */

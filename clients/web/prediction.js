@@ -7,7 +7,7 @@
 import { distance, minus } from './ground.js';
 import { walkAmong } from './obstacles.js';
 
-const GLIDE_MS = 100;
+export const GLIDE_MS = 100;
 // A correction larger than this is shown at once: gliding over it would show the character where it never was.
 const GLIDE_MAX_M = 3;
 // When more movement than this waits in the world, beside what is on its way, the character walks a little slower until the world has
@@ -18,12 +18,12 @@ const CATCHING_UP = 0.85;
 // other players would see the character stop.
 const STALL_MS = 250;
 // A smaller difference from the server does not count as a correction.
-const TOLERANCE_M = 0.05;
+export const TOLERANCE_M = 0.05;
 // The server runs a dash in steps of one tick.
 const DASH_STEP_MS = 50;
 const DASH_MAX_MS = 2000;
 
-const dashLeftMs = (self) => Math.min(self?.gait?.dash_left_ms ?? 0, DASH_MAX_MS);
+export const dashLeftMs = (self) => Math.min(self?.gait?.dash_left_ms ?? 0, DASH_MAX_MS);
 
 export class Prediction {
   /** @type {readonly import('./index.js').Obstacle[]} */

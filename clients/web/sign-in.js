@@ -1,7 +1,8 @@
 // @ts-check
-// What a client fetches from a node's HTTP port: a development token, the map and the game's description.
+// What a client fetches from a node's HTTP port: a development token, the map, levels and the game's description.
 
 const FETCH_TIMEOUT_MS = 10_000;
+const LEVEL_TIMEOUT_MS = 120_000;
 const LOOPBACK = ['127.0.0.1', 'localhost', '0.0.0.0', '[::1]', '[::]'];
 
 /**
@@ -10,12 +11,22 @@ const LOOPBACK = ['127.0.0.1', 'localhost', '0.0.0.0', '[::1]', '[::]'];
  * @returns {Promise<any>}
  */
 export async function fetchPage(url, page) {
+  return (await get(url, page, 'no-store', FETCH_TIMEOUT_MS)).json();
+}
+
+/** @type {(url: string, id: string) => Promise<Uint8Array>} */
+export async function fetchLevel(url, id) {
+  const answer = await get(url, `level/${encodeURIComponent(id)}`, 'default', LEVEL_TIMEOUT_MS);
+  return new Uint8Array(await answer.arrayBuffer());
+}
+
+/** @type {(url: string, page: string, cache: RequestCache, timeoutMs: number) => Promise<Response>} */
+async function get(url, page, cache, timeoutMs) {
   const address = new URL(`/play/${page}`, url);
-  const options = { cache: /** @type {const} */ ('no-store'), signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) };
-  const answer = await fetch(address, options).catch((error) => {
+  const answer = await fetch(address, { cache, signal: AbortSignal.timeout(timeoutMs) }).catch((error) => {
     throw new Error(`cannot reach ${address.origin}: ${(error.cause ?? error).message}`);
   });
-  if (answer.ok) return answer.json();
+  if (answer.ok) return answer;
   throw new Error(`${address.pathname}: ${(await answer.text()).trim().slice(0, 200) || answer.status}`);
 }
 

@@ -1,7 +1,8 @@
 // @ts-check
-// One call of `walkTo`: follows a path, and plans again when necessary.
+// One call of `walkTo`: follows a path, and plans again when necessary. In a level, the path is a straight line.
 
 import { GAP_M, distance, minus } from './ground.js';
+import { LevelPrediction } from './level-prediction.js';
 import { EXACT_M, STEP_M, findPath, isClear } from './path.js';
 
 export const ARRIVED_M = 0.12;
@@ -41,13 +42,15 @@ export class Trip {
    * @param {import('./prediction.js').Prediction} prediction
    */
   nextLeg(prediction) {
-    const [at, target] = [prediction.position, [this.target.x, this.target.y]];
+    const isInLevel = prediction instanceof LevelPrediction;
+    const target = [this.target.x, this.target.y];
+    const at = isInLevel && prediction.level?.isSideView ? [prediction.position[0], target[1]] : prediction.position;
     const leftM = distance(at, target);
     // Until the server has run every move, it could still refuse an action as out of reach.
     if (leftM <= this.#withinM && prediction.leftMs() === 0) this.end(true);
     if (leftM <= this.#withinM || prediction.currentSpeed === 0) return undefined;
     if (!this.#path) this.#aim = at;
-    const path = (this.#path ??= findPath(prediction, at, target));
+    const path = (this.#path ??= isInLevel ? [target] : findPath(prediction, at, target));
     while (distance(at, this.#aim) < EXACT_M && path.length > 0) {
       let skipped = Math.min(SHORTCUT_MAX, path.length - 1);
       while (skipped > 0 && !isClear(prediction, at, path[skipped])) skipped = Math.floor(skipped * 0.75);

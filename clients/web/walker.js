@@ -1,11 +1,13 @@
 // @ts-check
 // Turns a direction or a destination into move inputs, and predicts where they lead.
 
+import { LevelPrediction } from './level-prediction.js';
+import { STEP_MS } from './level-step.js';
 import { obstacleFrom } from './obstacles.js';
 import { Prediction } from './prediction.js';
 import { Trip } from './trip.js';
 
-/** @import { Ground, Vec2 } from './index.js' */
+/** @import { Ground, Vec2, Vec3 } from './index.js' */
 /** @import { Session } from './session.js' */
 
 export const INPUT_MS = 50;
@@ -13,6 +15,23 @@ const INPUT_MAX_MS = 250;
 /** A region queues 32 moves and drops the rest, so moves get longer when this many are pending. */
 const LONG_MOVES_FROM = 28;
 const LONG_MOVE_MS = 125;
+/** Added to `Move.yaw`. */
+const JUMP = 4096;
+/** A jump waits this long for a landing. */
+const JUMP_KEPT_MS = 100;
+/** The server would shorten a diagonal that rounding has made longer than 1, and the prediction would be inexact. */
+const DIAGONAL_MAX = 0.99999;
+/** With a jump, a southward part above 0.5 drops through a platform. */
+const DROP_SOUTH = 0.6;
+
+/** @type {(east: number, south: number) => number} */
+const yawOf = (east, south) => Math.round((Math.atan2(south, east) / (2 * Math.PI)) * 256) & 255;
+
+/** @type {(east: number, south: number) => number[]} a direction that the server takes as it is */
+function exact(east, south) {
+  const excess = Math.max(1, Math.hypot(east, south) / (east && south ? DIAGONAL_MAX : 1));
+  return [Math.fround(east / excess), Math.fround(south / excess)];
+}
 
 export class Walker {
   /** @type {Trip|undefined} */
@@ -30,6 +49,8 @@ export class Walker {
   /** Movement time per unit of real time. */
   #pace = 1;
   #timeRate = 100;
+  /** @type {{ isDrop: boolean, waitedMs: number }|undefined} */
+  #jump;
 
   /** @param {Ground} ground */
   constructor(ground) {
@@ -38,8 +59,24 @@ export class Walker {
 
   /** @returns {Vec2} */
   get position() {
-    const [x, y] = this.#shown(performance.now());
-    return { x, y };
+    const { x, z } = this.position3d;
+    return { x, y: z };
+  }
+
+  /** @returns {Vec3} */
+  get position3d() {
+    const at = this.#shown(performance.now());
+    const [x, y, z] = this.inLevel ? at : [at[0], this.prediction.server?.y ?? 0, at[1]];
+    return { x, y, z };
+  }
+
+  /** The prediction, if the map is a level. */
+  get inLevel() {
+    return this.prediction instanceof LevelPrediction ? this.prediction : undefined;
+  }
+
+  jump(isDrop = false) {
+    if (this.inLevel && !(isDrop && this.inLevel.level?.isSideView === false)) this.#jump = { isDrop, waitedMs: 0 };
   }
 
   /** @param {Vec2} direction */
@@ -73,10 +110,21 @@ export class Walker {
 
   /** @param {Ground} ground */
   useGround(ground) {
-    const { prediction } = this;
-    prediction.ground = ground;
+    this.#use(Object.assign(this.inLevel ? new Prediction(ground, 0) : this.prediction, { ground }));
+  }
+
+  /** @param {import('./level-file.js').Level|undefined} level - undefined while its file is missing */
+  useLevel(level) {
+    this.#use(Object.assign(this.inLevel ?? new LevelPrediction(), { level }));
+  }
+
+  /** @param {Prediction} next */
+  #use(next) {
+    const { speed, pending, obstacles, corrections, server } = this.prediction;
+    if (next !== this.prediction) [this.#walkingMs, this.#jump] = [0, undefined];
+    this.prediction = Object.assign(next, { speed, pending, obstacles, corrections });
     this.trip?.planAgain();
-    if (prediction.server) prediction.reconcile(prediction.server);
+    if (server) next.reconcile(server);
   }
 
   /** @param {import('./codec.js').client_Frame} frame */
@@ -118,6 +166,7 @@ export class Walker {
     this.#timeRate = timeRate;
     this.#pace = (timeRate / 100) * prediction.pace(session.ackMs ?? 0, session.appliedSeq);
     this.#walkingMs = 0;
+    if (this.inLevel) return this.#stepInLevel(session, this.inLevel);
     // The server runs no moves during a dash, so they would pile up. Only the one that was shown is completed.
     if (session.state !== 'playing' || !prediction.server || (prediction.isDashing && !wasWalking)) return;
     const restMs = this.#move(session, ms);
@@ -133,7 +182,7 @@ export class Walker {
   #move(session, ms) {
     const wanted = ms > 0 && (this.trip ? this.#follow(this.trip) : { ...this.#direction, ms: Infinity });
     if (!wanted || (wanted.x === 0 && wanted.y === 0)) return 0;
-    this.yaw = Math.round((Math.atan2(wanted.y, wanted.x) / (2 * Math.PI)) * 256) & 255;
+    this.yaw = yawOf(wanted.x, wanted.y);
     // Predict with the same rounding as the wire format.
     const [x, z, usedMs] = [Math.fround(wanted.x), Math.fround(wanted.y), Math.min(ms, wanted.ms)];
     const seq = session.input({ move: { x, z, yaw: this.yaw }, duration_ms: usedMs });
@@ -141,6 +190,39 @@ export class Walker {
     this.prediction.move(seq, [x, z], usedMs);
     [this.#walking, this.#walkingMs] = [[x, z], wanted.ms - usedMs];
     return ms - usedMs;
+  }
+
+  /**
+   * Sends the move that lasts until the next step. A dash that is being shown postpones it.
+   * @type {(session: Session, prediction: LevelPrediction) => void}
+   */
+  #stepInLevel(session, prediction) {
+    /** @type {(direction: number[], ms: number, jumps: boolean) => boolean} */
+    const send = ([x, z], ms, jumps) => {
+      const seq = session.input({ move: { x, z, yaw: this.yaw + (jumps ? JUMP : 0) }, duration_ms: ms });
+      if (seq !== undefined) prediction.move(seq, [x, z], ms, jumps);
+      return seq !== undefined;
+    };
+    const isPlaying = session.state === 'playing' && prediction.server;
+    if (this.#jump && (!isPlaying || prediction.isAirborne || prediction.isDashing)) {
+      if ((this.#jump.waitedMs += INPUT_MS) > JUMP_KEPT_MS) this.#jump = undefined;
+    }
+    if (!isPlaying) return prediction.rest();
+    while (prediction.debtMs > 0) {
+      if (!send([0, 0], Math.min(Math.ceil(prediction.debtMs / STEP_MS) * STEP_MS, INPUT_MAX_MS), false)) break;
+    }
+    const steps = Math.round((INPUT_MS * this.#pace - prediction.unshownMs) / STEP_MS);
+    if (steps <= 0 && prediction.unshownMs > 0) return;
+    const shortestMs = prediction.pending.length >= LONG_MOVES_FROM ? LONG_MOVE_MS : STEP_MS;
+    const ms = Math.min(Math.max(steps * STEP_MS, shortestMs), INPUT_MAX_MS);
+    const leg = this.trip?.nextLeg(prediction)?.map((metres) => (1000 * metres) / (prediction.currentSpeed * ms));
+    const [east, south] = leg ?? [this.#direction.x, prediction.level?.isSideView ? 0 : this.#direction.y];
+    const [x, z] = exact(east, south);
+    const jump = prediction.isAirborne ? undefined : this.#jump;
+    if (jump) this.#jump = undefined;
+    if (x || z) this.yaw = yawOf(x, z);
+    const isNeeded = x || z || jump || prediction.isAirborne;
+    if (!isNeeded || !send(jump?.isDrop ? exact(x, DROP_SOUTH) : [x, z], ms, Boolean(jump))) prediction.rest();
   }
 
   /** @param {Trip} trip */
@@ -162,7 +244,8 @@ export class Walker {
 
   /** @param {number} now */
   #fade(now) {
-    this.prediction.fade(now - this.#fadedAt, this.#timeRate);
+    const isPaced = this.inLevel && !this.prediction.isDashing;
+    this.prediction.fade(now - this.#fadedAt, isPaced ? 100 * this.#pace : this.#timeRate);
     this.#fadedAt = now;
   }
 }

@@ -57,7 +57,7 @@ export class World {
         z: enter.z,
         yaw: enter.yaw & 255,
         enteredAt: now,
-        history: [{ t: this.serverMs, x: enter.x, z: enter.z, yaw: enter.yaw & 255 }],
+        history: [{ t: this.serverMs, x: enter.x, y: enter.y, z: enter.z, yaw: enter.yaw & 255 }],
       });
     }
     motions(frame.motion, (alias, update) => {
@@ -66,7 +66,7 @@ export class World {
       const last = entity.history[entity.history.length - 1];
       if (last.t < from) entity.history.push({ ...last, t: from });
       update(entity);
-      entity.history.push({ t: this.serverMs, x: entity.x, z: entity.z, yaw: entity.yaw });
+      entity.history.push({ t: this.serverMs, x: entity.x, y: entity.y, z: entity.z, yaw: entity.yaw });
       while (entity.history.length > 2 && entity.history[1].t < this.serverMs - HISTORY_MS) entity.history.shift();
     });
     for (const look of frame.looks) {
@@ -97,17 +97,19 @@ function between(history, t) {
   const a = history[i];
   const b = history[i + 1];
   const stands = b === undefined || t <= a.t || (isJump(a, b) && !isBurst(history, i));
-  if (stands) return { x: metres(a.x), z: metres(a.z), yaw: a.yaw };
+  if (stands) return { x: metres(a.x), y: metres(a.y), z: metres(a.z), yaw: a.yaw };
   const share = (t - a.t) / (b.t - a.t);
   const turn = ((b.yaw - a.yaw + 384) % 256) - 128;
   return {
     x: metres(a.x + (b.x - a.x) * share),
+    y: metres(a.y + (b.y - a.y) * share),
     z: metres(a.z + (b.z - a.z) * share),
     yaw: (a.yaw + turn * share + 256) % 256,
   };
 }
 
-const distance = (a, b) => metres(Math.hypot(b.x - a.x, b.z - a.z));
+// A fall is as fast as a dash, and both can happen at once.
+const distance = (a, b) => metres(Math.max(Math.hypot(b.x - a.x, b.z - a.z), Math.abs(b.y - a.y)));
 
 function isJump(a, b) {
   return distance(a, b) > Math.max(JUMP_M, (JUMP_M_PER_S * (b.t - a.t)) / 1000);
