@@ -2,8 +2,9 @@
 // Paints the ground, the regions and the players. The cost depends on the canvas, not on the size of the world.
 
 import { TileGround } from '/play/ground.js';
+import { LevelPicture } from '/play/level-picture.js';
 
-/** @typedef {{ left: number, top: number, scale: number, width: number, height: number }} Camera - pixels a metre */
+/** @typedef {import('/play/level-picture.js').Camera} Camera */
 /** @typedef {{ axis: 'x' | 'z', at: number }} Line */
 /**
  * @typedef {object} Scene
@@ -53,7 +54,10 @@ function paintGround(context, { left, top, scale, width, height }, ground) {
   context.drawImage(backdrop, x0 * pixels - left * scale, z0 * pixels - top * scale, wide * pixels, deep * pixels);
 }
 
-/** @type {(context: CanvasRenderingContext2D, camera: Camera, scene: Scene, line?: Line) => void} */
+/**
+ * Returns whether the picture is complete. A large level takes several calls.
+ * @type {(context: CanvasRenderingContext2D, camera: Camera, scene: Scene, line?: Line) => boolean}
+ */
 export function paint(context, camera, { regions, ground, chosen, byLoad }, line) {
   const { left, top, scale, width, height } = camera;
   /** @type {(it: Ground) => [number, number, number, number]} */
@@ -66,7 +70,9 @@ export function paint(context, camera, { regions, ground, chosen, byLoad }, line
     ? `hsl(${byLoad ? loadHue(it.load_percent) : ownerHue(it.owner)} 70% ${lightness}% / ${alpha})` : '#000b');
 
   context.fillStyle = `rgb(${GRASS})`;
-  if (ground instanceof TileGround) paintGround(context, camera, ground);
+  let isComplete = true;
+  if (ground instanceof LevelPicture) isComplete = ground.draw(context, camera);
+  else if (ground instanceof TileGround) paintGround(context, camera, ground);
   else visible.forEach((it) => context.fillRect(...box(it)));
   for (const region of visible) {
     const [x, y, w, d] = box(region);
@@ -101,10 +107,11 @@ export function paint(context, camera, { regions, ground, chosen, byLoad }, line
     context.fillText(text, labelX + 7, labelY + 16);
   }
 
-  if (!chosen) return;
+  if (!chosen) return isComplete;
   for (const [strokeStyle, lineWidth] of [['#14201a', 5], ['#fff', 2]]) {
     Object.assign(context, { strokeStyle, lineWidth });
     context.strokeRect(...box(chosen));
     if (line) context.strokeRect(...box({ ...chosen, [`min_${line.axis}`]: line.at, [`max_${line.axis}`]: line.at }));
   }
+  return isComplete;
 }

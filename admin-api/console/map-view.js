@@ -158,7 +158,7 @@ export class MapView {
       if (!context || !(camera.scale > 0)) return;
       [this.canvas.width, this.canvas.height] = [camera.width * devicePixelRatio, camera.height * devicePixelRatio];
       context.scale(devicePixelRatio, devicePixelRatio);
-      paint(context, camera, this.scene, this.#line);
+      if (!paint(context, camera, this.scene, this.#line)) this.#repaint();
     });
   }
 }

@@ -2,6 +2,9 @@
 // The Map page: regions by owner or load, and the changes to one of them.
 
 import { groundFrom } from '/play/ground.js';
+import { readLevel } from '/play/level-file.js';
+import { LevelPicture } from '/play/level-picture.js';
+import { fetchLevel } from '/play/sign-in.js';
 import { call } from './api.js';
 import { order } from './dialog.js';
 import { h } from './dom.js';
@@ -79,9 +82,16 @@ function legend(regions, byLoad) {
     : owners.map((node) => key(ownerHue(node), `Node ${node}`));
 }
 
+async function loadGround() {
+  /** @type {{ level_id?: string }} */
+  const map = await call('/play/map.json');
+  if (!map.level_id) return groundFrom(map);
+  return new LevelPicture(await readLevel(await fetchLevel(location.origin, map.level_id)));
+}
+
 /** @type {(world: World, view: View) => Child} */
 function content({ regions, map_epoch: epoch }, { query, operator }) {
-  const ground = watch('/play/map.json', Infinity, () => call('/play/map.json').then(groundFrom));
+  const ground = watch('/play/map.json', Infinity, loadGround);
   const [wanted, byLoad] = [query.get('region') ?? '', query.get('by') === 'load'];
   const chosen = regions.find((it) => it.region === Number(wanted));
   const splitting = operator.gives_orders && query.get('tool') === 'split' ? chosen : undefined;

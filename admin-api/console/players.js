@@ -101,10 +101,11 @@ function character({ id, name, online, region, map, position, components, items 
       hasMaps && input('Map', 'map', { value: map ?? 'world' }, 'Clear the position to use its spawn point.'),
       input('Metres east', 'x', { ...metres, value: x }),
       input('Metres south', 'z', { ...metres, value: z }),
+      input('Metres up', 'y', { ...metres, required: false }, 'Optional. In a 3D level, it selects the floor.'),
     ],
     run(to) {
-      const [x, z] = [to.x, to.z].map((it) => (it ? Number(it) : undefined));
-      return act({ action: 'move', target, x, z, map: to.map || undefined }, `Moved ${name}.`);
+      const [x, y, z] = [to.x, to.y, to.z].map((it) => (it ? Number(it) : undefined));
+      return act({ action: 'move', target, x, y, z, map: to.map || undefined }, `Moved ${name}.`);
     },
   });
   const guild = components?.SocialMemberships?.seats?.find((seat) => seat.kind === 'Guild')?.key.replace(/^guild /, '');

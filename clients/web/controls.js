@@ -67,12 +67,14 @@ export class Controls {
     if (event.code in WALK) {
       this.down.add(event.code);
       this.steer();
+      if (WALK[event.code][1] > 0 && !event.repeat && this.client().currentLevel?.isSideView) this.act('drop');
       event.preventDefault();
       return;
     }
     const onButton = event.target instanceof HTMLButtonElement || event.target.tagName === 'SUMMARY';
     if (event.code in ACTIONS && !(onButton && (event.code === 'Space' || event.code === 'Enter'))) {
-      if (!event.repeat || ACTIONS[event.code] === 'gather') this.act(ACTIONS[event.code]);
+      const action = event.code === 'Space' && this.client().isInLevel ? 'jump' : ACTIONS[event.code];
+      if (!event.repeat || action === 'gather') this.act(action);
       event.preventDefault();
     }
   }
@@ -80,7 +82,7 @@ export class Controls {
   // Walks in the direction of the keys that are down.
   steer() {
     const [x, y] = [0, 1].map((axis) => Math.sign([...this.down].reduce((sum, key) => sum + WALK[key][axis], 0)));
-    const length = Math.hypot(x, y) || 1;
+    const length = this.client().currentLevel?.isSideView ? 1 : Math.hypot(x, y) || 1;
     this.client().walk({ x: x / length, y: y / length });
   }
 

@@ -4,6 +4,7 @@
 // Flat terrain is drawn once for each chunk and cached. Props and entities are drawn from north to south.
 
 import { SPRITES } from './atlas.js';
+import { LevelPicture } from './level-picture.js';
 import { captionOf, drawRegions } from './regions.js';
 import { FEET_PX, drawStamp, poseOf } from './sprites.js';
 import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
@@ -12,6 +13,9 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @typedef {object} Shown - an entity
  * @property {number} x - in metres
  * @property {number} z
+ * @property {number} [y] - its height in a 3D level
+ * @property {boolean} [isAirborne] - known only of the player
+ * @property {boolean} [isDimmed]
  * @property {number} facing - in radians
  * @property {boolean} [isWalking]
  * @property {number} [enteredAt]
@@ -41,6 +45,9 @@ const CHUNKS_MAX = 256;
 /** About this many sheet pixels fit in the shorter side of the window. */
 const VIEW_PX = 272;
 const FIGURE_FRAMES = 12;
+/** In a level, a character's height is this many sheet pixels. */
+const FIGURE_PX = 18;
+const DIMMED = 0.35;
 const NAME_PX = 13;
 const LINE_PX = 15;
 const BUBBLE_PX = 190;
@@ -54,6 +61,10 @@ export class Drawing {
   #sheet;
   /** @type {Terrain|undefined} */
   #terrain;
+  /** @type {LevelPicture|undefined} */
+  #picture;
+  /** The height at which the player last stood. */
+  #groundY = Infinity;
   /** @type {Map<string, { picture: HTMLCanvasElement, props: import('./terrain.js').Prop[] }>} */
   #chunks = new Map();
   /** How far the outermost tiles continue beyond the map. */
@@ -85,6 +96,14 @@ export class Drawing {
     this.#terrain = ground && new Terrain(ground);
     this.#pixelsPerM = this.#terrain?.pixelsPerM ?? this.#pixelsPerM;
     this.#chunks.clear();
+    this.#picture = undefined;
+  }
+
+  /** @param {import('./level-file.js').Level|undefined} level - without one, only entities are drawn */
+  showLevel(level) {
+    this.show(undefined);
+    this.#picture = level && new LevelPicture(level);
+    if (level) this.#pixelsPerM = FIGURE_PX / level.height;
   }
 
   /** @type {(clientX: number, clientY: number) => number[]} a point of the window, in metres of the world */
@@ -110,6 +129,7 @@ export class Drawing {
     context.fillRect(0, 0, canvas.width, canvas.height);
 
     context.imageSmoothingEnabled = false;
+    if (this.#picture) scene = this.#drawLevel(this.#picture, scene);
     this.#moveTo(0, 0, this.#scale);
     const props = this.#terrain ? this.#drawGround(this.#terrain) : [];
     for (const obstacle of scene.obstacles ?? []) this.#drawObstacle(obstacle);
@@ -126,6 +146,27 @@ export class Drawing {
     if (scene.regions) this.#drawRegions(scene.regions);
     this.#drawNames(scene);
     for (const entity of scene.entities) this.#drawSpeech(entity, scene);
+  }
+
+  /** @type {(picture: LevelPicture, scene: Scene) => Scene} returns the scene as it appears in the level */
+  #drawLevel(picture, scene) {
+    const [{ level }, { width, height }, [left, top]] = [picture, this.#canvas, this.toWorld(0, 0)];
+    const { y: feet = 0, isAirborne = false } = scene.entities.find(({ own }) => own) ?? {};
+    if (!isAirborne) this.#groundY = feet;
+    picture.follow(feet, isAirborne);
+    picture.draw(this.#context, { left, top, scale: this.#scale * this.#pixelsPerM, width, height });
+    // A sprite stands on its place, but a body in a side view is centred on it.
+    const downM = level.height / 2 - (FEET_PX - 1) / this.#pixelsPerM;
+    if (level.isSideView) return { ...scene, entities: scene.entities.map((it) => ({ ...it, z: it.z + downM })) };
+    // Seen from above, a jump brings the player nearer.
+    const size = 1 + 0.6 * Math.max(0, Math.min(1, (feet - this.#groundY) / level.height));
+    const entities = scene.entities.map((it) =>
+      (it.own ? { ...it, size } : { ...it, isDimmed: picture.isOnOtherStorey(it.x, it.y ?? 0, it.z) }));
+    const obstacles = scene.obstacles?.map((it) => {
+      const isDimmed = picture.isOnOtherStorey((it.min.x + it.max.x) / 2, it.bottom ?? 0, (it.min.y + it.max.y) / 2);
+      return { ...it, isDimmed };
+    });
+    return { ...scene, entities, obstacles };
   }
 
   #fit() {
@@ -184,13 +225,15 @@ export class Drawing {
     return { picture, props };
   }
 
-  /** @param {import('./index.js').Obstacle} obstacle */
-  #drawObstacle({ min, max }) {
+  /** @param {import('./index.js').Obstacle & { isDimmed?: boolean }} obstacle */
+  #drawObstacle({ min, max, isDimmed }) {
     const context = this.#context;
+    context.globalAlpha = isDimmed ? DIMMED : 1;
     this.#moveTo(min.x, min.y, this.#scale * this.#pixelsPerM);
     Object.assign(context, { fillStyle: '#8a5a36', strokeStyle: INK, lineWidth: 1 / this.#pixelsPerM });
     context.fillRect(0, 0, max.x - min.x, max.y - min.y);
     context.strokeRect(0, 0, max.x - min.x, max.y - min.y);
+    context.globalAlpha = 1;
   }
 
   /** @param {import('./terrain.js').Prop} prop */
@@ -214,7 +257,7 @@ export class Drawing {
   #drawEntity(entity, now) {
     const { x, z, facing, isWalking, enteredAt = -Infinity, sprite, frame = 0, size = 1, dot, bars = [], own } = entity;
     const context = this.#context;
-    context.globalAlpha = Math.max(0, Math.min(1, (now - enteredAt) / 200));
+    context.globalAlpha = Math.max(0, Math.min(entity.isDimmed ? DIMMED : 1, (now - enteredAt) / 200));
     if (sprite && (own || dot)) this.#ring(x, z, own ? 7 : 9, dot || PAPER);
     this.#moveTo(x, z, this.#scale * size);
     if (sprite) {
@@ -299,7 +342,9 @@ export class Drawing {
       }
       this.#moveAbove(entity);
       const colour = entity.sprite?.startsWith('villager') ? GOLD : PAPER;
+      this.#context.globalAlpha = entity.isDimmed ? DIMMED : 1;
       lines.forEach((line, up) => this.#write(line, -up * LINE_PX, colour, NAME_PX));
+      this.#context.globalAlpha = 1;
     }
   }
 

@@ -26,6 +26,13 @@ export class Hud {
     this.outageTimer = setTimeout(() => element('outage').replaceChildren(), OUTAGE_MS);
   }
 
+  /** @type {(isInLevel: boolean, isSideView: boolean) => void} */
+  showJumps(isInLevel, isSideView) {
+    element('jumps').hidden = !isInLevel;
+    element('drop').hidden = !isSideView;
+    element('gather')?.querySelector('kbd').replaceChildren(isInLevel ? 'G' : 'Space');
+  }
+
   /** @param {boolean} isShown */
   showRegions(isShown) {
     element('borders').setAttribute('aria-pressed', String(isShown));

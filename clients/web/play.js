@@ -66,6 +66,7 @@ const backdrop = village();
 const state = {
   client: undefined,
   ground: undefined,
+  showsLevel: false,
   playing: false,
   name: '',
   description: undefined, // game.json
@@ -137,6 +138,8 @@ async function enter(name, credentials, look) {
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
   client.on('instance', changeMap);
   client.on('walls', showMap);
+  client.on('level', showMap);
+  client.on('levelMismatch', (_, reason) => hud.line('', `Cannot show ${reason}.`));
   client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
   client.on('notice', (text) => hud.outage(text));
@@ -200,13 +203,17 @@ function welcome(world, resumed, characterId) {
 // ---- what the server says ----
 
 async function frame() {
+  if (state.client.isInLevel !== state.showsLevel) showMap();
   const note = await state.servers.frame({ ...state.client.statistics, at: performance.now(), signIns: state.signIns });
   if (note) hud.outage(note);
 }
 
 function showMap() {
-  const { currentInstance: instance, instanceWalls: walls } = state.client;
-  drawing.show(instance ? walls && interior(walls, instance.template) : state.ground, Boolean(instance));
+  const { currentInstance: instance, instanceWalls: walls, isInLevel, currentLevel: level } = state.client;
+  state.showsLevel = isInLevel;
+  hud.showJumps(isInLevel, level?.isSideView);
+  if (isInLevel) drawing.showLevel(level);
+  else drawing.show(instance ? walls && interior(walls, instance.template) : state.ground, Boolean(instance));
 }
 
 function changeMap(instance) {
@@ -278,6 +285,12 @@ function act(name) {
     case 'door':
       state.moving?.act(name);
       break;
+    case 'jump':
+      state.client.startJump();
+      break;
+    case 'drop':
+      state.client.dropDown();
+      break;
     case 'borders':
       state.showsBorders = !state.showsBorders && !state.client.currentInstance;
       hud.showRegions(state.showsBorders);
@@ -314,11 +327,11 @@ function showBackdrop() {
 
 // The place and pose of an entity or of the client's own character.
 function figure(who, now) {
-  const { position: { x, y: z }, facing } = who;
+  const { position3d: { x, y, z }, facing, isAirborne } = who;
   const last = state.moves.get(who) ?? { x, z, at: -Infinity };
   const at = Math.hypot(x - last.x, z - last.z) > 0.002 ? now : last.at;
   state.moves.set(who, { x, z, at });
-  return { x, z, facing, isWalking: now - at < STRIDE_MS };
+  return { x, y, z, facing, isAirborne, isWalking: now - at < STRIDE_MS };
 }
 
 function scene(now) {
@@ -370,7 +383,8 @@ function figures() {
   const seconds = (now - counted.at) / 1000;
   const per = (name, value) => Math.max(0, value - counted[name]) / seconds;
   const milliseconds = (value) => (value === undefined ? '–' : `${Math.round(value)} ms`);
-  const { x, y } = client.serverPosition;
+  const { x, y, z } = client.serverPosition3d;
+  const place = client.currentLevel?.isSideView === false ? [x, y, z] : [x, z];
   hud.figures({
     rtt: milliseconds(rttMs),
     ack: milliseconds(ackMs),
@@ -378,7 +392,7 @@ function figures() {
     rate: `${timeRate} %`,
     fps: `${per('pictures', state.pictures).toFixed(0)} / s`,
     visible: String(client.entities.size),
-    position: frames > 0 ? `${x.toFixed(1)}, ${y.toFixed(1)}` : '–',
+    position: frames > 0 ? place.map((metres) => metres.toFixed(1)).join(', ') : '–',
     bytes: `${(per('bytes', bytesReceived) / 1000).toFixed(1)} kB/s`,
   });
   state.counted = { at: now, pictures: state.pictures, frames, bytes: bytesReceived };
@@ -415,6 +429,11 @@ for (const [id, action] of Object.entries(BUTTONS)) {
     if (event.detail > 0 && action !== 'economy') canvas.focus();
   });
 }
+for (const id of ['jump', 'drop']) {
+  // A second finger causes no click, and a jump must not wait for the release.
+  on(id, 'pointerdown', () => act(id));
+  on(id, 'click', (event) => (event.detail > 0 ? canvas.focus() : act(id)));
+}
 on('leave', 'click', () => state.client.leave());
 
 const below = (limit) => Math.floor(Math.random() * limit);
@@ -441,6 +460,11 @@ window.marchland = {
     if (this.frames === 0) return undefined;
     const { position, serverPosition: server, statistics } = state.client;
     return { x: position.x, z: position.y, server: { x: server.x, z: server.y, move_seq: statistics.moveSeq } };
+  },
+  // `y` is the server's height of the character.
+  get level() {
+    const { currentLevel: level, isAirborne, serverPosition3d: server } = state.client ?? {};
+    return level && { id: level.id, isAirborne, y: server.y };
   },
   get others() {
     return inView().length;

@@ -372,6 +372,7 @@ export class MockWorld {
     session.awaySince = undefined;
     connection.session = session;
     connection.state = 'playing';
+    if (this.walls) connection.send({ walls: this.walls });
     connection.send({
       welcome: {
         protocol_version: 1, rules_version: 1, content_hash: 0xfeed_beef_dead_f00dn, character_id: session.entity.id, session_epoch: session.epoch,
@@ -410,6 +411,7 @@ export async function startMock({ port = 0, bots, delayMs, world = new MockWorld
     if (pathname === '/play' || pathname === '/play/') answer(types.html, file('play.html'));
     else if (FILES.includes(name)) answer(types[name.split('.').pop()], file(name));
     else if (pathname === '/play/map.json') answer('application/json', JSON.stringify(world.map));
+    else if (pathname.startsWith('/play/level/') && world.level) answer('application/octet-stream', world.level);
     else if (pathname === '/play/game.json') answer('application/json', JSON.stringify(world.description ?? null));
     else if (pathname === '/play/regions.json') {
       const regions = [{ region: 1, min_x: 0, min_z: 0, max_x: 96, max_z: 96, owner: 1 }];
