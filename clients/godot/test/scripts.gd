@@ -1,12 +1,13 @@
 @warning_ignore_start("inferred_declaration")
 extends SceneTree
 ## Loads every script of the addon and the demo. With `strict.cfg` as `override.cfg`, warnings are
-## errors.
+## errors. An argument names another folder than the demo's.
 
 
 func _initialize() -> void:
 	var failed := _check("res://addons")
-	failed = _check("res://demo") or failed
+	var arguments := OS.get_cmdline_user_args()
+	failed = _check(arguments[0] if arguments else "res://demo") or failed
 	print("scripts: %s" % ("failed" if failed else "ok"))
 	quit(1 if failed else 0)
 
