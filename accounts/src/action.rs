@@ -175,6 +175,10 @@ pub enum Action {
         /// Metres south.
         #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "x")]
         z: Option<f32>,
+        /// Metres up, in a 3D level. The character lands on the floor below, or else on the nearest one. [default: 0]
+        #[arg(long, allow_negative_numbers = true, value_parser = metres, requires = "x")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        y: Option<f32>,
         /// One of the game's maps, or `world`. Without a position, its spawn point. [default: the character's map]
         #[arg(long, value_name = "NAME")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -292,10 +296,11 @@ impl fmt::Display for Action {
             Self::Unmute { target } => write!(f, "unmute {target}"),
             Self::Ban { target, period, .. } => write!(f, "ban {target} --for {period}"),
             Self::Unban { target } => write!(f, "unban {target}"),
-            Self::Move { target, x, z, map } => {
+            Self::Move { target, x, y, z, map } => {
                 write!(f, "move {target}")?;
                 map.iter().try_for_each(|map| write!(f, " --map {map:?}"))?;
-                x.zip(*z).map_or(Ok(()), |(x, z)| write!(f, " --x {x} --z {z}"))
+                x.zip(*z).map_or(Ok(()), |(x, z)| write!(f, " --x {x} --z {z}"))?;
+                y.map_or(Ok(()), |y| write!(f, " --y {y}"))
             }
             Self::Announce { text } => write!(f, "announce {text:?}"),
             Self::Rename { target, to } => write!(f, "rename {target} --to {to:?}"),

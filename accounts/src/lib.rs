@@ -68,7 +68,7 @@ pub trait Backend: Send + Sync + 'static {
     /// A character as its region or vault has it. `None` if it cannot be read now.
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier>;
     /// See `Game::maps`.
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])>;
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])>;
     /// See `Game::check_character`.
     async fn check_character(&self, name: &str, options: &str) -> Result<(), String>;
     /// The account that a token of the studio's site or a development token proves.

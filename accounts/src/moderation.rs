@@ -65,18 +65,27 @@ fn sanction(state: &str, period: Period, reason: &str, now_ms: u64) -> Answer<Sa
     Ok(Sanction { until_ms, notice: format!("You are {state} {until}: {reason}"), reason })
 }
 
-fn destination(maps: &[(&str, [f32; 2])], map: Option<String>, x: Option<f32>, z: Option<f32>) -> Answer<Point> {
+fn destination(maps: &[(&str, [[f32; 2]; 2])], map: Option<String>, [x, y, z]: [Option<f32>; 3]) -> Answer<Point> {
     if x.is_some() != z.is_some() || x.is_none() && map.is_none() {
         return Err(ProblemCode::Malformed.because("a move needs both x and z, or a map"));
     }
-    let point = Point { x: x.unwrap_or_default(), z: z.unwrap_or_default(), map: String::new(), at_spawn: x.is_none() };
+    let point = Point {
+        x: x.unwrap_or_default(),
+        y: y.unwrap_or_default(),
+        z: z.unwrap_or_default(),
+        map: String::new(),
+        at_spawn: x.is_none(),
+    };
     let Some(wanted) = map else { return Ok(point) };
     match maps.iter().find(|(name, _)| name.to_lowercase() == wanted.to_lowercase()) {
-        Some(&(name, [east, south])) if (0.0..=east).contains(&point.x) && (0.0..=south).contains(&point.z) => {
+        Some(&(name, [[west, north], [east, south]]))
+            if point.at_spawn || (west..=east).contains(&point.x) && (north..=south).contains(&point.z) =>
+        {
             Ok(Point { map: name.to_owned(), ..point })
         }
-        Some((name, [east, south])) => {
-            Err(ProblemCode::Refused.because(format!("the position is outside {name}, which is {east} by {south} m")))
+        Some((name, [[west, north], [east, south]])) => {
+            let area = format!("{} by {} m, from ({west}, {north})", east - west, south - north);
+            Err(ProblemCode::Refused.because(format!("the position is outside {name}, which is {area}")))
         }
         None => Err(ProblemCode::NotFound.because(format!("there is no map {wanted:?}; `admin maps` lists them"))),
     }
@@ -88,12 +97,15 @@ fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value 
     let to = character.pending.as_ref().and_then(|pending| pending.move_to.as_ref());
     json["moves_to"] = json!(to.filter(|to| !to.at_spawn).map(|to| [to.x, to.z]));
     json["moves_to_map"] = json!(to.map(|to| &to.map).filter(|map| !map.is_empty()));
-    if let Some(Dossier { map, position, components, items, .. }) = dossier {
+    if let Some(Dossier { map, position, height, components, items, .. }) = dossier {
         let component = |(name, bytes, value): &(String, _, Option<String>)| {
             let value = value.as_ref().and_then(|value| serde_json::from_str(value).ok());
             (name.clone(), value.unwrap_or_else(|| json!({ "hex": hex(AsRef::as_ref(bytes)) })))
         };
         (json["map"], json["position"]) = (json!(map), json!(position));
+        if *height != 0.0 {
+            json["height"] = json!(height);
+        }
         json["components"] = Value::Object(components.iter().map(component).collect());
         // As text, because JavaScript would round the ids.
         let item = |it: &Item| json!({ "id": it.item.0.to_string(), "kind": it.kind, "hex": hex(&it.data) });
@@ -161,9 +173,10 @@ impl Api {
                 let notice = subject.record.mute.as_ref().map_or("", |_| "You are no longer muted.").to_owned();
                 change(0, What::Mute(Sanction { notice, ..Sanction::default() })).await?
             }
-            Action::Move { x, z, map, .. } => {
+            Action::Move { x, y, z, map, .. } => {
                 result["was_online"] = json!(subject.named()?.present);
-                change(subject.named()?.character, What::MoveTo(destination(&self.backend.maps(), map, x, z)?)).await?
+                change(subject.named()?.character, What::MoveTo(destination(&self.backend.maps(), map, [x, y, z])?))
+                    .await?
             }
             Action::Announce { text } => {
                 result = json!({});

@@ -174,6 +174,11 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// The world's ground for the browser client, as JSON.
     fn map_json(&self) -> String;
 
+    /// The file of one of the game's levels.
+    fn level_file(&self, _id: &str) -> Option<bytes::Bytes> {
+        None
+    }
+
     /// What the browser client is told of a game that it does not know, as JSON; `null` if it knows the game.
     fn guide_json(&self) -> String {
         "null".to_owned()

@@ -868,7 +868,7 @@ function write_client_Input(w, m) {
  * @typedef {object} client_Move
  * @property {number} x - east
  * @property {number} z - south
- * @property {number} yaw - where the character looks: 0 to 255 for a full turn, 0 is east, 64 south
+ * @property {number} yaw - where the character looks: 0 to 255 for a full turn, 0 is east, 64 south. Add 4096 to jump
  */
 function new_client_Move() {
   return { x: 0, z: 0, yaw: 0 };
@@ -1171,12 +1171,14 @@ function write_client_Waiting(w, m) {
  * @property {number} columns - copies of the map, eastward
  * @property {number} rows - southward
  * @property {Uint8Array} solid - zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
+ * @property {string} level_id - set if the map is a level, which has gravity and no tiles
+ * @property {Uint8Array} level - its file, if that is at most 128 KiB
  */
 function new_client_Walls() {
-  return { content_hash: 0, width: 0, height: 0, tile_m: 0, columns: 0, rows: 0, solid: new Uint8Array(0) };
+  return { content_hash: 0, width: 0, height: 0, tile_m: 0, columns: 0, rows: 0, solid: new Uint8Array(0), level_id: '', level: new Uint8Array(0) };
 }
 
-const known_client_Walls = new Set([1, 2, 3, 4, 5, 6, 7]);
+const known_client_Walls = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9]);
 
 function read_client_Walls(r, m) {
   while (r.pos < r.limit) {
@@ -1202,6 +1204,12 @@ function read_client_Walls(r, m) {
         break;
       case 58:
         m.solid = r.bytes_();
+        break;
+      case 66:
+        m.level_id = r.string();
+        break;
+      case 74:
+        m.level = r.bytes_();
         break;
       default:
         r.skip(tag, known_client_Walls);
@@ -1238,6 +1246,14 @@ function write_client_Walls(w, m) {
   if (m.solid !== undefined && m.solid.length !== 0) {
     w.tag(58);
     w.bytes_(m.solid);
+  }
+  if (m.level_id !== undefined && m.level_id !== '') {
+    w.tag(66);
+    w.string(m.level_id);
+  }
+  if (m.level !== undefined && m.level.length !== 0) {
+    w.tag(74);
+    w.bytes_(m.level);
   }
 }
 
@@ -1637,12 +1653,14 @@ function write_client_Obstacles(w, m) {
  * @property {number} z
  * @property {number} half_x - from its centre to its east side
  * @property {number} half_z
+ * @property {number} y - in a 3D level, its underside
+ * @property {number} height
  */
 function new_client_Obstacle() {
-  return { x: 0, z: 0, half_x: 0, half_z: 0 };
+  return { x: 0, z: 0, half_x: 0, half_z: 0, y: 0, height: 0 };
 }
 
-const known_client_Obstacle = new Set([1, 2, 3, 4]);
+const known_client_Obstacle = new Set([1, 2, 3, 4, 5, 6]);
 
 function read_client_Obstacle(r, m) {
   while (r.pos < r.limit) {
@@ -1659,6 +1677,12 @@ function read_client_Obstacle(r, m) {
         break;
       case 32:
         m.half_z = r.uint32();
+        break;
+      case 40:
+        m.y = r.sint32();
+        break;
+      case 48:
+        m.height = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Obstacle);
@@ -1683,6 +1707,14 @@ function write_client_Obstacle(w, m) {
   if (m.half_z !== undefined && m.half_z !== 0) {
     w.tag(32);
     w.uint32(m.half_z);
+  }
+  if (m.y !== undefined && m.y !== 0) {
+    w.tag(40);
+    w.sint32(m.y);
+  }
+  if (m.height !== undefined && m.height !== 0) {
+    w.tag(48);
+    w.uint32(m.height);
   }
 }
 
@@ -1898,12 +1930,15 @@ function write_client_SelfState(w, m) {
  * @property {number} dash_x - the velocity of a dash or a knock-back, in m/s
  * @property {number} dash_z
  * @property {number} dash_left_ms - it runs in steps of tick_ms, before the moves that are still to come
+ * @property {boolean} airborne - in a level: keep sending moves until the character has landed
+ * @property {number} rise - its upward speed then, in m/s
+ * @property {number} ahead_ms - the region has run so much of a flight without moves, and skips as much of the next ones
  */
 function new_client_Gait() {
-  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0 };
+  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0, airborne: false, rise: 0, ahead_ms: 0 };
 }
 
-const known_client_Gait = new Set([1, 2, 3, 4]);
+const known_client_Gait = new Set([1, 2, 3, 4, 5, 6, 7]);
 
 function read_client_Gait(r, m) {
   while (r.pos < r.limit) {
@@ -1920,6 +1955,15 @@ function read_client_Gait(r, m) {
         break;
       case 32:
         m.dash_left_ms = r.uint32();
+        break;
+      case 40:
+        m.airborne = r.bool();
+        break;
+      case 53:
+        m.rise = r.float();
+        break;
+      case 56:
+        m.ahead_ms = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Gait);
@@ -1944,6 +1988,18 @@ function write_client_Gait(w, m) {
   if (m.dash_left_ms !== undefined && m.dash_left_ms !== 0) {
     w.tag(32);
     w.uint32(m.dash_left_ms);
+  }
+  if (m.airborne) {
+    w.tag(40);
+    w.bool(m.airborne);
+  }
+  if (m.rise !== undefined && m.rise !== 0) {
+    w.tag(53);
+    w.float(m.rise);
+  }
+  if (m.ahead_ms !== undefined && m.ahead_ms !== 0) {
+    w.tag(56);
+    w.uint32(m.ahead_ms);
   }
 }
 
@@ -2143,12 +2199,13 @@ function write_client_Reply(w, m) {
  * @property {number} x
  * @property {number} z
  * @property {Uint8Array} body
+ * @property {number} y
  */
 function new_client_AreaEvent() {
-  return { kind: 0, x: 0, z: 0, body: new Uint8Array(0) };
+  return { kind: 0, x: 0, z: 0, body: new Uint8Array(0), y: 0 };
 }
 
-const known_client_AreaEvent = new Set([1, 2, 3, 4]);
+const known_client_AreaEvent = new Set([1, 2, 3, 4, 5]);
 
 function read_client_AreaEvent(r, m) {
   while (r.pos < r.limit) {
@@ -2165,6 +2222,9 @@ function read_client_AreaEvent(r, m) {
         break;
       case 34:
         m.body = r.bytes_();
+        break;
+      case 40:
+        m.y = r.sint32();
         break;
       default:
         r.skip(tag, known_client_AreaEvent);
@@ -2189,6 +2249,10 @@ function write_client_AreaEvent(w, m) {
   if (m.body !== undefined && m.body.length !== 0) {
     w.tag(34);
     w.bytes_(m.body);
+  }
+  if (m.y !== undefined && m.y !== 0) {
+    w.tag(40);
+    w.sint32(m.y);
   }
 }
 

@@ -92,8 +92,7 @@ impl Plugin for Inventory {
             shrink(ctx, who, &request).and_then(|()| ctx.burn(who, goods, "destroyed"))
         });
         app.route("bag.drop", |ctx, who, request: BagRemove| {
-            let (goods, pile) =
-                (tradable(ctx, who, request.lot.clone())?, ctx.spawn(ctx.position(who)?, Pile::default())?);
+            let (goods, pile) = (tradable(ctx, who, request.lot.clone())?, spawn_pile(ctx, who)?);
             shrink(ctx, who, &request).and_then(|()| ctx.transfer(who, pile, goods, "dropped"))
         });
         // Each drop is an entity.
@@ -164,7 +163,7 @@ fn pick_up(ctx: &mut Ctx<'_>, who: Entity, BagPickUp { pile, lots }: BagPickUp) 
     // A hidden pile must not cover a visible one.
     let seen = |nearest| match ctx.notices(who, nearest) {
         true => Some(nearest),
-        false => ctx.near(ctx.position(who).ok()?, reach_m).into_iter().find(is_near),
+        false => ctx.near_3d(ctx.position_3d(who).ok()?, reach_m).into_iter().find(is_near),
     };
     let pile = pile
         .or_else(|| ctx.nearest_with::<Pile>(who, reach_m).and_then(seen))
@@ -172,4 +171,11 @@ fn pick_up(ctx: &mut Ctx<'_>, who: Entity, BagPickUp { pile, lots }: BagPickUp) 
         .or_refuse("there is nothing within reach")?;
     ctx.transfer(pile, who, if lots.is_empty() { ctx.goods(pile)? } else { Goods { lots } }, "picked up")?;
     if ctx.goods(pile)?.is_empty() { ctx.despawn(pile) } else { Ok(()) }
+}
+
+/// In a level, goods that are dropped in a jump land on the floor. They are never dropped into the void.
+fn spawn_pile(ctx: &mut Ctx<'_>, who: Entity) -> Result<Entity> {
+    let at = ctx.position_3d(who)?;
+    let at = if ctx.is_airborne(who)? { ctx.floor_below(at).or_refuse("there is no floor below you")? } else { at };
+    ctx.spawn_3d(at, Pile::default())
 }

@@ -125,7 +125,7 @@ impl Deal {
 
 /// The values of the column `vendor` that a character can reach.
 fn within_reach(ctx: &Ctx<'_>, who: Entity) -> Result<BTreeSet<Option<String>>> {
-    let near = ctx.near(ctx.position(who)?, ctx.setting::<Vendors>()?.reach_m);
+    let near = ctx.near_3d(ctx.position_3d(who)?, ctx.setting::<Vendors>()?.reach_m);
     Ok(near
         .into_iter()
         .filter(|it| ctx.notices(who, *it))

@@ -9,6 +9,7 @@ mod configuration;
 mod frames;
 mod handshake;
 mod jwt;
+mod level;
 mod log;
 mod map;
 mod pieces;
@@ -43,7 +44,7 @@ pub struct Target {
 }
 
 /// Every target. `fuzz/run` has the same list.
-pub static TARGETS: [Target; 11] = [
+pub static TARGETS: [Target; 12] = [
     Target { name: "client", seeds: client::seeds, run: client::run },
     Target { name: "handshake", seeds: handshake::seeds, run: handshake::run },
     Target { name: "frames", seeds: frames::seeds, run: frames::run },
@@ -55,4 +56,5 @@ pub static TARGETS: [Target; 11] = [
     Target { name: "checkpoint", seeds: checkpoint::seeds, run: checkpoint::run },
     Target { name: "configuration", seeds: configuration::seeds, run: configuration::run },
     Target { name: "map", seeds: map::seeds, run: map::run },
+    Target { name: "level", seeds: level::seeds, run: level::run },
 ];

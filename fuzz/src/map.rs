@@ -35,7 +35,8 @@ fn map(infinite: u8, before: &str, data: &str) -> String {
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let others =
         [map(1, OWN_TILES, CHUNKS), map(0, &[NAMED_TILES, OBJECTS].concat(), DATA[0]), TILES.into(), JSON.into()];
-    let texts = DATA.map(|data| map(0, OWN_TILES, data)).into_iter().chain(others);
+    let side_view = JSON.replacen('{', r#"{"properties":[{"name":"movement","value":"side_view"}],"#, 1);
+    let texts = DATA.map(|data| map(0, OWN_TILES, data)).into_iter().chain(others).chain([side_view]);
     let utf16 = format!("\u{feff}{}", map(0, OWN_TILES, DATA[0])).encode_utf16().flat_map(u16::to_le_bytes).collect();
     let seeds: Vec<_> = texts.map(String::into_bytes).chain([utf16]).collect();
     seeds.iter().for_each(|seed| load(seed).expect("a good map"));

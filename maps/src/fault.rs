@@ -17,6 +17,14 @@ pub struct MapError {
     pub more: bool,
 }
 
+impl MapError {
+    /// The error for a level with this path.
+    pub fn of_level(path: impl AsRef<Path>, error: crate::LevelError) -> Self {
+        let fault = Fault { file: path.as_ref().into(), line: None, layer: None, lack: Lack::Level(error) };
+        Self { map: path.as_ref().into(), faults: vec![fault], more: false }
+    }
+}
+
 impl std::error::Error for MapError {}
 
 impl fmt::Display for MapError {
@@ -198,6 +206,9 @@ pub enum Lack {
         /// Its row.
         row: i64,
     },
+    /// A 3D level or a side view cannot be used.
+    #[error(transparent)]
+    Level(crate::LevelError),
     /// No tile layer has a tile.
     #[error(
         "no tile layer has a tile; objects and images do not count as terrain: draw at least one tile on a tile layer"

@@ -40,8 +40,8 @@ impl<'a> Files<'a> {
     }
 }
 
-/// Reads a file, but never more than a map may have: one that has more comes out too long, and is refused for that.
-pub(crate) fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
+/// Reads up to 64 MiB of a regular file. The readers refuse one that is cut off there.
+pub fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
     // Opening a pipe would wait for somebody to write to it.
     if !std::fs::metadata(path)?.is_file() {
         return Err(io::Error::other("not a regular file"));

@@ -17,6 +17,8 @@ use crate::marks::Mark;
 use crate::objects::Placed;
 use crate::reader::Reading;
 use crate::report::Warning;
+use crate::shapes::Outline;
+use crate::side_view::{SideView, is_one_way};
 use crate::tileset::{Tile, Tilesets, Unknown};
 use crate::values::{needed, number, shortened};
 
@@ -127,19 +129,23 @@ impl<'a> Drawing<'a, '_, '_> {
         objects: impl Iterator<Item = &'p Placed<'p>>,
         walks_on_empty: Option<bool>,
     ) -> Option<Cells> {
-        let (Reading { faults, marks, raster, .. }, within) = (&mut *self.reading, ground.bounds());
+        let (Reading { faults, marks, raster, side_view, .. }, within) = (&mut *self.reading, ground.bounds());
         for object in objects {
-            let Some((mark, outlines)) = object.walls(marks) else { continue };
+            let is_one_way = object.layer.is_one_way || side_view.is_some() && is_one_way(&object.look.properties);
+            let Some((mark, outlines)) = object.walls(marks, is_one_way) else { continue };
             for outline in outlines {
                 let outline = outline.map(|px| [px[0] / self.tile_px[0], px[1] / self.tile_px[1]]);
-                let covered = raster.cover(&outline, within, |at| ground.mark(at, mark));
+                let covered = match side_view {
+                    Some(view) if mark != Mark::Floor => view.add(&outline, is_one_way),
+                    _ => raster.cover(&outline, within, |at| ground.mark(at, mark)),
+                };
                 covered
                     .map_err(|lack| faults.add(|| self.map.fault(object.node, Some(object.layer.name), lack)))
                     .ok()?;
             }
         }
         let (certain, guessed) = (ground.count(&marks.markings, false), ground.count(&marks.markings, true));
-        if certain.is_empty() && guessed.is_empty() {
+        if certain.is_empty() && guessed.is_empty() && side_view.as_ref().is_none_or(SideView::is_empty) {
             marks.warnings.add(Warning::NoWalls);
         }
         if !guessed.is_empty() {
@@ -231,11 +237,25 @@ impl<'a> Drawing<'a, '_, '_> {
                         continue;
                     }
                 };
+                let shapes = tile.shapes.as_ref().filter(|_| mark != Some(Mark::Floor));
+                let mut is_outlined = false;
+                if let Some(view) = &mut self.reading.side_view {
+                    let is_one_way = layer.is_one_way || is_one_way(&tile.properties);
+                    let (whole, in_cell) =
+                        (Outline::of(None, [1.0; 2]).filter(|_| is_one_way), tile.in_cells(id, self.tile_px));
+                    for shape in shapes.map_or(whole.as_slice(), |(shapes, _)| shapes) {
+                        view.add(
+                            &shape.map(|point| [0, 1].map(|axis| in_cell(point)[axis] + at[axis] as f64)),
+                            is_one_way,
+                        )?;
+                        is_outlined = true;
+                    }
+                }
+                let (mark, shapes) = if is_outlined { (None, None) } else { (mark, shapes) };
                 if let Some(cell) = ground.cell(at) {
                     (cell.drawn, cell.class) = (true, tile.class.or(cell.class));
                     mark.into_iter().for_each(|mark| cell.mark(mark));
                 }
-                let shapes = tile.shapes.as_ref().filter(|_| mark != Some(Mark::Floor));
                 if shapes.is_some() || matches!(mark, Some(Mark::Wall(cause)) if !cause.is_guess()) {
                     first_wall.get_or_insert(at);
                 }

@@ -6,7 +6,8 @@ use crate::fault::Lack;
 use crate::files::Source;
 use crate::marks::Mark;
 use crate::reader::Reading;
-use crate::values::finite;
+use crate::side_view::is_one_way;
+use crate::values::{finite, properties};
 
 /// How deep groups may be nested.
 pub(crate) const NESTED_MAX: u32 = 50;
@@ -19,6 +20,8 @@ pub(crate) struct Layer<'a> {
     pub(crate) shift_px: [f64; 2],
     /// Applies to everything on it.
     pub(crate) mark: Option<Mark>,
+    /// Only a side view sets it.
+    pub(crate) is_one_way: bool,
 }
 
 /// The tile and object layers, in the order in which they are drawn.
@@ -31,13 +34,18 @@ pub(crate) struct Layers<'a> {
 impl<'a> Layers<'a> {
     pub(crate) fn of(map: Source<'a>, reading: &mut Reading<'_>) -> Self {
         let mut layers = Self::default();
-        layers.gather(map, &Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None }, 0, reading);
+        layers.gather(
+            map,
+            &Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None, is_one_way: false },
+            0,
+            reading,
+        );
         layers
     }
 
     fn gather(&mut self, map: Source<'a>, group: &Layer<'a>, depth: u32, reading: &mut Reading<'_>) {
         for node in group.node.children() {
-            let Reading { faults, marks, .. } = reading;
+            let Reading { faults, marks, side_view, .. } = reading;
             let kind = node.tag_name().name();
             if kind == "imagelayer" {
                 marks.ignore(node);
@@ -51,7 +59,8 @@ impl<'a> Layers<'a> {
             let shift_px = [group.shift_px[0] + shift[0], group.shift_px[1] + shift[1]];
             let own = marks.of(node, || "the layer".to_owned()).map_err(&mut report).unwrap_or(None);
             let mark = Mark::first_certain([own, marks.of_layer_name(node), group.mark]);
-            let layer = Layer { node, name, shift_px, mark };
+            let is_one_way = group.is_one_way || side_view.is_some() && is_one_way(&properties(node));
+            let layer = Layer { node, name, shift_px, mark, is_one_way };
             match kind {
                 "group" if depth == NESTED_MAX => report(Lack::Nested(NESTED_MAX)),
                 "group" => self.gather(map, &layer, depth + 1, reading),

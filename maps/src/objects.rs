@@ -122,8 +122,9 @@ impl Placed<'_> {
     }
 
     /// What it does to the cells under it, and its outlines in pixels. `None` if it leaves them as they are.
-    pub(crate) fn walls(&self, marks: &mut Marks) -> Option<(Mark, Vec<Outline>)> {
-        let Look { mark: own, form, size_px, tile, .. } = &self.look;
+    pub(crate) fn walls(&self, marks: &mut Marks, is_one_way: bool) -> Option<(Mark, Vec<Outline>)> {
+        let Look { mark, form, size_px, tile, .. } = &self.look;
+        let own = &if is_one_way { Some(Mark::Wall(marks.wall(Marking::property("one_way")))) } else { *mark };
         let Some((tile, gid)) = tile else {
             let mark = Mark::first_certain([*own, self.layer.mark]).filter(|mark| *mark != Mark::Neutral)?;
             // A shape is invisible, so on a layer named "walls" it cannot be artwork.

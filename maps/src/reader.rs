@@ -19,6 +19,7 @@ use crate::marks::{Marks, answer};
 use crate::objects::{self, Placed};
 use crate::report::{Report, Warning};
 use crate::shapes::{Raster, Shape};
+use crate::side_view::SideView;
 use crate::tileset::{Classes, Tileset, Tilesets};
 use crate::values::{needed, properties, property};
 use crate::{MapObject, Places, TiledMap, spawn};
@@ -55,6 +56,8 @@ pub struct Loaded {
     pub ids: Vec<u32>,
     /// The shape of each of them.
     pub shapes: Vec<Shape>,
+    /// The level of a side view. [`TiledMap::ground`] then has only the tiles that are solid as a whole.
+    pub level: Option<crate::LevelFile>,
     /// What to tell the designer.
     pub report: Report,
 }
@@ -65,6 +68,7 @@ pub(crate) struct Reading<'a> {
     pub(crate) faults: Faults,
     pub(crate) marks: Marks,
     pub(crate) raster: Raster,
+    pub(crate) side_view: Option<SideView>,
     /// The tileset files that were read.
     pub(crate) tilesets: BTreeMap<PathBuf, Rc<Tileset>>,
 }
@@ -151,6 +155,7 @@ impl Reader {
             faults: Faults::new(path),
             marks: Marks::new(self),
             raster: Raster::default(),
+            side_view: None,
             tilesets: BTreeMap::new(),
         };
         let loaded = reading.with_file(path, "map", |map, reading| Ok(read_map(map, places, reading))).flatten();
@@ -172,6 +177,8 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     let default_tile_m = (own_tile_m.is_none() && !is_first).then_some(DEFAULT_TILE_M);
     let tile_m = default_tile_m.or_else(|| tile_m(own_tile_m).map_err(&mut report).ok());
     reading.marks.start(map.root);
+    reading.side_view = SideView::of(map.root).filter(|_| !is_first);
+    let is_side_view = reading.side_view.is_some();
     let mut classes = Classes::default();
     let tilesets = Tilesets::read(map, &mut classes, reading);
     let layers = Layers::of(map, reading);
@@ -185,10 +192,13 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
         let is_it = |layer: &&str| *layer == name || !is_first && layer.eq_ignore_ascii_case(name.trim());
         places.iter().map(|places| places.layer).find(is_it)
     };
-    let walks_on_empty = property(map.root, "walk_on_empty").and_then(|value| answer(&value));
+    let walks_on_empty = property(map.root, "walk_on_empty")
+        .and_then(|value| answer(&value))
+        .filter(|_| !is_side_view)
+        .or(is_side_view.then_some(true));
     let shapes = placed.iter().filter(|object| !is_first && place_of(object).is_none());
     let cells = cells.and_then(|cells| drawing.finish(cells, shapes, walks_on_empty));
-    let Reading { faults, marks, .. } = reading;
+    let Reading { faults, marks, side_view, .. } = reading;
     let mut needs_spawn = false;
     for Places { layer, .. } in places.iter().filter(|places| places.needed) {
         match placed.iter().any(|object| place_of(object) == Some(layer)) {
@@ -210,7 +220,9 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
         let px = object.at_px();
         [0, 1].map(|axis: usize| metres(px[axis], tile_px[axis], cells.at[axis], scale))
     };
-    for object in placed.iter().filter(|object| place_of(object).is_some() && !ground.is_free(at(object))) {
+    for object in
+        placed.iter().filter(|object| !is_side_view && place_of(object).is_some() && !ground.is_free(at(object)))
+    {
         let [column, row] = [0, 1].map(|axis: usize| (object.at_px()[axis] / tile_px[axis]).floor() as i64);
         let lack = Lack::InWall { object: named(object), column, row };
         faults.add(|| map.fault(object.node, Some(object.layer.name), lack));
@@ -244,8 +256,10 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     objects.extend(starts);
     ids.resize(objects.len(), 0);
     shapes.resize(objects.len(), Shape::rectangle([0.0; 2]));
+    let level = side_view.take().map(|view| view.finish(map.root, &cells, scale)).transpose();
+    let level = level.map_err(|lack| faults.add(|| map.fault(map.root, None, lack))).ok()?;
     let map = TiledMap { ground, classes, class_names, objects, properties: properties(map.root) };
-    Some(Loaded { map, ids, shapes, report })
+    Some(Loaded { map, ids, shapes, level, report })
 }
 
 fn tile_m(value: Option<String>) -> Result<f32, Lack> {

@@ -63,7 +63,7 @@ fn points(shape: Node<'_, '_>) -> Result<Arc<[Point]>, Lack> {
 #[derive(Clone, Debug)]
 pub(crate) struct Outline {
     points: Vec<Point>,
-    is_closed: bool,
+    pub(crate) is_closed: bool,
 }
 
 impl Outline {
@@ -93,7 +93,7 @@ impl Outline {
         Self { points: self.points.iter().copied().map(moved).collect(), is_closed: self.is_closed }
     }
 
-    fn edges(&self) -> impl Iterator<Item = [Point; 2]> {
+    pub(crate) fn edges(&self) -> impl Iterator<Item = [Point; 2]> {
         let closing = self.points.last().zip(self.points.first()).filter(|_| self.is_closed);
         self.points.windows(2).map(|pair| [pair[0], pair[1]]).chain(closing.map(|(last, first)| [*last, *first]))
     }
@@ -113,6 +113,13 @@ impl Shape {
     #[must_use]
     pub fn rectangle(size_m: [f32; 2]) -> Self {
         Self { form: None, size_px: size_m.map(f64::from), degrees: 0.0, m_per_px: [1.0; 2] }
+    }
+
+    /// A polygon with these corners, in metres.
+    #[must_use]
+    pub fn polygon(corners: &[[f32; 2]]) -> Self {
+        let points = corners.iter().map(|corner| corner.map(f64::from)).collect();
+        Self { form: Some(Form::Corners { points, is_closed: true }), ..Self::rectangle([0.0; 2]) }
     }
 
     /// Its outline, in metres from [`MapObject::at`](crate::MapObject::at). It has at least two points. If the shape

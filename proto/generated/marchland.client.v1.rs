@@ -118,7 +118,7 @@ pub struct Move {
     /// south
     #[prost(float, tag = "2")]
     pub z: f32,
-    /// where the character looks: 0 to 255 for a full turn, 0 is east, 64 south
+    /// where the character looks: 0 to 255 for a full turn, 0 is east, 64 south. Add 4096 to jump
     #[prost(uint32, tag = "3")]
     pub yaw: u32,
 }
@@ -198,6 +198,12 @@ pub struct Walls {
     /// zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
     #[prost(bytes = "bytes", tag = "7")]
     pub solid: ::prost::bytes::Bytes,
+    /// set if the map is a level, which has gravity and no tiles
+    #[prost(string, tag = "8")]
+    pub level_id: ::prost::alloc::string::String,
+    /// its file, if that is at most 128 KiB
+    #[prost(bytes = "bytes", tag = "9")]
+    pub level: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Welcome {
@@ -312,6 +318,11 @@ pub struct Obstacle {
     pub half_x: u32,
     #[prost(uint32, tag = "4")]
     pub half_z: u32,
+    /// in a 3D level, its underside
+    #[prost(sint32, tag = "5")]
+    pub y: i32,
+    #[prost(uint32, tag = "6")]
+    pub height: u32,
 }
 /// A dungeon, a room, a match, or one of the game's further maps. It has its own walls and coordinates.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -377,6 +388,15 @@ pub struct Gait {
     /// it runs in steps of tick_ms, before the moves that are still to come
     #[prost(uint32, tag = "4")]
     pub dash_left_ms: u32,
+    /// in a level: keep sending moves until the character has landed
+    #[prost(bool, tag = "5")]
+    pub airborne: bool,
+    /// its upward speed then, in m/s
+    #[prost(float, tag = "6")]
+    pub rise: f32,
+    /// the region has run so much of a flight without moves, and skips as much of the next ones
+    #[prost(uint32, tag = "7")]
+    pub ahead_ms: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Enter {
@@ -434,6 +454,8 @@ pub struct AreaEvent {
     pub z: i32,
     #[prost(bytes = "bytes", tag = "4")]
     pub body: ::prost::bytes::Bytes,
+    #[prost(sint32, tag = "5")]
+    pub y: i32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Pong {

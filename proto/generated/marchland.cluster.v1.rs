@@ -642,6 +642,9 @@ pub struct EntityRecord {
     pub wall_half_x: u32,
     #[prost(uint32, tag = "14")]
     pub wall_half_z: u32,
+    /// only in a 3D level
+    #[prost(uint32, tag = "15")]
+    pub wall_height: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Audience {
@@ -666,6 +669,8 @@ pub struct CellEvent {
     /// not for the subscribers of these topics
     #[prost(bytes = "bytes", repeated, tag = "6")]
     pub unless: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    #[prost(sint32, tag = "7")]
+    pub y: i32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SessionBatch {

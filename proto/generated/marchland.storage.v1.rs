@@ -410,6 +410,9 @@ pub struct Point {
     /// the map's spawn point, instead of x and z
     #[prost(bool, tag = "4")]
     pub at_spawn: bool,
+    /// in a 3D level, selects the nearest floor
+    #[prost(float, tag = "5")]
+    pub y: f32,
 }
 /// Directory to every service group, as the body of a GameMessage.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -44,26 +44,26 @@ mod time;
 pub mod wire;
 
 pub use bytes::Bytes;
-pub use glam::{self, Vec2};
+pub use glam::{self, Vec2, Vec3};
 pub use libm;
 pub use marchland_derive::{Component, Message, Resource, content_folder};
-pub use marchland_maps::Reader as MapReader;
+pub use marchland_maps::{LevelFile, LevelObject, Reader as MapReader};
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
-pub use marchland_region_core::{Audience, Item, Pcg};
+pub use marchland_region_core::{Audience, Item, Pcg, Walk};
 pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
 pub use tracing;
 
 pub use crate::app::{App, Call, Plugin, SavedCharacter, SetupError, SetupErrors};
 pub use crate::content::Content;
-pub use crate::ctx::{Ctx, Walk};
+pub use crate::ctx::Ctx;
 pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
 pub use crate::delivery::kept::{KeptMessage, KeptState};
 pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
 pub use crate::map::MapObject;
-pub use crate::map::wall::Wall;
+pub use crate::map::wall::{Wall, WallHeight};
 pub use crate::rules::{AnyGround, Rules};
 pub use crate::schedule::Schedule;
 pub use crate::service::{

@@ -59,6 +59,7 @@ struct Manual;
 #[doc = include_str!("../../docs/movement.md")]
 #[doc = include_str!("../../docs/many-maps.md")]
 #[doc = include_str!("../../docs/visibility.md")]
+#[doc = include_str!("../../docs/three-d-rules.md")]
 struct ServicesManual;
 
 /// What most games need.

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use marchland_server::drill::{observe, step_towards};
+use marchland_server::drill::{observe, step_or_jump};
 use simulation::studio::{self, Action, Code, Deeds, Moment, Player, Reply, Served, Studio, Trial};
 
 use crate::engine::{BotPlayer, Game, Turn};
@@ -59,7 +59,7 @@ impl Player for SimulatedBot {
         self.turn.events.clear();
         self.turn.replies.clear();
         let actions = self.turn.actions.drain(..).map(|(code, body)| Action { code, body }).collect();
-        Deeds { step: step_towards(self.turn.heading), actions }
+        Deeds { step: step_or_jump(self.turn.heading, &mut self.turn.jumps), actions }
     }
 
     fn identified(&mut self, name: &str, entity: crate::Entity) {

@@ -13,6 +13,7 @@ use prost::Message;
 
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
 use crate::drill::Drilled;
+use crate::preview;
 use crate::replay::{AnyServe, ReplayArgs};
 use crate::seams::Production;
 use crate::served::{AnyServed, Serve, Served};
@@ -22,6 +23,9 @@ pub struct Demo;
 
 impl AnyServe for Demo {
     fn serve(&self, world: &WorldConfig) -> anyhow::Result<AnyServed<Production>> {
+        if let Some(level) = preview::serve(world)? {
+            return Ok(level.into());
+        }
         if !world.social {
             return Ok(serve(world)?.into());
         }
@@ -30,6 +34,9 @@ impl AnyServe for Demo {
     }
 
     fn drilled(&self, world: &WorldConfig) -> anyhow::Result<Box<dyn Drilled>> {
+        if let Some(level) = preview::serve(world)? {
+            return Ok(Box::new(level.game));
+        }
         Ok(if world.social { Box::new(serve_social(world)?.game) } else { Box::new(serve(world)?.game) })
     }
 
@@ -44,7 +51,8 @@ impl AnyServe for Demo {
             with::<7>, with::<3>, with::<1>, with::<0>, with::<2>, with::<4>, with::<5>, with::<6>, with::<12>,
             with::<13>, with::<14>, with::<15>,
         ];
-        match variants.into_iter().find(|serve| crate::replay::is_recorded_with(args, *serve)) {
+        let level: Serve<Rules> = |world| preview::serve(world)?.context("the map is not a level");
+        match variants.into_iter().chain([level]).find(|serve| crate::replay::is_recorded_with(args, *serve)) {
             Some(serve) => crate::replay::main(args, serve),
             None => crate::replay::main(args, serve),
         }

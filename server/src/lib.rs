@@ -24,6 +24,8 @@ mod fork;
 mod generate;
 mod name_service;
 pub mod new;
+#[cfg(feature = "demo")]
+mod preview;
 pub mod replay;
 pub mod revive;
 mod schema;

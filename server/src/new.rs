@@ -1,9 +1,7 @@
-//! `marchland new`: a game of one's own, as a project outside of this repository that builds, runs and is tested as it
-//! stands.
-//!
-//! What is written is the game in `games/meadow`, which is built and tested with everything else.
+//! `marchland new`: creates a game outside this repository, which builds, runs and passes its tests as it is.
 
 mod embedded;
+mod templates;
 
 use std::path::{Path, PathBuf};
 
@@ -12,43 +10,13 @@ use clap::Args;
 use marchland_types::output::println;
 
 pub use self::embedded::Embedded;
+use self::templates::{HILLS, MEADOW};
 use crate::schema::{class_name, file_stem};
 
 /// Stands in the template for the folder with Marchland's sources.
 const SOURCES: &str = "MARCHLAND";
-/// The template's own name.
-const TEMPLATE: &str = "meadow";
 /// The Godot addon: in a game's folder, and in `clients` of the sources.
 const ADDON: &str = "godot/addons/marchland";
-/// The template's output of `marchland generate`. The file and its class are named after the game.
-const GENERATED: &str = "godot/meadow.gd";
-
-/// Where each file goes, and what is in it.
-const FILES: &[(&str, &str)] = &[
-    ("Cargo.toml", include_str!("../../games/meadow/project.toml")),
-    ("README.md", include_str!("../../games/meadow/project-readme.txt")),
-    ("build.rs", include_str!("../../games/meadow/build.rs")),
-    ("content/assets.csv", include_str!("../../games/meadow/content/assets.csv")),
-    ("content/map.tmx", include_str!("../../games/meadow/content/map.tmx")),
-    ("godot/project.godot", include_str!("../../games/meadow/godot/project.godot")),
-    ("godot/main.gd", include_str!("../../games/meadow/godot/main.gd")),
-    (GENERATED, include_str!("../../games/meadow/godot/meadow.gd")),
-    ("godot/main.tscn", include_str!("../../games/meadow/godot/main.tscn")),
-    ("src/lib.rs", include_str!("../../games/meadow/src/lib.rs")),
-    ("src/main.rs", include_str!("../../games/meadow/src/main.rs")),
-    ("src/purse.rs", include_str!("../../games/meadow/src/purse.rs")),
-    ("src/chat.rs", include_str!("../../games/meadow/src/chat.rs")),
-    ("src/drill.rs", include_str!("../../games/meadow/src/drill.rs")),
-    ("src/well.rs", include_str!("../../games/meadow/src/well.rs")),
-    ("tests/rules.rs", include_str!("../../games/meadow/tests/rules.rs")),
-    ("tests/simulated.rs", include_str!("../../games/meadow/tests/simulated.rs")),
-    ("clippy.toml", include_str!("../../games/meadow/clippy.toml")),
-    ("rustfmt.toml", include_str!("../../rustfmt.toml")),
-    (".cargo/config.toml", include_str!("../../.cargo/config.toml")),
-    ("Containerfile", include_str!("../../games/meadow/Containerfile")),
-    (".dockerignore", "*\n!target/release/meadow\n"),
-    (".gitignore", "/target\n/marchland-data\n/godot/.godot\n/web/node_modules\n"),
-];
 
 /// Options of `marchland new`.
 #[derive(Args, Debug)]
@@ -60,6 +28,9 @@ pub struct NewArgs {
     /// copy, which is unpacked to ~/.local/share/marchland]
     #[arg(long, value_name = "FOLDER")]
     sources: Option<PathBuf>,
+    /// Start from a 3D game with gravity, instead of a top-down one.
+    #[arg(long = "3d")]
+    is_3d: bool,
 }
 
 /// Writes the project.
@@ -88,10 +59,12 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
         "cannot use {written} in Cargo.toml: the path to the Marchland sources contains a quote or backslash"
     );
     std::fs::create_dir(&args.folder).with_context(|| format!("cannot create folder {}", args.folder.display()))?;
-    for (path, text) in FILES {
-        let path = args.folder.join(path_for(path, name));
+    for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files() {
+        let content =
+            str::from_utf8(bytes).map_or(bytes.to_vec(), |text| text_for(text, template, name, written).into());
+        let path = args.folder.join(path_for(path, template, name));
         std::fs::create_dir_all(path.parent().unwrap_or(&args.folder))
-            .and_then(|()| std::fs::write(&path, text_for(text, name, written)))
+            .and_then(|()| std::fs::write(&path, content))
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
     let addon = sources.join("clients").join(ADDON);
@@ -120,20 +93,21 @@ fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-fn path_for(path: &str, name: &str) -> String {
-    if path == GENERATED { format!("godot/{}.gd", file_stem(name)) } else { path.to_owned() }
+/// The output of `marchland generate` is named after the game.
+fn path_for(path: &str, template: &str, name: &str) -> String {
+    if path == format!("godot/{template}.gd") { format!("godot/{}.gd", file_stem(name)) } else { path.to_owned() }
 }
 
-fn text_for(text: &str, name: &str, sources: &str) -> String {
-    let package = format!("name = \"{TEMPLATE}\"");
-    let rename = |text: String, before| text.replace(&format!("{before}{TEMPLATE}"), &format!("{before}{name}"));
+fn text_for(text: &str, template: &str, name: &str, sources: &str) -> String {
+    let package = format!("name = \"{template}\"");
+    let rename = |text: String, before| text.replace(&format!("{before}{template}"), &format!("{before}{name}"));
     let text = ["--bin ", "--tag ", "release/"].into_iter().fold(text.to_owned(), rename);
-    text.replace(&class_name(TEMPLATE), &class_name(name))
+    text.replace(&class_name(template), &class_name(name))
         .replace(SOURCES, sources)
         .replace(&package, &format!("name = \"{name}\""))
-        .replace(&format!("App::new(\"{TEMPLATE}\")"), &format!("App::new(\"{name}\")"))
-        .replace(&format!("{TEMPLATE}::"), &format!("{}::", name.replace('-', "_")))
-        .replace(&format!("# {TEMPLATE}\n"), &format!("# {name}\n"))
+        .replace(&format!("App::new(\"{template}\")"), &format!("App::new(\"{name}\")"))
+        .replace(&format!("{template}::"), &format!("{}::", name.replace('-', "_")))
+        .replace(&format!("# {template}\n"), &format!("# {name}\n"))
 }
 
 /// Names that cargo takes for a package, and Rust for a crate.
@@ -186,27 +160,35 @@ mod tests {
 
     #[test]
     fn every_file_of_the_template_is_written_under_the_games_name() {
+        check_template(false, &MEADOW);
+        check_template(true, &HILLS);
+    }
+
+    fn check_template(is_3d: bool, template: &templates::Template) {
         let folder = tempfile::tempdir().unwrap();
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let args = NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()) };
+        let args = NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()), is_3d };
         run(&args).unwrap();
-        let read = |path: &str| std::fs::read_to_string(args.folder.join(path_for(path, "my-game"))).unwrap();
+        let read = |path: &str| {
+            String::from_utf8_lossy(&std::fs::read(args.folder.join(path_for(path, template.name, "my-game"))).unwrap())
+                .into_owned()
+        };
         assert!(
             read("Cargo.toml").contains("name = \"my-game\"")
                 && read("src/main.rs").contains("App::new(\"my-game\").plugin(my_game::game)")
         );
-        for (path, _) in FILES {
-            assert!(!read(path).contains(SOURCES) && !read(path).contains("meadow::"), "{path}");
+        for ((path, _), name) in template.files() {
+            assert!(!read(path).contains(SOURCES) && !read(path).contains(&format!("{name}::")), "{path}");
         }
         assert!(read("godot/my-game.gd").contains("class_name MyGame\n") && read("godot/main.gd").contains("MyGame."));
         assert!(read("godot/addons/marchland/session/world.gd").contains("entities"));
-        assert!(["Containerfile", ".dockerignore"].map(read).iter().all(|text| !text.contains(TEMPLATE)));
+        assert!(["Containerfile", ".dockerignore"].map(read).iter().all(|text| !text.contains(MEADOW.name)));
         // Whatever the template has.
-        let template = sources.join("games/meadow");
+        let original = sources.join("games").join(template.name);
         for part in ["src", "tests", "content", "godot"] {
-            for file in std::fs::read_dir(template.join(part)).unwrap() {
+            for file in std::fs::read_dir(original.join(part)).unwrap() {
                 let path = format!("{part}/{}", file.unwrap().file_name().display());
-                assert!(args.folder.join(path_for(&path, "my-game")).is_file(), "{path} is missing in FILES");
+                assert!(args.folder.join(path_for(&path, template.name, "my-game")).is_file(), "{path} is not listed");
             }
         }
         let again = run(&args).unwrap_err().to_string();

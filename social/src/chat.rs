@@ -289,7 +289,7 @@ fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -
     let (chat, id) = (ctx.setting::<Chat>()?, line.from);
     Ok(match channel {
         ChatChannel::Local => {
-            let near = ctx.near(ctx.position(who)?, chat.radius_m).into_iter().filter(|it| ctx.notices(*it, who));
+            let near = ctx.near_3d(ctx.position_3d(who)?, chat.radius_m).into_iter().filter(|it| ctx.notices(*it, who));
             let near = near.filter_map(|it| ctx.character_id(it));
             let others = near.filter(|other| *other != id).take(marchland::limits::PUSH_RECIPIENTS_MAX - 1);
             forward(relay, id, Relay { line, nearby: others.chain([id]).collect() })

@@ -40,6 +40,8 @@ pub const INPUTS_PER_MESSAGE_MAX: usize = 64;
 pub const ACTION_MAX_BYTES: usize = 1024;
 /// Commands of one session that its edge holds until they are acknowledged: five seconds at 20 Hz leaves room for a failover.
 pub const UNACKED_COMMANDS_MAX: usize = 128;
+/// The bit of a move's `yaw` that asks for a jump. A new field would break the games that construct moves.
+pub const JUMP: u32 = 1 << 12;
 /// Movement inputs that a region keeps for one character until their time has passed.
 pub const QUEUED_MOVES_MAX: usize = 32;
 /// Replies and events that a region keeps for one session until the client acknowledged them.

@@ -61,6 +61,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
     let for_games = Router::new()
         .route("/play/token", get(token))
         .route("/play/map.json", get(map))
+        .route("/play/level/{id}", get(level))
         .route("/play/game.json", get(guide))
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
@@ -223,6 +224,13 @@ async fn token(
 
 async fn map(State(backend): Backend) -> Response {
     ([(header::CONTENT_TYPE, "application/json")], backend.map_json()).into_response()
+}
+
+async fn level(State(backend): Backend, Path(id): Path<String>) -> Response {
+    match backend.level_file(&id) {
+        Some(file) => ([(header::CACHE_CONTROL, "private, max-age=86400, immutable")], file).into_response(),
+        None => (StatusCode::NOT_FOUND, "the game has no level with this id\n").into_response(),
+    }
 }
 
 async fn guide(State(backend): Backend) -> Response {

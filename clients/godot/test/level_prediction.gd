@@ -147,7 +147,7 @@ func _tick() -> void:
 			_use_step()
 		elif _pose.w != GROUNDED and _missing_ms >= 250:
 			_pose = _step.run(_pose, _last_direction, gait.speed, STEP_MS, false)
-			gait.ahead_ms += STEP_MS if _last_direction else 0
+			gait.ahead_ms += STEP_MS
 		else:
 			_missing_ms += STEP_MS
 	_told.x = _pose.x

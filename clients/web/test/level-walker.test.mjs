@@ -101,7 +101,7 @@ class Scene {
         if ((input.duration_ms -= 25) === 0) this.#queue.shift();
       } else if (this.pose.rise !== undefined && (this.lateMs += 25) > 250) {
         run(this.#last.move, gait.speed);
-        if (this.#last.move.x || this.#last.move.z) gait.ahead_ms += 25;
+        gait.ahead_ms += 25;
       }
     }
     const [{ position: [x, y, z], rise }, { seq: move_seq, duration_ms: move_left_ms }] = [this.pose, this.#last];

@@ -185,6 +185,9 @@ fn put_self(out: &mut Vec<u8>, own: &OwnState) {
                 put_float(out, 2, gait.dash[0]);
                 put_float(out, 3, gait.dash[1]);
                 put_uint(out, 4, u64::from(gait.dash_left_ms));
+                put_uint(out, 5, gait.rise.is_some().into());
+                put_float(out, 6, gait.rise.unwrap_or(0.0));
+                put_uint(out, 7, gait.ahead_ms.into());
             });
         }
     });
@@ -331,6 +334,7 @@ fn put_events(out: &mut Vec<u8>, views: &Views, viewer: &Viewer, config: &Intere
                 put_sint(out, 2, event.x);
                 put_sint(out, 3, event.z);
                 put_bytes(out, 4, &event.body);
+                put_sint(out, 5, event.y);
             });
             room -= event.body.len();
             left -= 1;

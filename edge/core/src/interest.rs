@@ -384,6 +384,9 @@ impl Viewer {
                 if several && self.is_elsewhere(views, facts.entity, i, slot) {
                     continue;
                 }
+                // In a crowd, those on the same storey come first.
+                let dy = 2.0 * (view.hot[slot as usize].at[1] as f32 - own.at[1] as f32);
+                let distance2 = distance2 + dy * dy;
                 let nearer = (distance2.sqrt() - hysteresis).max(0.0);
                 let counted = std::hint::select_unpredictable(known, nearer * nearer, distance2);
                 candidates.push((counted * facts.nearness, key));

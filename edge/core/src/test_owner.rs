@@ -165,6 +165,7 @@ impl Owner {
             audience: ent.audience.clone().map(|characters| Audience { kind: 3, characters }),
             move_number: ent.move_number,
             wall_half_x: ent.wall,
+            wall_height: 0,
             wall_half_z: ent.wall,
         }
     }

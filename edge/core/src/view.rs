@@ -136,6 +136,7 @@ pub(crate) struct Event {
     revision: u32,
     pub(crate) kind: u32,
     pub(crate) x: i32,
+    pub(crate) y: i32,
     pub(crate) z: i32,
     pub(crate) body: Bytes,
     pub(crate) audience: Option<Box<[u64]>>,
@@ -171,8 +172,8 @@ pub struct RegionView {
     continuous: bool,
     /// Revision at which somebody became visible to others than before.
     audiences: u32,
-    /// Half the sides of the entities that are walls, by slot.
-    pub(crate) walls: BTreeMap<u32, [u32; 2]>,
+    /// Half the sides, and the height, of the entities that are walls, by slot.
+    pub(crate) walls: BTreeMap<u32, [u32; 3]>,
     /// The revision at which one of them last changed.
     pub(crate) walls_changed: u32,
     pub(crate) hot: Vec<Hot>,
@@ -613,10 +614,13 @@ impl RegionView {
             self.audiences = revision;
         }
         self.put_in(slot, cell);
-        self.set_wall(slot, (record.wall_half_x > 0).then_some([record.wall_half_x, record.wall_half_z]));
+        self.set_wall(
+            slot,
+            (record.wall_half_x > 0).then_some([record.wall_half_x, record.wall_half_z, record.wall_height]),
+        );
     }
 
-    fn set_wall(&mut self, slot: u32, wall: Option<[u32; 2]>) {
+    fn set_wall(&mut self, slot: u32, wall: Option<[u32; 3]>) {
         if self.walls.remove(&slot).or(wall).is_some() {
             self.walls.extend(wall.map(|wall| (slot, wall)));
             self.walls_changed = self.revision;
@@ -731,6 +735,7 @@ fn event_of(event: &CellEvent, revision: u32) -> Event {
         revision,
         kind: event.kind,
         x: event.x,
+        y: event.y,
         z: event.z,
         body: event.body.clone(),
         audience: event.audience.as_ref().map(sorted),

@@ -13,6 +13,8 @@ func _ready() -> void:
 
 func dress(player_name: String) -> void:
 	var cloth := StandardMaterial3D.new()
-	cloth.albedo_color = Color.from_hsv(player_name.md5_buffer()[0] / 256.0, 0.7, 0.85)
+	# Any hue but the green of the grass.
+	var hue := fmod(0.52 + player_name.md5_buffer()[0] / 400.0, 1.0)
+	cloth.albedo_color = Color.from_hsv(hue, 0.7, 0.8)
 	for part: MeshInstance3D in [$Body, $Hat]:
 		part.material_override = cloth

@@ -27,6 +27,7 @@ mod instances;
 mod kept;
 mod kill_all;
 mod launcher;
+mod level;
 mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
@@ -180,6 +181,7 @@ const TESTS: &[Test] = &[
     shared("maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
         Box::pin(maps::run(scene))
     }),
+    shared("level: a jump survives a kill, and a storey survives a restore", |scene| Box::pin(level::run(scene))),
     shared("stored_maps: a stored world keeps its doors, and who is in the inn", |scene| Box::pin(stored::maps(scene))),
     alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
         Box::pin(stored::converted(scene))

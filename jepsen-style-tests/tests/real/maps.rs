@@ -56,7 +56,7 @@ pub fn place(view: &PlayerView) -> (&str, f32, f32) {
 }
 
 /// Returns her character as a game master sees it afterwards.
-async fn sign_out(mut client: Client, desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<Value> {
+pub async fn sign_out(mut client: Client, desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<Value> {
     client.goodbye().await?;
     let shown = async || anyhow::Ok(desk.admin("player show Ada").await?["characters"][0].clone());
     cluster

@@ -4,6 +4,7 @@ mod bounds;
 mod encodings;
 mod faults;
 mod json;
+mod levels;
 mod meaning;
 mod walls;
 mod writer;

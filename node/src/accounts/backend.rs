@@ -169,7 +169,7 @@ impl<S: Seams> Backend for NodeBackend<S> {
         None
     }
 
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         self.game.as_ref().map(|game| game.maps()).unwrap_or_default()
     }
 

@@ -68,6 +68,8 @@ pub struct Pages {
     pub metrics: Metrics,
     /// The ground for the browser client.
     pub map_json: String,
+    /// The files of the game's levels, by id.
+    pub levels: std::collections::BTreeMap<String, bytes::Bytes>,
     /// The game, for a browser client that does not know it.
     pub guide_json: String,
     /// Signs tokens in development.
@@ -429,6 +431,10 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn metrics_text(&self, names: MetricNames) -> String {
         self.pages.get().map_or_else(String::new, |p| (p.metrics)(&self.facts(), names))
+    }
+
+    fn level_file(&self, id: &str) -> Option<bytes::Bytes> {
+        self.pages.get()?.levels.get(id).cloned()
     }
 
     fn map_json(&self) -> String {

@@ -1,6 +1,7 @@
 //! What the page `/play` is told of a game, as JSON: its ground, its [`Guide`] and its schema.
 
-use marchland_region_core::{Field, Form, Guide, TileGround};
+use marchland_region_core::level::Level;
+use marchland_region_core::{Field, Form, Ground, Guide, TileGround};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -9,6 +10,11 @@ use crate::config::GridConfig;
 /// Ground that is drawn as grass: a square with sides of so many metres.
 pub fn open_json(side_m: f32, grid: GridConfig) -> String {
     json!({ "open": true, "side_m": side_m, "columns": grid.columns, "rows": grid.rows }).to_string()
+}
+
+/// A 3D level, whose file is at `/play/level/ID`. Older clients take it for open ground.
+pub(crate) fn level_json(side_m: f32, level: &Level) -> String {
+    json!({ "open": true, "side_m": side_m, "level_id": level.id(), "bounds": level.bounds() }).to_string()
 }
 
 /// Ground of tiles; `kinds` says what each is, as an index into `kind_names`. `grid`: so many copies of it lie side by

@@ -109,7 +109,7 @@ pub trait WithServices: Send + Sync {
         Ok(())
     }
     /// See [`Game::maps`].
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         Vec::new()
     }
     /// Describes a character, unless these rules cannot read its record.
@@ -133,7 +133,7 @@ impl<G: Game> WithServices for Typed<G> {
         Dossier::of(&*self.0, record).ok()
     }
 
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         self.0.maps()
     }
 }
@@ -225,7 +225,11 @@ impl<G: Game, S: Seams> From<Served<G>> for AnyServed<S> {
             // node starts.
             Ok(ground) if served.map_json == "{}" => {
                 let [[west, north], [east, south]] = ground.bounds();
-                play::open_json((east - west).max(south - north), GridConfig::default())
+                let side_m = (east - west).max(south - north);
+                ground.level().map_or_else(
+                    || play::open_json(side_m, GridConfig::default()),
+                    |level| play::level_json(side_m, level),
+                )
             }
             _ => served.map_json,
         };

@@ -11,6 +11,9 @@ use marchland_types::limits::WALLS_MAX_BYTES;
 /// The ground's tiles. A ground without tiles is one free tile, if it is a square at the origin, so that its edge is
 /// still predicted. The result is empty if the ground cannot be described.
 pub(crate) fn of(ground: &impl Ground) -> Walls {
+    if let Some(level) = ground.level() {
+        return Walls { level_id: level.id(), level: level.file().clone(), ..Walls::default() };
+    }
     let Some(tiles) = ground.tiles() else {
         return match ground.bounds() {
             [[0.0, 0.0], [east, south]] if east == south => packed([1, 1], east, [1, 1], &[0]),
@@ -30,7 +33,9 @@ pub(crate) fn of(ground: &impl Ground) -> Walls {
 fn packed([width, height]: [u32; 2], tile_m: f32, [columns, rows]: [u32; 2], bits: &[u8]) -> Walls {
     let mut solid = Vec::new();
     match ZlibEncoder::new(bits, Compression::default()).take(WALLS_MAX_BYTES as u64 + 1).read_to_end(&mut solid) {
-        Ok(..=WALLS_MAX_BYTES) => Walls { content_hash: 0, width, height, tile_m, columns, rows, solid: solid.into() },
+        Ok(..=WALLS_MAX_BYTES) => {
+            Walls { width, height, tile_m, columns, rows, solid: solid.into(), ..Walls::default() }
+        }
         _ => {
             tracing::warn!(
                 "the map's walls exceed {WALLS_MAX_BYTES} bytes when compressed; clients cannot predict them"

@@ -261,8 +261,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
     })?;
     let pages = PagesServer::start(http, admin.clone())?;
     let mut served = serve(&config.world)?;
-    let [map_json, guide_json] = [&mut served.map_json, &mut served.guide_json].map(std::mem::take);
-    admin.set_pages(pages::pages(&config, metrics, [map_json, guide_json], &admin)?);
+    admin.set_pages(pages::pages(&config, metrics, &mut served, &admin)?);
     let tasks = tasks::start(&config, &served, &admin).context("cannot start the background tasks")?;
     let discovery = Discovery::start(&config, &security, &admin).context("cannot start discovery")?;
     let node = tokio::select! {

@@ -65,7 +65,7 @@ impl PagesServer {
 pub(crate) fn pages<C: Clock>(
     config: &NodeConfig,
     metrics: PrometheusHandle,
-    [map_json, guide_json]: [String; 2],
+    served: &mut crate::game::served::AnyServed<crate::seams::Production>,
     admin: &NodeAdmin<C>,
 ) -> anyhow::Result<Pages> {
     let signer = match &config.development {
@@ -77,10 +77,13 @@ pub(crate) fn pages<C: Clock>(
     warn_of_development(config, mints_for_anyone);
     let own = config.members.iter().find(|m| m.node == config.node);
     let host = admin.host.clone();
+    let walls =
+        served.game.instance_walls(&served.parameters).into_values().chain([served.game.walls(&served.parameters)]);
     Ok(Pages {
         metrics: Box::new(move |facts, names| crate::metrics::render(&metrics, facts, &host, names)),
-        map_json,
-        guide_json,
+        levels: walls.map(|walls| (walls.level_id, walls.level)).collect(),
+        map_json: std::mem::take(&mut served.map_json),
+        guide_json: std::mem::take(&mut served.guide_json),
         signer,
         mints_for_anyone,
         origins: config.development.as_ref().map_or_else(Vec::new, |development| development.origins.clone()),

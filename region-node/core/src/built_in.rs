@@ -3,13 +3,15 @@
 use crate::audience::Groups;
 use crate::behaviour::Behaviour;
 use crate::component::{Component, OnGhosts, Registry};
+use crate::context::{Route, Searches};
 use crate::game::Game;
 use crate::muted::Muted;
-use crate::step::Dash;
+use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
 /// Those that `verify` leaves out while they are empty. A replica of an earlier release would otherwise seem to differ.
-pub(crate) const OPTIONAL: [&str; 5] = [Muted::NAME, Dash::NAME, Solid::NAME, Groups::NAME, ForeignWalls::NAME];
+pub(crate) const OPTIONAL: [&str; 8] =
+    [Muted::NAME, Dash::NAME, Solid::NAME, Groups::NAME, ForeignWalls::NAME, Flight::NAME, Route::NAME, Searches::NAME];
 
 impl Registry {
     /// The components of a game, and the engine's own. A game that already uses one of their tags keeps it.
@@ -20,6 +22,8 @@ impl Registry {
         registry.add_if_free::<Dash>();
         registry.add_if_free::<Solid>();
         registry.add_if_free::<Groups>();
+        registry.add_if_free::<Flight>();
+        registry.add_if_free::<Route>();
         // The ghosts of other games keep their plain format.
         if !registry.on_ghosts.is_empty() && registry.typed::<Groups>().is_some() {
             registry.on_ghosts.insert(Groups::TAG, OnGhosts::Value);
@@ -29,6 +33,9 @@ impl Registry {
         }
         if !registry.resources.contains_key(&ForeignWalls::TAG) {
             registry.add_resource::<ForeignWalls>();
+        }
+        if !registry.resources.contains_key(&Searches::TAG) {
+            registry.add_resource::<Searches>();
         }
         registry
     }

@@ -15,6 +15,8 @@ use crate::region::Region;
 pub struct Dossier {
     /// East and south, in metres.
     pub position: [f32; 2],
+    /// In a 3D level, metres up.
+    pub height: f32,
     /// The further map that the position is on.
     pub map: Option<&'static str>,
     /// See [`Game::summary`].
@@ -34,9 +36,11 @@ impl Dossier {
             (name, bytes.clone(), game.component_json(*tag, bytes))
         };
         let (map, position) = game.map_of(&record).unzip();
+        let [x, height, z] = position.unwrap_or(record.body.position);
         Ok(Self {
             map,
-            position: position.unwrap_or([record.body.position[0], record.body.position[2]]),
+            position: [x, z],
+            height,
             summary: game.summary(&record),
             components: record.components.iter().map(describe).collect(),
             items: record.inventory.items,

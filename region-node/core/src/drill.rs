@@ -51,6 +51,10 @@ pub struct Turn {
     pub random: Pcg,
     /// Where it walks until it changes this. The length is its share of full speed.
     pub heading: [f32; 2],
+    /// In a 3D level, the height of its feet.
+    pub height: f32,
+    /// Whether it jumps in this turn.
+    pub jumps: bool,
     /// The codes and bodies of the actions to send now.
     pub actions: Vec<(u32, Bytes)>,
 }
@@ -60,7 +64,21 @@ impl Turn {
     #[must_use]
     pub fn new(random: Pcg) -> Self {
         let (name, names, replies, position, instance, others, events, heading, actions) = Default::default();
-        Self { name, entity: EntityId(0), names, replies, position, instance, others, events, random, heading, actions }
+        Self {
+            name,
+            entity: EntityId(0),
+            names,
+            replies,
+            position,
+            instance,
+            others,
+            events,
+            random,
+            heading,
+            height: 0.0,
+            jumps: false,
+            actions,
+        }
     }
 
     /// Walks on, and turns about every two seconds.

@@ -242,19 +242,19 @@ pub trait Game: Send + Sync + Sized + 'static {
         Err(BadParameters(format!("the game has no template {template:?}")))
     }
 
-    /// If the game has several maps, their names, each with its south-east corner in metres.
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    /// If the game has several maps, their names, each with its [bounds](Ground::bounds).
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         Vec::new()
     }
 
     /// The further map that a character is on or has signed out on, and its position there.
-    fn map_of(&self, _character: &Record) -> Option<(&'static str, [f32; 2])> {
+    fn map_of(&self, _character: &Record) -> Option<(&'static str, [f32; 3])> {
         None
     }
 
     /// A game master moves a character to a position, or else to the spawn point. An empty `map` is its current one.
     /// Returns false to let the engine move it on this region's ground.
-    fn move_to_map(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _map: &str, _at: Option<[f32; 2]>) -> bool {
+    fn move_to_map(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _map: &str, _at: Option<[f32; 3]>) -> bool {
         false
     }
 
@@ -379,6 +379,20 @@ pub trait Game: Send + Sync + Sized + 'static {
 
     /// Runs in every tick after characters have moved, with each one's position before. A panic halts the region.
     fn moved(&self, _ctx: &mut Context<'_, Self>, _before: &[(EntityId, [f32; 3])]) {}
+
+    /// An entity has landed in a [level](Ground::level), at this downward speed in metres per second.
+    fn landed(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _speed: f32) {}
+
+    /// An entity has fallen to the bottom of a level. By default a character is put where [`Game::enter`] says, and any
+    /// other entity is removed.
+    fn fell_out(&self, ctx: &mut Context<'_, Self>, who: EntityId) {
+        let Some(character) = ctx.character_of(who) else {
+            ctx.despawn(who);
+            return;
+        };
+        let spawn = self.enter(ctx, character, "");
+        let _ = ctx.jump(who, ctx.free_place(spawn.position));
+    }
 
     /// This character's speed now, which its client predicts with. See [`Context::report_speed`].
     fn speed(&self, _world: &World, _who: EntityId) -> f32 {

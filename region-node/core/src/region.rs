@@ -180,7 +180,7 @@ impl<G: Game> Region<G> {
     pub(crate) fn with_state(game: Arc<G>, state: State, ground: Option<Arc<G::Ground>>) -> Self {
         let mut region = Self {
             game,
-            ground,
+            ground: None,
             world: World::new(state),
             outputs: Outputs::default(),
             retry_in: None,
@@ -193,8 +193,14 @@ impl<G: Game> Region<G> {
             state_hash: 0,
             hashes: VecDeque::new(),
         };
+        ground.into_iter().for_each(|ground| region.set_ground(ground));
         region.settle();
         region
+    }
+
+    pub(crate) fn set_ground(&mut self, ground: Arc<G::Ground>) {
+        self.world.level = crate::Ground::level(&*ground).cloned().map(Arc::new);
+        self.ground = Some(ground);
     }
 
     /// Applies a committed entry.

@@ -208,6 +208,8 @@ pub struct QueuedMove {
     pub yaw: u8,
     /// Time that is still to come.
     pub left_ms: u32,
+    /// Its next step begins with a jump. Only a level sets this.
+    pub jumps: bool,
 }
 
 /// The part of a session that changes with every input and every step: numbers and movement.
@@ -258,7 +260,8 @@ impl Row for Mover {
             out.f32(queued.direction[0]);
             out.f32(queued.direction[1]);
             out.u8(queued.yaw);
-            out.u32(queued.left_ms);
+            out.u16(queued.left_ms as u16);
+            out.u16(queued.jumps.into());
         }
     }
 
@@ -276,7 +279,8 @@ impl Row for Mover {
                 seq: CommandSeq(input.u64()?),
                 direction: [input.f32()?, input.f32()?],
                 yaw: input.u8()?,
-                left_ms: input.u32()?,
+                left_ms: input.u16()?.into(),
+                jumps: input.u16()? != 0,
             });
         }
         let excess = mover.queue.iter().any(|queued| queued.left_ms > MOVE_DURATION_MAX_MS);

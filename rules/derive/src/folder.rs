@@ -7,8 +7,8 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::LitStr;
 
-/// Tiled's maps, tilesets and templates.
-const EXTENSIONS: [&str; 7] = ["tmx", "tmj", "tsx", "tsj", "tx", "tj", "json"];
+/// Levels, and Tiled's maps, tilesets and templates.
+const EXTENSIONS: [&str; 8] = ["level", "tmx", "tmj", "tsx", "tsj", "tx", "tj", "json"];
 
 pub(crate) fn expand(folder: &LitStr) -> syn::Result<TokenStream> {
     let (root, name) = (PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default()), folder.value());

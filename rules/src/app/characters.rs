@@ -43,6 +43,12 @@ impl SavedCharacter<'_> {
         Vec2::new(self.record.body.position[0], self.record.body.position[2])
     }
 
+    /// The same with its height.
+    #[must_use]
+    pub fn position_3d(&self) -> crate::Vec3 {
+        self.record.body.position.into()
+    }
+
     /// Its items, oldest first.
     #[must_use]
     pub fn items(&self) -> &[Item] {

@@ -16,6 +16,7 @@ pub(crate) struct Named<F: ?Sized> {
 
 pub(crate) type System = Named<dyn Fn(&mut Ctx<'_>) -> Result + Send + Sync>;
 pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync>;
+type LandingHook = Named<dyn Fn(&mut Ctx<'_>, Entity, f32) -> Result + Send + Sync>;
 pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
 
 impl System {
@@ -58,6 +59,8 @@ pub(crate) struct Hooks {
     pub(crate) left: Vec<EntityHook>,
     pub(crate) map_entered: Vec<EntityHook>,
     pub(crate) map_left: Vec<EntityHook>,
+    pub(crate) landed: Vec<LandingHook>,
+    pub(crate) fell_out: Vec<EntityHook>,
 }
 
 impl App {

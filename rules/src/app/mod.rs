@@ -91,10 +91,16 @@ pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>
 
 pub(crate) fn spawner<B: Bundle>(components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static) -> Spawner {
     Box::new(move |object| {
-        let (bundle, position) = (components(object)?, object.position);
+        let (bundle, position, heights) = (components(object)?, object.position, object.heights);
         let middle = B::CODES.contains(&crate::Wall::CODE).then(|| object.middle());
         Ok(Box::new(move |ctx| {
-            ctx.spawn(middle.filter(|_| ctx.rules.app.has_walls()).unwrap_or(position), bundle.copy())
+            let wall = middle.filter(|_| ctx.rules.app.has_walls());
+            let Some([bottom, top]) = heights else { return ctx.spawn(wall.unwrap_or(position), bundle.copy()) };
+            let entity = ctx.spawn_3d(crate::map::at_zero(wall.unwrap_or(position)).with_y(bottom), bundle.copy())?;
+            if wall.is_some() && top > bottom && !ctx.has::<crate::WallHeight>(entity) {
+                ctx.insert(entity, crate::WallHeight { metres: top - bottom })?;
+            }
+            Ok(entity)
         }))
     })
 }
@@ -182,7 +188,7 @@ impl App {
         self
     }
 
-    /// Uses a map that was drawn in Tiled. New characters appear at the objects of its layer `spawn`.
+    /// Uses a Tiled map, or a `.level` from Godot. New characters appear at the objects of its layer `spawn`.
     pub fn map(&mut self, map: Content) -> &mut Self {
         self.map = Some(map);
         self

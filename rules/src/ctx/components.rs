@@ -2,23 +2,26 @@
 
 use std::any::TypeId;
 
-use glam::Vec2;
+use glam::{Vec2, Vec3};
 use marchland_region_core::{ENTITIES_MAX, Spawn};
 
 use super::Ctx;
 use super::transaction::{Touch, settle_component, settle_resource};
 use crate::data::Stored;
-use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy, Wall};
+use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy, Wall, WallHeight};
 
 impl Ctx<'_> {
     /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
     pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Result<Entity> {
-        if !self.is_on_map(at) {
-            return Err(Error::Blocked(at));
-        }
+        self.spawn_3d(self.on_ground(at)?, components)
+    }
+
+    /// Like [`Ctx::spawn`]. In a level it stays at this height until it walks, dashes or is [launched](Ctx::launch).
+    pub fn spawn_3d<B: Bundle>(&mut self, at: Vec3, components: B) -> Result<Entity> {
+        let at = self.on_map(at)?;
         self.attempt(|ctx| {
             let limit = ENTITIES_MAX as usize;
-            let entity = ctx.raw.spawn(Spawn::new(B::CODES[0]).at(ctx.on_ground(at)));
+            let entity = ctx.raw.spawn(Spawn::new(B::CODES[0]).at(at.into()));
             let entity =
                 entity.ok_or(Error::Limit { what: "the region's entities".into(), found: limit + 1, limit })?;
             ctx.add(entity, components).map(|()| entity)
@@ -105,7 +108,9 @@ impl Ctx<'_> {
         let (is_seen, settles) = (C::SEEN_BY != SeenBy::Server, !C::FIXED_SIZE || C::LOSSY);
         if is_seen || settles {
             let before = if is_seen { self.owned_hash(slot, C::CODE) } else { None };
-            let wall = (TypeId::of::<C>() == TypeId::of::<Wall>()).then_some(Wall::settle as _);
+            let wall = [TypeId::of::<Wall>(), TypeId::of::<WallHeight>()]
+                .contains(&TypeId::of::<C>())
+                .then_some(Wall::settle as _);
             let settle = wall.or(settles.then_some(settle_component::<C> as _));
             self.touched.push(Touch { entity, slot, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
         }

@@ -11,6 +11,7 @@ pub(crate) mod mailbox;
 pub(crate) mod replicate;
 pub(crate) mod services;
 mod space;
+mod space_3d;
 pub(crate) mod timers;
 mod transaction;
 mod visibility;
@@ -23,7 +24,7 @@ use std::time::Duration;
 use marchland_region_core::{Context, Writer};
 
 use self::mail::Envelope;
-pub use self::space::Walk;
+
 use self::transaction::Touch;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Refund;

@@ -1,4 +1,6 @@
 //! Positions, movement and spatial queries. Positions are in metres: `x` is east, and `y` is south.
+//!
+//! In a level, each method finds the height of its positions, and continues in `space_3d.rs`.
 
 use std::f32::consts::TAU;
 
@@ -7,21 +9,10 @@ use marchland_region_core::Ground;
 
 use super::Ctx;
 use crate::data::Stored;
-use crate::{Component, Entity, Error, MapObject, Result};
+use crate::{Component, Entity, Error, MapObject, Result, Walk};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
 const PATH_WITHIN_M: f32 = 50.0;
-
-/// The outcome of a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Walk {
-    /// The entity is on its way.
-    Walking,
-    /// It stands on its target.
-    Arrived,
-    /// There is no path within 50 m, so it did not move.
-    NoPath,
-}
 
 fn flat([x, _, z]: [f32; 3]) -> Vec2 {
     Vec2::new(x, z)
@@ -32,10 +23,6 @@ impl<'a> Ctx<'a> {
     pub(crate) fn is_on_map(&self, at: Vec2) -> bool {
         let [low, high] = self.raw.ground().bounds().map(Vec2::from);
         at.cmpge(low).all() && at.cmple(high).all()
-    }
-
-    pub(super) fn on_ground(&self, at: Vec2) -> [f32; 3] {
-        [at.x, self.raw.ground().height(at.into()), at.y]
     }
 
     /// Where an entity or a ghost is.
@@ -49,8 +36,11 @@ impl<'a> Ctx<'a> {
         Ok(self.raw.entity(entity).ok_or(Error::NoEntity(entity))?.body.facing().into())
     }
 
-    /// The distance between two entities.
+    /// The distance between two entities. In a level it includes height, and is over 10 m if a floor is between them.
     pub fn distance(&self, a: Entity, b: Entity) -> Result<f32> {
+        if let Some(level) = self.raw.level() {
+            return Ok(level.separation(self.position_3d(a)?.into(), self.position_3d(b)?.into()));
+        }
         Ok(self.position(a)?.distance(self.position(b)?))
     }
 
@@ -72,19 +62,24 @@ impl<'a> Ctx<'a> {
 
     /// One of the places where new characters appear, at random.
     pub fn spawn_point(&mut self) -> Vec2 {
-        let places = &self.land().spawn_points;
-        places[self.random().below(places.len() as u32) as usize]
+        flat(self.spawn_point_3d().into())
     }
 
     /// Whether an entity can stand at a position.
     #[must_use]
     pub fn is_free(&self, at: Vec2) -> bool {
+        if self.raw.level().is_some() {
+            return self.on_ground(at).is_ok_and(|at| self.is_free_3d(at));
+        }
         crate::map::is_free(self.raw.ground(), at) && self.raw.obstacles().is_free(at.into())
     }
 
     /// Whether two positions are on the map, with no wall between them.
     #[must_use]
     pub fn line_of_sight(&self, from: Vec2, to: Vec2) -> bool {
+        if self.raw.level().is_some() {
+            return self.line_of_sight_3d(self.at_chest(from), self.at_chest(to));
+        }
         self.is_on_map(from)
             && self.is_on_map(to)
             && self.raw.ground().sight(from.into(), to.into()) >= 1.0
@@ -94,10 +89,7 @@ impl<'a> Ctx<'a> {
     /// The entities and ghosts within a radius, nearest first.
     #[must_use]
     pub fn near(&self, centre: Vec2, radius: f32) -> Vec<Entity> {
-        let mut found = Vec::new();
-        self.raw.each_near([centre.x, 0.0, centre.y], radius, |near| found.push((near.distance_sq, near.entity)));
-        found.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        found.into_iter().map(|(_, entity)| entity).collect()
+        self.near_3d(self.best_guess(centre), radius)
     }
 
     /// The nearest other entity or ghost within a radius that has a component.
@@ -119,6 +111,9 @@ impl<'a> Ctx<'a> {
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.
     #[must_use]
     pub fn raycast(&self, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> {
+        if self.raw.level().is_some() {
+            return self.raycast_3d(self.at_chest(from), self.at_chest(to), radius);
+        }
         if !self.is_on_map(from) {
             return Vec::new();
         }
@@ -136,10 +131,10 @@ impl<'a> Ctx<'a> {
         if self.is_led_out(entity) && self.behaviour() >= 2 {
             return self.lead_out_to(entity, to);
         }
-        if self.is_free(to) && self.raw.jump(entity, self.on_ground(to)) { Ok(()) } else { Err(Error::Blocked(to)) }
+        self.teleport_3d(entity, self.on_ground(to)?)
     }
 
-    /// Moves an entity by an offset. It stops at walls, and slides along them.
+    /// Moves an entity by an offset. It stops at walls, and slides along them. In a level it climbs and falls.
     #[inline]
     pub fn walk(&mut self, entity: Entity, by: Vec2) -> Result {
         if by.is_finite() && self.raw.amble(entity, by.into()) {
@@ -150,15 +145,15 @@ impl<'a> Ctx<'a> {
 
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
     pub fn walk_towards(&mut self, entity: Entity, target: Vec2, speed: f32) -> Result<Walk> {
+        self.walk_towards_3d(entity, self.best_guess(target), speed)
+    }
+
+    pub(super) fn walk_on_map(&mut self, entity: Entity, target: Vec2, reach: f32) -> Result<Walk> {
         let from = self.position(entity)?;
-        if self.raw.get::<Stored<crate::Wall>>(entity).is_some_and(|wall| !wall.0.is_open) {
-            return Err(Error::Misused("a closed Wall blocks its own path; move it with `walk` or `dash`"));
-        }
         let next = self
             .is_on_map(target)
             .then(|| self.raw.obstacles().way(self.raw.ground(), from.into(), target.into(), PATH_WITHIN_M));
         let Some(next) = next.flatten().map(Vec2::from) else { return Ok(Walk::NoPath) };
-        let reach = (speed * self.delta().as_secs_f32()).max(0.0);
         self.walk(entity, (next - from).clamp_length_max(reach))?;
         self.face(entity, next - from)?;
         Ok(if next == target && from.distance(target) <= reach { Walk::Arrived } else { Walk::Walking })

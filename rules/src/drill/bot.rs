@@ -76,6 +76,12 @@ impl<'a> Bot<'a> {
         self.turn.position.into()
     }
 
+    /// The same with its height.
+    #[must_use]
+    pub fn position_3d(&self) -> crate::Vec3 {
+        crate::map::at_zero(self.position()).with_y(self.turn.height)
+    }
+
     /// The template of the instance that it is in, or `None` in the world.
     #[must_use]
     pub fn instance(&self) -> Option<&str> {
@@ -134,6 +140,7 @@ impl<'a> Bot<'a> {
         let (position, memory) = (self.position(), &mut *self.memory);
         let has_moved = std::mem::replace(&mut memory.last_position, position).distance(position) > 0.01;
         memory.stuck_turns = if has_moved { 0 } else { memory.stuck_turns + 1 };
+        self.turn.jumps |= memory.stuck_turns == STUCK_TURNS;
         if position.distance(target) < 0.5 {
             self.stop();
         } else if memory.stuck_turns > STUCK_TURNS {
@@ -149,6 +156,11 @@ impl<'a> Bot<'a> {
     /// Walks on, and turns about every two seconds.
     pub fn wander(&mut self) {
         self.turn.wander();
+    }
+
+    /// Jumps, if it stands in a level.
+    pub fn jump(&mut self) {
+        self.turn.jumps = true;
     }
 
     /// Stops walking.
@@ -175,6 +187,7 @@ impl<'a> Bot<'a> {
         self.wander();
         if self.random().below(3) == 0 {
             self.call_randomly();
+            self.turn.jumps = self.rules.has_levels() && self.random().below(5) == 0;
         }
     }
 }

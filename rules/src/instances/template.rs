@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use glam::Vec2;
+use glam::Vec3;
 use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
@@ -283,7 +283,7 @@ fn receiver<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static
 
 impl Plan {
     /// Where the character with this number in the order of invitations arrives.
-    pub(crate) fn entrance(&self, number: u32) -> Vec2 {
+    pub(crate) fn entrance(&self, number: u32) -> Vec3 {
         self.land.spawn_points[number as usize % self.land.spawn_points.len()]
     }
 }

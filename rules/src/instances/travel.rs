@@ -3,7 +3,7 @@
 //! Each map is a template with one persistent instance, which opens with its first visitor. `visit.rs` returns a
 //! character to its map after a dungeon or a sign-out.
 
-use glam::Vec2;
+use glam::Vec3;
 use marchland_region_core::Record;
 
 use super::registry::{Members, Name, Registry, Request};
@@ -24,7 +24,7 @@ pub(super) const WORLD_CODE: u32 = 0;
 #[derive(Clone, Copy)]
 pub(crate) struct Destination {
     pub(crate) map: u32,
-    pub(super) at: Option<Vec2>,
+    pub(super) at: Option<Vec3>,
 }
 
 /// The part of a request to enter that only maps have.
@@ -32,11 +32,11 @@ pub(crate) struct Destination {
 #[message(name = "MarchlandPassage")]
 pub(crate) struct Passage {
     pub(super) map: u32,
-    pub(super) at: Option<Vec2>,
+    pub(super) at: Option<Vec3>,
     /// The serial of the instance in which the character asked. If it has left that meanwhile, it stays where it is.
     pub(super) origin: u64,
     /// The last position before the portal. The character keeps walking until the map sends for it.
-    pub(super) from: Option<Vec2>,
+    pub(super) from: Option<Vec3>,
 }
 
 /// Finds maps and their points by name.
@@ -81,10 +81,17 @@ impl Rules {
         Atlas { world: &self.land, templates: &self.app.templates }
     }
 
-    pub(crate) fn stay_of(&self, record: &Record) -> Option<(&'static str, [f32; 2])> {
+    pub(crate) fn has_levels(&self) -> bool {
+        self.atlas().lands().any(|(_, land)| land.level().is_some())
+    }
+
+    pub(crate) fn stay_of(&self, record: &Record) -> Option<(&'static str, [f32; 3])> {
         let Stored(Visit { stay, inside, .. }) = record.get()?;
-        let ([x, _, z], stay) = (record.body.position, stay.filter(|stay| [0, stay.serial].contains(&inside))?);
-        Some((self.app.templates.get(stay.passage?.map).ok()?.name, if inside == 0 { stay.at.into() } else { [x, z] }))
+        let (position, stay) = (record.body.position, stay.filter(|stay| [0, stay.serial].contains(&inside))?);
+        Some((
+            self.app.templates.get(stay.passage?.map).ok()?.name,
+            if inside == 0 { stay.at.into() } else { position },
+        ))
     }
 }
 
@@ -113,14 +120,14 @@ impl Ctx<'_> {
         self.attempt(|ctx| ctx.go(character, to, None))
     }
 
-    pub(crate) fn go(&mut self, who: Entity, Destination { map, at }: Destination, from: Option<Vec2>) -> Result {
+    pub(crate) fn go(&mut self, who: Entity, Destination { map, at }: Destination, from: Option<Vec3>) -> Result {
         let id = self.character(who)?.id;
         let is_signing_in = !self.raw.is_pooled() && self.visit(who).is_some_and(|visit| visit.stay.is_some());
         if is_signing_in {
             self.raw.remove::<Stored<Visit>>(who);
         }
         if map == self.map_code() {
-            let at = at.or_else(|| (!is_signing_in).then(|| self.spawn_point()));
+            let at = at.or_else(|| (!is_signing_in).then(|| self.spawn_point_3d()));
             at.inspect(|at| self.put_at(who, *at));
             return Ok(());
         }
@@ -136,7 +143,7 @@ impl Ctx<'_> {
     }
 
     /// See [`Game::move_to_map`](marchland_region_core::Game::move_to_map).
-    pub(crate) fn move_to_map(&mut self, who: Entity, map: &str, at: Option<Vec2>) -> bool {
+    pub(crate) fn move_to_map(&mut self, who: Entity, map: &str, at: Option<Vec3>) -> bool {
         if !map.is_empty() {
             self.run_logged("moving a character to a map", Some(who), |ctx| {
                 ctx.go(who, Destination { map: ctx.rules.atlas().code(map)?, at }, None)

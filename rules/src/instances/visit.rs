@@ -3,13 +3,14 @@
 //! The character carries its way back, and the serial of the instance that it is in. One rule covers every failure: a
 //! pooled region sends a character home unless that serial is the one of its open instance.
 
-use glam::Vec2;
+use glam::{Vec2, Vec3, Vec3Swizzles};
+use marchland_region_core::level::Level;
 use marchland_types::{RegionId, planted};
 
 use super::travel::{Destination, Passage, WORLD_CODE};
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
-use crate::map::is_free;
+use crate::map::{at_zero, is_free};
 use crate::rules::run_hooks;
 use crate::{CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
@@ -19,7 +20,7 @@ use crate::{CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 pub(super) struct Lead {
     pub(super) serial: u64,
     pub(super) region: u32,
-    pub(super) at: Vec2,
+    pub(super) at: Vec3,
     /// See [`lead_with`](super::lead_with).
     pub(super) is_follower: bool,
     /// It may not enter once its seat has expired, because its request is refunded then.
@@ -35,7 +36,7 @@ pub(super) struct Lead {
 pub(crate) struct Visit {
     /// The region and the position at which it left the world.
     home_region: u32,
-    home: Vec2,
+    home: Vec3,
     /// The serial of its instance, or 0.
     pub(super) inside: u64,
     is_ready: bool,
@@ -43,7 +44,7 @@ pub(crate) struct Visit {
     /// Where it is to go next.
     pub(super) lead: Option<Lead>,
     /// Where it appears in the world, if not at `home`.
-    pub(super) exit: Option<Vec2>,
+    pub(super) exit: Option<Vec3>,
     /// The map that it is on or has come from. It returns there instead of home.
     pub(super) stay: Option<Lead>,
 }
@@ -58,6 +59,15 @@ pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
 }
 
 impl Ctx<'_> {
+    /// Only a level's heights are stored. Any other ground computes them.
+    fn stored_position(&self, who: Entity) -> Result<Vec3> {
+        self.position_3d(who).map(|at| self.without_hills(at))
+    }
+
+    pub(crate) fn without_hills(&self, at: Vec3) -> Vec3 {
+        if self.raw.level().is_some() { at } else { at.with_y(0.0) }
+    }
+
     pub(super) fn visit(&self, who: Entity) -> Option<&Visit> {
         self.raw.get::<Stored<Visit>>(who).map(|visit| &visit.0)
     }
@@ -99,8 +109,20 @@ impl Ctx<'_> {
     /// Like [`Ctx::lead_out`], to any free place of the world's map, such as a graveyard. It also works on a
     /// further map.
     pub fn lead_out_to(&mut self, character: Entity, to: Vec2) -> Result {
-        if !self.raw.ground().of_world().map_or_else(|| self.rules.land.is_free(to), |ground| is_free(ground, to)) {
-            return Err(Error::Blocked(to));
+        let land = &self.rules.land;
+        let floor = |level: &Level| land.marked_at(to).next().or_else(|| level.floors(to.into()).pop().map(Vec3::from));
+        self.lead_out_to_3d(character, land.level_3d().and_then(floor).unwrap_or(at_zero(to)))
+    }
+
+    /// Like [`Ctx::lead_out_to`], which takes the lowest floor of a 3D level.
+    pub fn lead_out_to_3d(&mut self, character: Entity, to: Vec3) -> Result {
+        let has_room = match (self.raw.ground().of_world(), self.rules.land.level()) {
+            (Some(ground), _) => is_free(ground, to.xz()),
+            (None, Some(level)) => level.landing(to.into(), &[]).is_some(),
+            (None, None) => self.rules.land.is_free(to.xz()),
+        };
+        if !has_room {
+            return Err(Error::Blocked(to.xz()));
         }
         if self.is_further_map() {
             return self.go(character, Destination { map: WORLD_CODE, at: Some(to) }, None);
@@ -146,15 +168,15 @@ impl Ctx<'_> {
         for (who, lead) in led.collect::<Vec<_>>() {
             let (region, stay) = (self.raw.region().0, self.visit_mut(who).stay);
             let from = lead.passage.filter(|_| stay.is_none()).and_then(|passage| passage.from);
-            let home = from.or(self.position(who).ok()).unwrap_or_default();
+            let home = from.or(self.stored_position(who).ok()).unwrap_or_default();
             *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), stay, ..Visit::default() };
             self.journey(who, lead.region, lead.at);
         }
     }
 
-    fn journey(&mut self, who: Entity, region: u32, to: Vec2) {
+    fn journey(&mut self, who: Entity, region: u32, to: Vec3) {
         self.leave_areas(who);
-        self.raw.send_away(who, RegionId(region), [to.x, 0.0, to.y]);
+        self.raw.send_away(who, RegionId(region), to.into());
     }
 
     /// A character has appeared in the world by a handoff or a sign-in. Its position may be one of another map.
@@ -174,9 +196,9 @@ impl Ctx<'_> {
         }
     }
 
-    pub(super) fn put_at(&mut self, who: Entity, at: Vec2) {
+    pub(super) fn put_at(&mut self, who: Entity, at: Vec3) {
         // The map may have changed in an upgrade.
-        let place = self.raw.free_place([at.x, 0.0, at.y]);
+        let place = self.raw.free_place(at.into());
         let _ = self.raw.jump(who, place);
     }
 
@@ -188,7 +210,7 @@ impl Ctx<'_> {
         let stay = visit.lead.filter(|lead| lead.passage.is_some()).or(self.visit_mut(who).stay);
         (self.visit_mut(who).lead, self.visit_mut(who).stay) = (rejoin.or(stay), stay);
         if self.raw.is_pooled() {
-            self.raw.teleport(who, [visit.home.x, 0.0, visit.home.y]);
+            self.raw.teleport(who, visit.home.into());
         }
     }
 
@@ -197,7 +219,7 @@ impl Ctx<'_> {
         let (id, until) =
             (self.character_id(who).filter(|id| self.is_inside(*id))?, self.now() + self.plan()?.rejoin_within?);
         self.hosted_mut().seats.insert(id, until);
-        let (serial, region, at) = (self.info()?.serial, self.raw.region().0, self.position(who).ok()?);
+        let (serial, region, at) = (self.info()?.serial, self.raw.region().0, self.stored_position(who).ok()?);
         Some(Lead {
             serial,
             region,
@@ -219,7 +241,8 @@ impl Ctx<'_> {
             self.count_visitors();
             self.tell_watchers(InstanceChange::Left { character });
         }
-        let (at, is_open) = (self.position(who).unwrap_or_default(), inside.is_some_and(|serial| self.is_open(serial)));
+        let (at, is_open) =
+            (self.stored_position(who).unwrap_or_default(), inside.is_some_and(|serial| self.is_open(serial)));
         let visit = self.visit_mut(who);
         visit.stay = match visit.stay.filter(|_| visit.exit.is_none()) {
             Some(stay) if Some(stay.serial) == inside => (is_open && !visit.is_led_out).then_some(Lead { at, ..stay }),
@@ -254,7 +277,7 @@ impl Ctx<'_> {
                 self.leave_instance(who);
                 // Planted: a character leaves for the world at the position that it had in the instance.
                 if planted!("way-back-forgotten") {
-                    self.visit_mut(who).home = self.position(who).unwrap_or_default();
+                    self.visit_mut(who).home = self.stored_position(who).unwrap_or_default();
                 }
                 let stay = self.visit_mut(who).stay.filter(|_| lead.is_none());
                 stay.inspect(|_| self.visit_mut(who).lead = stay);

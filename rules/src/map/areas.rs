@@ -6,17 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use glam::Vec2;
+use glam::{Vec2, Vec3, Vec3Swizzles};
 use marchland_region_core::WALKER_RADIUS_M;
 use marchland_region_core::boxes::{Boxes, around};
+use marchland_region_core::level::Level;
 
 use crate::app::Named;
 use crate::data::Stored;
 use crate::instances::travel::Destination;
 use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
 
-/// A little more than a character, so that it also touches a door that is drawn on a wall.
-const TOUCH_M: f32 = WALKER_RADIUS_M + 0.02;
+/// A character counts as this much larger, so that it also touches a door that is drawn on a wall.
+const MARGIN_M: f32 = 0.02;
 /// A closed wall locks a portal if it is this near to the character, on the way to the portal's centre.
 const DOOR_WITHIN_M: f32 = 2.0;
 /// A character that has asked for another map asks again only after this long.
@@ -50,27 +51,43 @@ pub(crate) struct Area {
 pub(crate) struct Areas {
     by_id: BTreeMap<u32, Area>,
     index: Boxes<u32>,
+    /// The radius and height of a character.
+    size: [f32; 2],
+    is_side_view: bool,
 }
 
 impl Areas {
-    pub(crate) fn new(by_id: BTreeMap<u32, Area>) -> Self {
-        Self { index: by_id.iter().map(|(id, area)| (area.object.bounds().map(Into::into), *id)).collect(), by_id }
+    pub(crate) fn new(by_id: BTreeMap<u32, Area>, level: Option<&Level>) -> Self {
+        let index = by_id.iter().map(|(id, area)| (area.object.bounds().map(Into::into), *id)).collect();
+        let [radius, height] = level.map_or([WALKER_RADIUS_M, 0.0], Level::character_size);
+        Self { by_id, index, size: [radius + MARGIN_M, height], is_side_view: level.is_some_and(Level::is_side_view) }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
-    fn touched(&self, line: [Vec2; 2]) -> BTreeSet<u32> {
-        let near = self.index.within(around(line.map(Into::into), TOUCH_M)).map(|(_, id)| *id);
-        near.filter(|id| touches(&self.by_id[id].outline, line)).collect()
+    fn touched(&self, line: [Vec3; 2]) -> BTreeSet<u32> {
+        let near = self.index.within(around(line.map(|at| at.xz().into()), self.size[0] + self.size[1]));
+        near.map(|(_, id)| *id).filter(|id| self.touches(&self.by_id[id], line)).collect()
+    }
+
+    fn touches(&self, Area { object, outline, .. }: &Area, line @ [from, to]: [Vec3; 2]) -> bool {
+        let ([radius, height], line) = (self.size, line.map(Vec3::xz));
+        let is_level =
+            |[bottom, top]: [f32; 2]| from.y.min(to.y) <= top + MARGIN_M && from.y.max(to.y) + height >= bottom;
+        // In a side view, the head and the feet touch it too.
+        let half = Vec2::Y * (height / 2.0 + MARGIN_M - radius);
+        let body = || [line.map(|at| at - half), line.map(|at| at + half), [line[1] - half, line[1] + half]];
+        object.heights.is_none_or(is_level) && touches(outline, line, radius)
+            || self.is_side_view && body().into_iter().any(|line| touches(outline, line, radius))
     }
 }
 
-fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2]) -> bool {
+fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2], radius: f32) -> bool {
     let is_near = |point: Vec2, [a, b]: [Vec2; 2]| {
         let share = (point - a).dot(b - a) / (b - a).length_squared().max(f32::MIN_POSITIVE);
-        point.distance_squared(a + (b - a) * share.clamp(0.0, 1.0)) < TOUCH_M * TOUCH_M
+        point.distance_squared(a + (b - a) * share.clamp(0.0, 1.0)) < radius * radius
     };
     let divides = |[a, b]: [Vec2; 2], [c, d]: [Vec2; 2]| (b - a).perp_dot(c - a) * (b - a).perp_dot(d - a) < 0.0;
     let meets = |edge @ [a, b]: [Vec2; 2]| {
@@ -133,7 +150,7 @@ impl Ctx<'_> {
 
     pub(crate) fn cross_areas(&mut self, before: &[(Entity, [f32; 3])]) {
         // All lines come first, because a handler can teleport any character.
-        let line = |&(who, [x, _, z]): &(Entity, [f32; 3])| Some((who, [Vec2::new(x, z), self.position(who).ok()?]));
+        let line = |&(who, from): &(Entity, [f32; 3])| Some((who, [from.into(), self.position_3d(who).ok()?]));
         for (who, line) in Vec::from_iter(before.iter().filter_map(line)) {
             let touched = self.land().areas.touched(line);
             if !touched.is_empty() || self.inside(who).is_some_and(|inside| !inside.ids.is_empty()) {
@@ -142,7 +159,7 @@ impl Ctx<'_> {
         }
     }
 
-    fn cross(&mut self, who: Entity, [from, to]: [Vec2; 2], touched: &BTreeSet<u32>) {
+    fn cross(&mut self, who: Entity, [from, to]: [Vec3; 2], touched: &BTreeSet<u32>) {
         let (areas, hooks, was) =
             (&self.land().areas, &self.rules.app.areas, self.inside(who).cloned().unwrap_or_default());
         let (entered, ids) = (touched - &was.ids, areas.touched([to; 2]));
@@ -151,14 +168,14 @@ impl Ctx<'_> {
         self.run_area_hooks(&hooks.left, who, &(&entered - &ids));
         // A character that has arrived on a portal must first step off it.
         let is_new = |id: &&u32| {
-            was.waits_at == Some(**id) || entered.contains(id) && !touches(&areas.by_id[id].outline, [from; 2])
+            was.waits_at == Some(**id) || entered.contains(id) && !areas.touches(&areas.by_id[id], [from; 2])
         };
         let portal =
             touched.iter().filter(is_new).map(|id| &areas.by_id[id]).find_map(|it| Some((&it.object, it.portal?)));
         let mut inside = Inside { serial: self.serial(), ids, waits_at: None, ..was };
         if let Some((portal, destination)) = portal {
-            let ahead = to.move_towards(portal.middle(), DOOR_WITHIN_M);
-            if self.now() < was.portals_from || self.raw.obstacles().sight(to.into(), ahead.into()) < 1.0 {
+            let ahead = to.xz().move_towards(portal.middle(), DOOR_WITHIN_M);
+            if self.now() < was.portals_from || self.is_door_between(to, ahead) {
                 inside.waits_at = Some(portal.id).filter(|id| inside.ids.contains(id));
             } else if self.use_portal(who, portal, destination, from) && destination.map != self.map_code() {
                 inside.portals_from = self.now() + PORTAL_PAUSE;
@@ -169,11 +186,20 @@ impl Ctx<'_> {
         }
     }
 
+    fn is_door_between(&self, at: Vec3, ahead: Vec2) -> bool {
+        let Some(level) = self.level_3d() else {
+            return self.raw.obstacles().sight(at.xz().into(), ahead.into()) < 1.0;
+        };
+        let from = level.chest(at.into());
+        let to = [ahead.x, from[1], ahead.y];
+        self.raw.sight_3d(from, to) < level.ray(from, to, &[])
+    }
+
     /// Returns whether the character may.
-    fn use_portal(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec2) -> bool {
+    fn use_portal(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec3) -> bool {
         let used = self.attempt_guarded(who, |ctx| {
             ctx.rules.app.areas.portal_checks.iter().try_for_each(|check| check(ctx, who, portal))?;
-            ctx.go(who, to, Some(from))
+            ctx.go(who, to, Some(ctx.without_hills(from)))
         });
         if let Err(error) = &used {
             self.log_failure("using a portal", error);

@@ -1,26 +1,29 @@
 //! A game's maps and their objects.
 
 pub(crate) mod areas;
+mod file;
 mod setup;
 pub(crate) mod wall;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::io;
+
 use std::path::Path;
 use std::str::FromStr;
 use std::sync::OnceLock;
 
-use glam::Vec2;
-use marchland_maps::{Loaded, MapError, Places, Reader, Report, Shape, TiledMap};
+use glam::{Vec2, Vec3, Vec3Swizzles};
+use marchland_maps::{Report, Shape, TiledMap};
+use marchland_region_core::level::Level;
 use marchland_region_core::{Ground, OpenGround, hash, mix};
 
-use crate::{AnyGround, Content, OrRefuse, Result, refuse};
+pub(crate) use self::file::Map;
+use crate::{AnyGround, OrRefuse, Result, refuse};
 
 /// The layer whose objects are the places where new characters appear.
 pub(crate) const SPAWN_LAYER: &str = "spawn";
 
-/// An object that a designer placed in Tiled.
+/// An object that a designer placed in Tiled or Godot.
 #[derive(Clone, Debug)]
 pub struct MapObject {
     /// Tiled's id for it, which stays the same when the map is edited.
@@ -29,6 +32,8 @@ pub struct MapObject {
     pub position: Vec2,
     drawn: marchland_maps::MapObject,
     shape: Shape,
+    /// Its underside and top in a 3D level.
+    pub(crate) heights: Option<[f32; 2]>,
 }
 
 impl MapObject {
@@ -37,7 +42,7 @@ impl MapObject {
     pub fn new(id: u32, class: &str, centre: Vec2, size: Vec2) -> Self {
         let (layer, name, properties) = Default::default();
         let drawn = marchland_maps::MapObject { layer, name, class: class.to_owned(), at: centre.into(), properties };
-        Self { id, position: centre, drawn, shape: Shape::rectangle(size.into()) }
+        Self { id, position: centre, drawn, shape: Shape::rectangle(size.into()), heights: None }
     }
 
     /// Adds a custom property.
@@ -45,6 +50,12 @@ impl MapObject {
     pub fn with(mut self, property: &str, value: impl Display) -> Self {
         self.drawn.properties.insert(property.to_owned(), value.to_string());
         self
+    }
+
+    /// In a 3D level, the position of a marker, or a point of the underside of an area.
+    #[must_use]
+    pub fn position_3d(&self) -> Vec3 {
+        at_zero(self.position).with_y(self.heights.unwrap_or_default()[0])
     }
 
     fn outline(&self) -> Vec<Vec2> {
@@ -97,6 +108,11 @@ impl MapObject {
     }
 }
 
+/// A place at height 0.
+pub(crate) fn at_zero(at: Vec2) -> Vec3 {
+    Vec3::new(at.x, 0.0, at.y)
+}
+
 pub(crate) fn is_free(ground: &dyn Ground, at: Vec2) -> bool {
     let [low, high] = ground.bounds().map(Vec2::from);
     at.cmpge(low).all() && at.cmple(high).all() && ground.is_free(at.into())
@@ -107,26 +123,23 @@ pub(crate) fn is_free(ground: &dyn Ground, at: Vec2) -> bool {
 pub(crate) struct Land {
     pub(crate) map: Option<Map>,
     /// At least one.
-    pub(crate) spawn_points: Vec<Vec2>,
+    pub(crate) spawn_points: Vec<Vec3>,
     open_side_m: f32,
     /// See [`App::add_map_object`](crate::App::add_map_object).
     added: Vec<MapObject>,
     areas: areas::Areas,
     /// The indexes of the map's objects, by their [`plain`] names.
     names: OnceLock<BTreeMap<String, Vec<usize>>>,
+    marks: OnceLock<Vec<Vec3>>,
 }
 
 impl Land {
     pub(crate) fn open(side_m: f32) -> Self {
-        Self { spawn_points: vec![Vec2::splat(side_m / 2.0)], open_side_m: side_m, ..Self::default() }
+        Self { spawn_points: vec![at_zero(Vec2::splat(side_m / 2.0))], open_side_m: side_m, ..Self::default() }
     }
 
     pub(crate) fn drawn(map: Map) -> Self {
-        Self {
-            spawn_points: map.drawn.places(SPAWN_LAYER).map(Vec2::from).collect(),
-            map: Some(map),
-            ..Self::default()
-        }
+        Self { spawn_points: map.spawn_points.clone(), map: Some(map), ..Self::default() }
     }
 
     fn file(&self) -> &'static str {
@@ -139,81 +152,71 @@ impl Land {
 
     /// Where a character arrives that is sent to the object with this name. A door is often drawn on a wall, so that is
     /// the nearest free place within 2 m.
-    pub(crate) fn point(&self, name: &str) -> Result<Vec2> {
+    pub(crate) fn point(&self, name: &str) -> Result<Vec3> {
         let (file, objects) = (self.file(), self.map.as_ref().map_or(&[][..], |map| &map.objects));
         let names = self.names.get_or_init(|| {
             let mut names = BTreeMap::<_, Vec<_>>::new();
             objects.iter().enumerate().for_each(|(at, it)| names.entry(plain(it.name())).or_default().push(at));
             names
         });
-        let middle = match names.get(&plain(name)).map_or(&[][..], Vec::as_slice) {
+        let object = match names.get(&plain(name)).map_or(&[][..], Vec::as_slice) {
             [] => return refuse(format!("{file} has no object named {name:?}")),
-            [only] => objects[*only].middle(),
+            [only] => &objects[*only],
             all => return refuse(format!("{file} has {} objects named {name:?}", all.len())),
         };
+        let middle = object.middle();
+        if let Some(level) = self.level() {
+            let floor = level.floor_near([middle.x, object.position_3d().y, middle.y], &[]).map(Vec3::from);
+            return floor.or_refuse(format!("{name:?} in {file} is deep in a wall, or has no floor below it"));
+        }
         let offsets = (-8..=8).flat_map(|y| (-8..=8).map(move |x| Vec2::new(x as f32, y as f32) / 4.0));
         let nearest = offsets.filter(|by| self.is_free(middle + *by)).min_by(|a, b| a.length().total_cmp(&b.length()));
-        nearest.map(|by| middle + by).or_refuse(format!("{name:?} in {file} is deep in a wall, or outside the map"))
+        nearest
+            .map(|by| at_zero(middle + by))
+            .or_refuse(format!("{name:?} in {file} is deep in a wall, or outside the map"))
     }
 
     pub(crate) fn is_free(&self, at: Vec2) -> bool {
-        match &self.map {
-            Some(map) => is_free(&map.drawn.ground, at),
-            None => is_free(&OpenGround::new(self.open_side_m), at),
-        }
+        is_free(&self.ground(), at)
+    }
+
+    pub(crate) fn level(&self) -> Option<&Level> {
+        Some(&self.map.as_ref()?.level.as_ref()?.level)
+    }
+
+    pub(crate) fn level_3d(&self) -> Option<&Level> {
+        self.level().filter(|level| !level.is_side_view())
+    }
+
+    pub(crate) fn tiled(&self) -> Option<&(TiledMap, Report)> {
+        self.map.as_ref()?.tiled.as_ref()
+    }
+
+    /// The spawn points and objects of a 3D level that are exactly at a place.
+    pub(crate) fn marked_at(&self, at: Vec2) -> impl Iterator<Item = Vec3> {
+        let key = |at: Vec2| (at + 0.0).to_array().map(f32::to_bits);
+        let marks = self.marks.get_or_init(|| {
+            let objects = self.objects().filter(|it| it.heights.is_some() && it.drawn.layer != SPAWN_LAYER);
+            let mut marks = Vec::from_iter(objects.map(MapObject::position_3d).chain(self.spawn_points.clone()));
+            marks.sort_by_key(|mark| key(mark.xz()));
+            marks
+        });
+        marks[marks.partition_point(|mark| key(mark.xz()) < key(at))..]
+            .iter()
+            .copied()
+            .take_while(move |it| it.xz() == at)
     }
 
     pub(crate) fn ground(&self) -> AnyGround {
-        match &self.map {
-            Some(map) => AnyGround::new(map.drawn.ground.clone()),
-            None => AnyGround::new(OpenGround::new(self.open_side_m)),
+        match (self.level(), self.tiled()) {
+            (Some(level), _) => AnyGround::new(level.clone()),
+            (None, Some((map, _))) => AnyGround::new(map.ground.clone()),
+            (None, None) => AnyGround::new(OpenGround::new(self.open_side_m)),
         }
     }
 
     pub(crate) fn hash(&self) -> u64 {
         self.added.iter().fold(self.map.as_ref().map_or(self.open_side_m.to_bits().into(), Map::hash), MapObject::hash)
-    }
-}
-
-pub(crate) struct Map {
-    pub(crate) path: &'static str,
-    pub(crate) drawn: TiledMap,
-    pub(crate) objects: Vec<MapObject>,
-    pub(crate) report: Report,
-}
-
-impl Map {
-    /// `files` are the tilesets and templates that the map names.
-    pub(crate) fn load(map: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
-        let mut read = |path: &Path| {
-            let wanted = normalised(path);
-            let file = files.iter().chain([&map]).find(|file| normalised(file.path.as_ref()) == wanted);
-            let missing =
-                || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
-            file.map(|file| file.bytes.to_vec()).ok_or_else(missing)
-        };
-        let Loaded { map: drawn, ids, shapes, report, .. } =
-            reader.load_with(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;
-        let object = |((drawn, id), shape): ((&marchland_maps::MapObject, u32), Shape)| MapObject {
-            id,
-            shape,
-            position: drawn.at.into(),
-            drawn: drawn.clone(),
-        };
-        Ok(Self {
-            path: map.path,
-            objects: drawn.objects.iter().zip(ids).zip(shapes).map(object).collect(),
-            drawn,
-            report,
-        })
-    }
-
-    /// A hash of what rules can read. It does not depend on how the file was saved, such as its line endings.
-    pub(crate) fn hash(&self) -> u64 {
-        let ground = &self.drawn.ground;
-        let [width, depth] = ground.size().map(|tiles| tiles as i32);
-        let solid: Vec<u8> = (0..width * depth).map(|at| ground.is_solid(at % width, at / width).into()).collect();
-        self.objects.iter().fold(hash(mix(width as u64, ground.tile_m().to_bits().into()), &solid), MapObject::hash)
     }
 }
 

@@ -16,7 +16,7 @@ const OPEN_SIDE_M: f32 = 200.0;
 /// Tiled also saves tilesets as `.json`, and a game may have other JSON files.
 fn is_map(file: &Content) -> bool {
     match &*file.path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase() {
-        "tmx" | "tmj" => true,
+        "tmx" | "tmj" | "level" => true,
         "json" => {
             let text = String::from_utf8_lossy(file.bytes).replace(['\0', '\u{feff}', '\u{fffd}'], "");
             // The reader says what is wrong with a damaged one.
@@ -125,6 +125,10 @@ impl App {
         if !errors.iter().any(|error| matches!(error, SetupError::Map(_))) {
             self.find_areas(&mut world);
         }
+        let atlas = Atlas { world: &world, templates: &self.templates };
+        if self.has_walls() && atlas.lands().any(|(_, land)| land.level_3d().is_some()) {
+            self.component::<crate::WallHeight>();
+        }
         (world, entities)
     }
 
@@ -158,7 +162,7 @@ impl App {
                     errors.push(SetupError::ObjectId { file, id, selector });
                 }
             }
-            Areas::new(areas)
+            Areas::new(areas, land.level())
         }));
         let lands = [world].into_iter().chain(self.templates.plans.values_mut().map(|plan| &mut plan.land));
         self.has_areas = found.iter().any(|areas| !areas.is_empty());

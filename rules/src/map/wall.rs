@@ -18,6 +18,14 @@ pub struct Wall {
     pub is_open: bool,
 }
 
+/// How far a [`Wall`] in a 3D level reaches above its entity, instead of 2.5 m. A map object's wall gets its height.
+#[derive(Component, Clone, Copy, Debug, PartialEq)]
+#[component(seen_by = everyone)]
+pub struct WallHeight {
+    /// Up to [`WALL_SIDE_MAX_M`].
+    pub metres: f32,
+}
+
 impl Wall {
     /// A closed one. Each side can be up to [`WALL_SIDE_MAX_M`].
     #[must_use]
@@ -46,7 +54,9 @@ impl Wall {
             Some(_) if view.is_hidden() => return Err(HIDDEN_WALL),
             _ => {}
         }
-        let is_full = !ctx.raw.set_wall(entity, wall.filter(|wall| !wall.is_open).map(|wall| wall.size.into()));
+        let height = ctx.level_3d().and_then(|_| ctx.raw.get::<Stored<WallHeight>>(entity)).map(|it| it.0.metres);
+        let is_full =
+            !ctx.raw.set_wall_3d(entity, wall.filter(|wall| !wall.is_open).map(|wall| wall.size.into()), height);
         Error::check_limit(WALLS_MAX + usize::from(is_full), WALLS_MAX, || "the closed walls of a region".into())
     }
 }

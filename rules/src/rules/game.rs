@@ -136,20 +136,19 @@ impl Game for Rules {
         self.app.templates.names()
     }
 
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         let Some(Ok(world)) = self.app.templates.maps().next().map(|_| self.ground(&self.app.parameters)) else {
             return Vec::new();
         };
-        let corner =
-            |land: &crate::map::Land| land.map.as_ref().map_or(world.bounds(), |it| it.drawn.ground.bounds())[1];
-        self.atlas().names().map(|(name, _, land)| (name, corner(land))).collect()
+        let bounds = |land: &crate::map::Land| if land.map.is_some() { land.ground().bounds() } else { world.bounds() };
+        self.atlas().names().map(|(name, _, land)| (name, bounds(land))).collect()
     }
 
-    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 2])> {
+    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 3])> {
         self.stay_of(character)
     }
 
-    fn move_to_map(&self, raw: &mut Context<'_, Self>, who: Entity, map: &str, at: Option<[f32; 2]>) -> bool {
+    fn move_to_map(&self, raw: &mut Context<'_, Self>, who: Entity, map: &str, at: Option<[f32; 3]>) -> bool {
         self.with_ctx(raw, |ctx| ctx.move_to_map(who, map, at.map(Into::into)))
     }
 
@@ -206,8 +205,8 @@ impl Game for Rules {
         if let Some(game) = self.wrapped() {
             return game.enter(raw, character, name);
         }
-        let at = self.with_ctx(raw, |ctx| ctx.spawn_point());
-        Spawn::new(CHARACTER_KIND).at([at.x, 0.0, at.y])
+        let at = self.with_ctx(raw, |ctx| ctx.spawn_point_3d());
+        Spawn::new(CHARACTER_KIND).at(at.into())
     }
 
     fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
@@ -418,6 +417,20 @@ impl Game for Rules {
         self.wrapped()
             .filter(|game| game.watches_movement() && !raw.is_pooled())
             .inspect(|game| game.moved(raw, before));
+    }
+
+    fn landed(&self, raw: &mut Context<'_, Self>, who: Entity, speed: f32) {
+        self.wrapped().filter(|_| !raw.is_pooled()).inspect(|game| game.landed(raw, who, speed));
+        self.with_ctx(raw, |ctx| ctx.land_entity(who, speed));
+    }
+
+    fn fell_out(&self, raw: &mut Context<'_, Self>, who: Entity) {
+        if self.with_ctx(raw, |ctx| ctx.run_fell_out(who)) {
+            match self.wrapped().filter(|_| !raw.is_pooled()) {
+                Some(game) => game.fell_out(raw, who),
+                None => self.with_ctx(raw, |ctx| ctx.rescue(who)),
+            }
+        }
     }
 
     fn linger_ms(&self) -> u64 {

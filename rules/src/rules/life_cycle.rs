@@ -1,6 +1,6 @@
 //! What the framework does when a world is created, upgraded or redrawn, and when a character enters.
 
-use glam::Vec2;
+use glam::{Vec2, Vec3Swizzles};
 use marchland_region_core::{Entrance, Ground};
 
 use super::Rules;
@@ -58,7 +58,7 @@ impl Rules {
         }
         ctx.greet_registry();
         self.spawn_map_objects(ctx, area, |ctx, error| ctx.log_failure("spawning a map object", &error));
-        if owns(ctx, area, self.land.spawn_points[0]) {
+        if owns(ctx, area, self.land.spawn_points[0].xz()) {
             ctx.announce_behaviour();
             run_systems(ctx, &self.app.hooks.world_created);
         }

@@ -87,22 +87,22 @@ impl Rules {
         &self.schema
     }
 
-    /// The map, if the game has one.
+    /// The main map, if that is a Tiled map.
     #[must_use]
     pub fn map(&self) -> Option<&TiledMap> {
-        self.land.map.as_ref().map(|map| &map.drawn)
+        self.land.tiled().map(|(map, _)| map)
     }
 
     /// How the map was read.
     #[must_use]
     pub fn map_report(&self) -> Option<&marchland_maps::Report> {
-        self.land.map.as_ref().map(|map| &map.report)
+        self.land.tiled().map(|(_, report)| report)
     }
 
     /// Logs how the main map and the further maps were read.
     pub fn log_map_reports(&self) {
         let lands = [&self.land].into_iter().chain(self.app.templates.maps().map(|(_, plan)| &plan.land));
-        lands.filter_map(|land| land.map.as_ref()).for_each(|map| map.report.log());
+        lands.filter_map(Land::tiled).for_each(|(_, report)| report.log());
     }
 
     /// Logs the [warnings](Table::warnings) of all tables. [`App::build`] runs before the server has a log.

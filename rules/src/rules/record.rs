@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use marchland_region_core::StoredState;
+use marchland_region_core::{Ground, StoredState};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ use super::Rules;
 use crate::app::TypeInfo;
 use crate::data::Stored;
 use crate::schema::{Notes, Origin, Queue, QueuedType, Refused, Role, StoredType};
-use crate::{Ctx, Message};
+use crate::{Ctx, Message, Vec2};
 
 /// What a region remembers about the rules that it has had.
 #[derive(Message, Default)]
@@ -29,6 +29,8 @@ pub(super) struct Record {
     assets: BTreeMap<String, String>,
     /// Its area changed in its first tick, so it has already filled the area that it began with.
     pub(super) is_redrawn_at_once: bool,
+    /// The corners of the 3D level that the world began with. Its regions divide that area.
+    level_bounds: Vec<Vec2>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -90,12 +92,29 @@ impl Rules {
             }
             _ => refused.to_string(),
         }));
+        refused.extend(self.check_bounds(&record.level_bounds));
         if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
+    }
+
+    fn check_bounds(&self, first: &[Vec2]) -> Option<String> {
+        let [low, high] = self.land.ground().bounds().map(Vec2::from);
+        match (first, self.land.level_3d()) {
+            ([], None) => None,
+            (&[a, b], Some(_)) if low.cmpge(a).all() && high.cmple(b).all() => None,
+            ([a, b], Some(_)) => Some(format!(
+                "the level reaches from {low} to {high}, but the world only from {a} to {b}; set the metadata \
+                 `bounds` on the scene's root, or start a new world"
+            )),
+            _ => Some("a world's main map cannot change between 2D and 3D; start a new world".into()),
+        }
     }
 
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
         let has_detail = ctx.behaviour() >= 2;
         let record = record(ctx);
+        if let Some(level) = self.land.level_3d().filter(|_| record.level_bounds.is_empty()) {
+            record.level_bounds = level.bounds().map(Vec2::from).into();
+        }
         record.assets.extend(self.app.goods.assets.signatures());
         let (mut types, mut detail) = record.parse().expect("it was checked before the upgrade");
         let stored = || self.app.stored.iter().filter(|ty| has_detail || self.app.is_hashed(&ty.name));

@@ -65,6 +65,10 @@ impl Ground for AnyGround {
         self.0.bounds()
     }
 
+    fn level(&self) -> Option<&marchland_region_core::level::Level> {
+        self.0.level()
+    }
+
     fn tiles(&self) -> Option<&marchland_region_core::TileGround> {
         self.0.tiles()
     }
@@ -152,6 +156,8 @@ forward! {
         fn timer(timer: Timer);
         fn tick();
         fn moved(before: &[(Entity, [f32; 3])]);
+        fn landed(who: Entity, speed: f32);
+        fn fell_out(who: Entity);
         fn departing(who: Entity, to: GroupId);
         fn arrived(who: Entity, from: GroupId);
         fn returned(letter: Letter<'_>);

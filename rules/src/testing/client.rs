@@ -31,6 +31,10 @@ pub(super) struct Client {
     pub(super) epoch: u64,
     /// Whether it acknowledges nothing.
     pub(super) is_stalled: bool,
+    /// Its next move begins with a jump.
+    pub(super) jumps: bool,
+    /// That of its last move.
+    pub(super) yaw: u32,
     /// The replies that no test has taken, by the number of their command.
     pub(super) replies: BTreeMap<u64, StoredReply>,
     pub(super) events: VecDeque<(u32, Bytes)>,

@@ -26,6 +26,7 @@ mod client;
 mod goods;
 mod instances;
 mod kept;
+mod levels;
 mod players;
 mod random;
 mod services;
@@ -350,12 +351,17 @@ impl TestWorld {
     /// Spawns an entity, and waits until it is in its region.
     #[track_caller]
     pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Entity {
+        self.spawn_near(at, move |ctx| ctx.spawn(at, components.copy()))
+    }
+
+    #[track_caller]
+    fn spawn_near(&mut self, at: Vec2, spawn: impl Fn(&mut Ctx<'_>) -> Result<Entity> + Send + 'static) -> Entity {
         let holds = |region: &&Region<Rules>| {
             let [low, high] = region.world().own_ground().unwrap_or_default().map(Vec2::from);
             at.cmpge(low).all() && at.cmplt(high).all()
         };
         let region = self.each_region().find(holds).map_or(1, |region| region.world().region().0);
-        let entity = self.run_in(region, move |ctx| ctx.spawn(at, components.copy())).expect("cannot spawn");
+        let entity = self.run_in(region, spawn).expect("cannot spawn");
         self.settle();
         entity
     }

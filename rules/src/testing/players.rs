@@ -6,7 +6,7 @@ use glam::Vec2;
 use marchland_proto::storage::{DetachOrder, StoredAction, StoredMove, stored_input::What};
 use marchland_region_core::{Code, Dossier, Game, Refusal};
 use marchland_types::SecretTag;
-use marchland_types::limits::TICK_MS;
+use marchland_types::limits::{JUMP, TICK_MS};
 use serde_json::Value as Json;
 
 use super::client::Client;
@@ -177,11 +177,12 @@ impl TestWorld {
         let (mut nearest_m, mut stuck) = (f32::MAX, 0);
         while stuck < PATIENCE_TICKS {
             self.wait_for(who);
-            let way = target - self.position(who);
+            let is_side_view = self.world_of(who).level().is_some_and(|level| level.is_side_view());
+            let way = (target - self.position(who)) * if is_side_view { Vec2::X } else { Vec2::ONE };
             let step_m =
                 self.rules.max_speed().max(self.rules.speed(self.world_of(who), who)) * TICK_MS as f32 / 1000.0;
             if way.length() < 0.01 || self.world_of(who).instance() != instance.as_ref() {
-                return self.settle();
+                return self.release_keys(who);
             }
             (nearest_m, stuck) = if way.length() < nearest_m { (way.length(), 0) } else { (nearest_m, stuck + 1) };
             self.step(who, (way / step_m).clamp_length_max(1.0));
@@ -196,11 +197,22 @@ impl TestWorld {
             self.step(who, direction);
             self.tick();
         }
+        self.release_keys(who);
+    }
+
+    /// Without another move, a flight would keep its direction.
+    fn release_keys(&mut self, who: Entity) {
+        if self.rules.has_levels() {
+            let yaw = self.client(who).yaw;
+            self.client(who).input(0, What::Move(StoredMove { x: 0.0, z: 0.0, yaw }));
+        }
         self.settle();
     }
 
     pub(super) fn step(&mut self, who: Entity, direction: Vec2) {
         let yaw = (direction.to_angle() * (256.0 / std::f32::consts::TAU)) as i32 as u32 & 255;
+        self.client(who).yaw = yaw;
+        let yaw = if std::mem::take(&mut self.client(who).jumps) { yaw | JUMP } else { yaw };
         self.client(who).input(TICK_MS as u32, What::Move(StoredMove { x: direction.x, z: direction.y, yaw }));
     }
 

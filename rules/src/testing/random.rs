@@ -38,6 +38,7 @@ impl TestWorld {
                     1..10 => *heading = Vec2::from_angle(random.between(0.0, TAU)),
                     10..14 => *heading = Vec2::ZERO,
                     14..80 => self.call_randomly(who, &mut random),
+                    80..90 if self.rules.has_levels() => self.client(who).jumps = true,
                     _ if self.region_of(who).is_some() => self.step(who, *heading),
                     _ => {}
                 }

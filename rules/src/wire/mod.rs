@@ -35,7 +35,7 @@ pub trait Value: Sized + Send + Sync + 'static {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a field of a component or message",
     label = "not supported",
-    note = "use bool, u8 to u64, i8 to i64, f32, f64, String, Bytes, Entity, Vec2, Duration, Time, a type with \
+    note = "use bool, u8 to u64, i8 to i64, f32, f64, String, Bytes, Entity, Vec2, Vec3, Duration, Time, a type with \
             `#[derive(Message)]`, or one Option, Vec, BTreeSet or BTreeMap of these",
     note = "`usize` and the order of a `HashMap` differ between machines: use u32 and BTreeMap"
 )]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use glam::Vec2;
+use glam::{Vec2, Vec3};
 use marchland_types::{CharacterId, EntityId, ItemId};
 
 use super::{DecodeError, Field, Input, Key, Value, WireType, write_varint};
@@ -176,33 +176,39 @@ impl Message for () {
     }
 }
 
-impl Message for Vec2 {
-    const NAME: &'static str = "Vec2";
-    const FIXED_SIZE: bool = true;
+macro_rules! vector {
+    ($ty:ident, $doc:literal, $($axis:ident = $number:literal),*) => {
+        impl Message for $ty {
+            const NAME: &'static str = stringify!($ty);
+            const FIXED_SIZE: bool = true;
 
-    fn zero() -> Self {
-        Self::ZERO
-    }
+            fn zero() -> Self {
+                Self::ZERO
+            }
 
-    fn duplicate(&self) -> Self {
-        *self
-    }
+            fn duplicate(&self) -> Self {
+                *self
+            }
 
-    fn write_fields(&self, out: &mut Vec<u8>) {
-        self.x.write_field(1, false, out);
-        self.y.write_field(2, false, out);
-    }
+            fn write_fields(&self, out: &mut Vec<u8>) {
+                $(self.$axis.write_field($number, false, out);)*
+            }
 
-    fn read_field(&mut self, key: Key, input: &mut Input<'_>) -> Result<(), DecodeError> {
-        match key.number {
-            1 => Field::read_field(&mut self.x, key, input),
-            2 => Field::read_field(&mut self.y, key, input),
-            _ => input.skip(key),
+            fn read_field(&mut self, key: Key, input: &mut Input<'_>) -> Result<(), DecodeError> {
+                match key.number {
+                    $($number => Field::read_field(&mut self.$axis, key, input),)*
+                    _ => input.skip(key),
+                }
+            }
+
+            fn describe(types: &mut Types) -> Type {
+                let axis = |name, number| schema::Field::new(name, number, Type::Scalar(Scalar::F32));
+                types.define::<Self>(Self::NAME, $doc, Kind::Struct, |_| vec![$(axis(stringify!($axis), $number)),*])
+            }
         }
-    }
-
-    fn describe(types: &mut Types) -> Type {
-        let axis = |name, number| schema::Field::new(name, number, Type::Scalar(Scalar::F32));
-        types.define::<Self>(Self::NAME, "Metres east and south.", Kind::Struct, |_| vec![axis("x", 1), axis("y", 2)])
-    }
+    };
 }
+
+vector!(Vec2, "Metres east and south.", x = 1, y = 2);
+// At height 0 it has the bytes of a `Vec2`, which stored visits to instances rely on.
+vector!(Vec3, "Metres east, up and south.", x = 1, y = 3, z = 2);

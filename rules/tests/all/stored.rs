@@ -5,10 +5,12 @@
 
 use std::sync::Arc;
 
-use marchland::Rules;
-use marchland::engine::testing::Country;
-use marchland::engine::{Game, Region};
+use marchland::engine::testing::{Country, Script};
+use marchland::engine::{Game, LogIndex, Region};
 use marchland::prelude::*;
+use marchland::{Rules, Vec3, Wall};
+use marchland_proto::storage::{StoredMove, stored_input::What};
+use marchland_types::limits::JUMP;
 
 use crate::{Diary, Gold, Purse, SECOND, Sign, base};
 
@@ -49,4 +51,33 @@ fn a_log_replays_to_the_recorded_hashes_and_its_checkpoint_opens() {
     assert_eq!(hashes, [11947262322421939301, 12966084460054949440]);
     let stored = Region::decode(Arc::new(self::rules()), include_bytes!("stored.state")).unwrap();
     assert_eq!(stored.state_hash(), hashes[1]);
+}
+
+fn level_rules() -> Arc<Rules> {
+    let mut app = App::new("stored");
+    app.map(content!("../maps/tests/levels/yard.level")).component::<Wall>();
+    app.each::<Sign>(|ctx, it| ctx.walk_towards_3d(it, Vec3::new(8.0, 3.0, -16.0), 5.0).map(drop));
+    app.on_entered(|ctx, _| {
+        ctx.spawn_3d(Vec3::new(0.0, 0.0, -6.0), Wall::new(Vec2::ONE))?;
+        ctx.spawn_3d(Vec3::new(8.0, 0.0, -16.0), Sign::default()).map(drop)
+    });
+    Arc::new(app.build().unwrap())
+}
+
+/// It ends with a flight, queued jumps, a wall with a height, and half of a path.
+#[test]
+fn so_does_a_log_on_a_level() {
+    let (mut script, mut region) = (Script::new(&*level_rules(), Vec::new()), Region::new(level_rules()));
+    script.enter(1, "Ada");
+    for tick in 0..70 {
+        if !(5..20).contains(&tick) {
+            script.input(1, 80, Some(What::Move(StoredMove { x: 1.0, z: 0.0, yaw: JUMP })));
+        }
+        script.tick();
+    }
+    (1..).zip(script.log()).for_each(|(index, entry)| drop(region.apply(LogIndex(index), entry).unwrap()));
+    assert!(region.own_state(CharacterId(1)).unwrap().gait.is_some_and(|gait| gait.rise.is_some()));
+    assert_eq!([region.content_hash(), region.state_hash()], [2789855980778382592, 10963325043440059941]);
+    let stored = Region::decode(level_rules(), include_bytes!("stored_level.state")).unwrap();
+    assert_eq!(stored.state_hash(), region.state_hash());
 }

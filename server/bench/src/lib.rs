@@ -18,6 +18,7 @@ mod failover;
 mod handoff;
 mod idle;
 mod instances;
+mod level;
 mod log;
 mod login;
 mod login_accounts;
@@ -117,6 +118,9 @@ enum What {
     Spread(spread::SpreadArgs),
     /// CPU time for players who are spread over many regions, versus the same players in one region.
     Sharding(sharding::ShardingArgs),
+    /// CPU time of a crowd on a 3D level versus flat ground, and the memory of 4 square kilometres of height map.
+    #[command(after_help = "Example: marchland bench level --json")]
+    Level(crowd::CrowdArgs),
     /// The directory's CPU time for a sign-in and for a border crossing, above that of an idle replica.
     Directory(directory::DirectoryArgs),
     /// Useful work when twice as many players come as the nodes can serve, versus the peak.
@@ -211,6 +215,7 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Login(it) => login::run(it, dir, talk).await?,
         What::Idle(it) => idle::run(it, dir, talk).await?,
         What::Spread(it) => spread::run(it, dir, talk).await?,
+        What::Level(it) => level::run(it, dir, talk).await?,
         What::Sharding(it) => sharding::run(it, dir).await?,
         What::Directory(it) => directory::run(it, dir).await?,
         What::Overload(it) => overload::run(it, dir).await?,

@@ -65,7 +65,7 @@ fn route_names(schema: Option<String>) -> Vec<(u32, String)> {
 
 /// Shows a bot what its client sees.
 pub fn observe(turn: &mut Turn, view: &PlayerView) {
-    turn.position = [view.own().x, view.own().z];
+    (turn.position, turn.height) = ([view.own().x, view.own().z], view.own().y);
     turn.instance = view.instance().map(|instance| instance.template.clone());
     let named = view.others().filter(|(_, other)| !other.name.is_empty());
     turn.names = named.map(|(_, other)| (EntityId(other.entity), other.name.clone())).collect();
@@ -81,4 +81,10 @@ pub fn observe(turn: &mut Turn, view: &PlayerView) {
 pub fn step_towards([x, z]: [f32; 2]) -> Move {
     let yaw = (z.atan2(x) / std::f32::consts::TAU * 256.0).rem_euclid(256.0) as u32 % 256;
     Move { x, z, yaw }
+}
+
+/// The same with a pending jump, which it takes.
+pub fn step_or_jump(heading: [f32; 2], jumps: &mut bool) -> Move {
+    let step = step_towards(heading);
+    if std::mem::take(jumps) { Move { yaw: step.yaw | marchland_types::limits::JUMP, ..step } } else { step }
 }

@@ -29,7 +29,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-pub use self::game::{Audit, Drilled, observe, step_towards};
+pub use self::game::{Audit, Drilled, observe, step_or_jump, step_towards};
 use self::player::Player;
 pub use self::report::{Counters, Report, Times, Window};
 use self::report::{LongestGap, Shared, times_in};

@@ -26,7 +26,7 @@ use super::truth::Truth;
 use super::walk::Walk;
 use super::ways::Ways;
 use super::{Behaviour, Target};
-use crate::step_towards;
+use crate::step_or_jump;
 
 /// Between two commands.
 const EVERY: Duration = Duration::from_millis(100);
@@ -218,7 +218,8 @@ impl Player {
                 cross(walk, &self.ways, client, rng);
                 script.turn.heading = walk.direction();
             }
-            truth.sent(client.input(What::Move(step_towards(script.turn.heading)), EVERY.as_millis() as u32)?, now);
+            let step = step_or_jump(script.turn.heading, &mut script.turn.jumps);
+            truth.sent(client.input(What::Move(step), EVERY.as_millis() as u32)?, now);
             for (code, body) in actions {
                 // A bot that fills the window loses these actions, but the earlier ones must still be sent.
                 script.asked.extend(ask(client, truth, now, code, body).map(|seq| (seq, code)));

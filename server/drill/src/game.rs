@@ -37,6 +37,7 @@ pub(super) async fn play(
                 bot(&mut turn);
                 turn.replies.clear();
                 session.heading = turn.heading;
+                session.jumps |= std::mem::take(&mut turn.jumps);
             }
             None => session.heading = [0.0; 2],
         }

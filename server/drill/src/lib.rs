@@ -43,6 +43,7 @@ use self::history::{Anomaly, Fault, Kind, Line, Plan, Recorder};
 use self::session::Session;
 pub use self::session::step_towards;
 use self::verdict::{Verdict, until_served};
+pub use marchland_bots::step_or_jump;
 
 const WORKLOAD: &str = "bot";
 const NODES: u32 = 3;

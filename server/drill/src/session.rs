@@ -50,6 +50,8 @@ pub struct Session {
     pub character: String,
     /// Where it walks. The length is its share of full speed.
     pub heading: [f32; 2],
+    /// Whether its next step is a jump.
+    pub jumps: bool,
     /// The codes and bodies of the newest events.
     pub events: Vec<(u32, Bytes)>,
     pub(super) entity: EntityId,
@@ -77,6 +79,7 @@ impl Session {
             account: name.clone(),
             character: name.clone(),
             heading: [0.0; 2],
+            jumps: false,
             events: Vec::new(),
             entity: EntityId(0),
             connector: client::Session::new(TokioTransport, options, retry, name.clone()),
@@ -240,8 +243,9 @@ impl Session {
         }
         if now >= self.stepped_at + STEP {
             self.stepped_at = now;
-            if self.heading != [0.0; 2] && client.unacked() < UNACKED_STEPS_MAX {
-                client.input(What::Move(step_towards(self.heading)), STEP.as_millis() as u32)?;
+            if (self.heading != [0.0; 2] || self.jumps) && client.unacked() < UNACKED_STEPS_MAX {
+                client
+                    .input(What::Move(crate::step_or_jump(self.heading, &mut self.jumps)), STEP.as_millis() as u32)?;
             }
         }
         client.keep_alive().await?;

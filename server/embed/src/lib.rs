@@ -75,7 +75,7 @@ fn walk(root: &Path, prefix: &str, names: &mut Vec<String>) -> io::Result<()> {
 
 fn is_source(prefix: &str, name: &str) -> bool {
     const EXTENSIONS: &str =
-        "bin cfg css csv gd godot html import js lock md mjs png proto rs svg tmx toml tres ts tscn tsx txt uid";
+        "bin cfg css csv gd godot html import js level lock md mjs png proto rs svg tmx toml tres ts tscn tsx txt uid";
     match name.rsplit_once('.') {
         // A ready file is JSON too.
         Some((stem, "json")) => prefix.contains("/src/") || ["package", "tsconfig"].contains(&stem),

@@ -122,7 +122,8 @@ pub struct UpArgs {
     /// Use a square of open terrain with this side length, in metres, instead of the demo map.
     #[arg(long)]
     pub open_ground_m: Option<f32>,
-    /// Use your own Tiled map (.tmx, .tmj or .json) instead of the demo map.
+    /// Use your own Tiled map (.tmx, .tmj or .json) instead of the demo map. A .level from Godot, or a side view, runs
+    /// without the demo's rules.
     #[arg(long, value_name = "FILE", conflicts_with = "open_ground_m")]
     pub map: Option<PathBuf>,
     /// That map, as [`UpArgs::read_map`] found it.

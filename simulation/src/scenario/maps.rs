@@ -38,7 +38,7 @@ const COUNTED: [&str; 4] =
 /// Each seed runs in its own process.
 static COUNTS: Mutex<BTreeMap<&str, u64>> = Mutex::new(BTreeMap::new());
 
-fn splits(seed: Seed) -> bool {
+pub(super) fn splits(seed: Seed) -> bool {
     seed.stream("splits").random_bool(0.5)
 }
 

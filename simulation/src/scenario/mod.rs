@@ -16,8 +16,9 @@ mod economy;
 #[cfg(feature = "demo")]
 mod instances;
 #[cfg(feature = "demo")]
-mod lost_folder;
+mod level;
 #[cfg(feature = "demo")]
+mod lost_folder;
 mod maps;
 #[cfg(feature = "demo")]
 mod mishaps;
@@ -132,6 +133,7 @@ pub static ALL: &[Scenario] = &[
     economy::SCENARIO,
     #[cfg(feature = "demo")]
     maps::SCENARIO,
+    level::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

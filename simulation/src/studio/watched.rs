@@ -107,15 +107,15 @@ impl<G: Game> Game for Watched<G> {
         self.game.templates()
     }
 
-    fn maps(&self) -> Vec<(&'static str, [f32; 2])> {
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         self.game.maps()
     }
 
-    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 2])> {
+    fn map_of(&self, character: &marchland_region_core::Record) -> Option<(&'static str, [f32; 3])> {
         self.game.map_of(character)
     }
 
-    fn move_to_map(&self, ctx: &mut Context<'_, Self>, who: EntityId, map: &str, at: Option<[f32; 2]>) -> bool {
+    fn move_to_map(&self, ctx: &mut Context<'_, Self>, who: EntityId, map: &str, at: Option<[f32; 3]>) -> bool {
         self.game.move_to_map(&mut ctx.lend(), who, map, at)
     }
 
@@ -125,6 +125,14 @@ impl<G: Game> Game for Watched<G> {
 
     fn watches_movement(&self) -> bool {
         self.game.watches_movement()
+    }
+
+    fn landed(&self, ctx: &mut Context<'_, Self>, who: EntityId, speed: f32) {
+        self.game.landed(&mut ctx.lend(), who, speed);
+    }
+
+    fn fell_out(&self, ctx: &mut Context<'_, Self>, who: EntityId) {
+        self.game.fell_out(&mut ctx.lend(), who);
     }
 
     fn moved(&self, ctx: &mut Context<'_, Self>, before: &[(EntityId, [f32; 3])]) {

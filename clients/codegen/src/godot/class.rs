@@ -32,6 +32,7 @@ pub(super) enum Value {
     String,
     Bytes,
     Vector2,
+    Vector3,
     /// `zero` is the constant with the number 0.
     Enum {
         name: String,
@@ -74,6 +75,7 @@ impl Value {
             Self::String => (2, "string", "String", "\"\""),
             Self::Bytes => (2, "bytes", "PackedByteArray", "PackedByteArray()"),
             Self::Vector2 => (2, "vector2", "Vector2", "Vector2.ZERO"),
+            Self::Vector3 => (2, "vector3", "Vector3", "Vector3.ZERO"),
             Self::Enum { name, zero } => (0, "int32", name, zero),
             Self::Message(name) => (2, "bytes", name, "null"),
         }
@@ -157,7 +159,7 @@ impl Field {
             Value::String | Value::Bytes => Some(format!("not {name}.is_empty()")),
             Value::Float | Value::Double => Some(format!("{name} != 0.0")),
             Value::Integer { .. } | Value::Enum { .. } => Some(format!("{name} != 0")),
-            Value::Vector2 => None,
+            Value::Vector2 | Value::Vector3 => None,
         })
     }
 }

@@ -175,7 +175,10 @@ impl Script<'_> {
                 let (definition, class) = (&self.schema.types.definitions[name], self.names[name.as_str()].clone());
                 match definition.kind {
                     Kind::Enum => Value::Enum { name: class, zero: constants(definition).swap_remove(0) },
-                    Kind::Struct if name == "Vec2" && is_vector(definition) => Value::Vector2,
+                    Kind::Struct if name == "Vec2" && is_vector(definition, &[("x", 1), ("y", 2)]) => Value::Vector2,
+                    Kind::Struct if name == "Vec3" && is_vector(definition, &[("x", 1), ("y", 3), ("z", 2)]) => {
+                        Value::Vector3
+                    }
                     Kind::Struct | Kind::Oneof => Value::Message(class),
                 }
             }
@@ -316,9 +319,9 @@ fn reply(out: &mut String, name: &str, message: &Class) {
     }
 }
 
-fn is_vector(definition: &Definition) -> bool {
+fn is_vector(definition: &Definition, axes: &[(&str, u32)]) -> bool {
     let fields = definition.fields.iter().map(|field| (field.name.as_str(), field.number, &field.ty));
-    fields.eq([("x", 1, &Type::Scalar(Scalar::F32)), ("y", 2, &Type::Scalar(Scalar::F32))])
+    fields.eq(axes.iter().map(|&(name, number)| (name, number, &Type::Scalar(Scalar::F32))))
 }
 
 /// The names of a type's variants as constants.

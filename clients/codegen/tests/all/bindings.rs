@@ -174,9 +174,14 @@ fn typescript_compiles_and_runs_with_the_packed_client() {
 
 #[test]
 fn the_templates_script_is_up_to_date() {
-    let schema = App::new("meadow").plugin(meadow::game).build().unwrap().schema().unwrap();
-    let script = Bindings::parse(&schema).unwrap().gdscript("MeadowGame");
-    let path = workspace_root().join("games/meadow/godot/meadow.gd");
+    check_script("meadow", "MeadowGame", meadow::game);
+    check_script("hills", "HillsGame", hills::game);
+}
+
+fn check_script(name: &str, class: &str, game: fn(&mut App)) {
+    let schema = App::new(name).plugin(game).build().unwrap().schema().unwrap();
+    let script = Bindings::parse(&schema).unwrap().gdscript(class);
+    let path = workspace_root().join(format!("games/{name}/godot/{name}.gd"));
     if std::env::var_os("MARCHLAND_WRITE_VECTORS").is_some() {
         fs::write(&path, &script).unwrap();
     }

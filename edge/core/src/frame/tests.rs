@@ -351,7 +351,13 @@ fn every_field_is_written_as_prost_would() {
         flags: 3,
         slot: 0,
         yaw: 200,
-        gait: Some(marchland_proto::records::Gait { speed: 8.0, dash: [0.0, -9.0], dash_left_ms: 200 }),
+        gait: Some(marchland_proto::records::Gait {
+            speed: 8.0,
+            dash: [0.0, -9.0],
+            dash_left_ms: 200,
+            rise: Some(-3.0),
+            ahead_ms: 75,
+        }),
     });
     let mut batch = scene.owner.tick(false);
     batch.time_rate = 50;
@@ -362,6 +368,7 @@ fn every_field_is_written_as_prost_would() {
     let own = frame.self_.unwrap();
     assert_eq!((own.vz, own.yaw, own.flags, own.move_seq, own.move_left_ms), (-5.0, 200, 3, 299, 40));
     assert_eq!(own.gait.map(|it| (it.speed, it.dash_x, it.dash_z, it.dash_left_ms)), Some((8.0, 0.0, -9.0, 200)));
+    assert_eq!(own.gait.map(|it| (it.airborne, it.rise, it.ahead_ms)), Some((true, -3.0, 75)));
     assert!(frame.full);
     assert_eq!(frame.frame_seq, 1);
 }

@@ -33,9 +33,9 @@ impl Viewer {
         let distance =
             |it: &Obstacle| it.x.abs_diff(x).saturating_sub(it.half_x).max(it.z.abs_diff(z).saturating_sub(it.half_z));
         let all = self.parts.iter().map(|part| &views[part.view]).flat_map(|view| {
-            view.walls.iter().map(|(slot, &[half_x, half_z])| {
-                let [x, _, z] = view.hot[*slot as usize].at;
-                Obstacle { x, z, half_x, half_z }
+            view.walls.iter().map(|(slot, &[half_x, half_z, height])| {
+                let [x, y, z] = view.hot[*slot as usize].at;
+                Obstacle { x, z, half_x, half_z, y, height }
             })
         });
         let reach = (config.radius_m * QUANTA_PER_M) as u32 + SQUARE_QUANTA as u32;
@@ -44,7 +44,7 @@ impl Viewer {
             boxes.select_nth_unstable_by_key(OBSTACLES_MAX, distance);
             boxes.truncate(OBSTACLES_MAX);
         }
-        boxes.sort_unstable_by_key(|it| (it.x, it.z, it.half_x, it.half_z));
+        boxes.sort_unstable_by_key(|it| (it.x, it.z, it.half_x, it.half_z, it.y, it.height));
         (boxes != sent.obstacles.boxes).then(|| {
             sent.obstacles.boxes.clone_from(&boxes);
             &sent.obstacles

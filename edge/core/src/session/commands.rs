@@ -157,7 +157,7 @@ fn stored(input: Input) -> (StoredInput, Option<String>) {
         Some(What::Move(step)) => {
             let finite = step.x.is_finite() && step.z.is_finite();
             let (x, z) = if finite { (step.x, step.z) } else { (0.0, 0.0) };
-            Some(stored_input::What::Move(StoredMove { x, z, yaw: step.yaw & 0xff }))
+            Some(stored_input::What::Move(StoredMove { x, z, yaw: step.yaw & (0xff | marchland_types::limits::JUMP) }))
         }
         Some(What::Action(action)) if action.body.len() > ACTION_MAX_BYTES => {
             let reason = format!("action of {} bytes exceeds the limit of {ACTION_MAX_BYTES}", action.body.len());

@@ -34,7 +34,11 @@ impl WallsSent {
         }
         *self = new;
         let known = known.filter(|known| known.content_hash == content_hash).cloned();
-        Some(known.unwrap_or(Walls { content_hash, ..Walls::default() }))
+        let mut walls = known.unwrap_or(Walls { content_hash, ..Walls::default() });
+        if walls.level.len() > marchland_types::limits::WALLS_MAX_BYTES {
+            walls.level.clear();
+        }
+        Some(walls)
     }
 }
 

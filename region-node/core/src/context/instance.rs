@@ -28,9 +28,14 @@ impl<G: Game> Context<'_, G> {
         self.outputs.reuse = Some(Reuse::End);
     }
 
-    /// The nearest place within 64 m where a character can stand, or else `position`.
+    /// The nearest place within 64 m where a character can stand, or else `position`. In a level it is the floor
+    /// below, which may be a closed trapdoor, or else the nearest one within 16 m.
     #[must_use]
     pub fn free_place(&self, position: [f32; 3]) -> [f32; 3] {
-        free_place(self.ground(), position)
+        let Some(level) = self.level() else { return free_place(self.ground(), position) };
+        let ([low, high], [x, y, z]) = (crate::Ground::bounds(level), position.map(crate::world::within_reach));
+        let at = [x.clamp(low[0], high[0]), y, z.clamp(low[1], high[1])];
+        let below = level.landing(at, &self.blocks(at, 0.0)).or_else(|| level.landing(at, &[]));
+        below.or_else(|| level.nearest_floor(at, 16.0)).unwrap_or(at)
     }
 }

@@ -2,6 +2,7 @@
 
 mod instance;
 mod inventory;
+mod route;
 mod savepoint;
 
 use std::ops::Deref;
@@ -14,6 +15,8 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CellId, CharacterId, CommandSeq, EntityId, GroupId, MoveNumber};
 
 pub use self::inventory::InventoryError;
+pub use self::route::Walk;
+pub(crate) use self::route::{Route, Searches};
 pub use self::savepoint::Savepoint;
 use crate::channel::{Body as MessageBody, PostError};
 use crate::component::Component;
@@ -149,7 +152,7 @@ impl<'a, G: Game> Context<'a, G> {
         }
     }
 
-    fn change_body(&mut self, entity: EntityId, change: impl FnOnce(&mut Body)) -> bool {
+    pub(crate) fn change_body(&mut self, entity: EntityId, change: impl FnOnce(&mut Body)) -> bool {
         let Some(view) = self.world.own(entity) else { return false };
         let (slot, mut body) = (view.slot, *view.body);
         change(&mut body);
@@ -215,6 +218,11 @@ impl<'a, G: Game> Context<'a, G> {
     fn step(&mut self, entity: EntityId, by: [f32; 2], velocity: impl FnOnce([f32; 2], [f32; 2]) -> [f32; 3]) -> bool {
         let Some(view) = self.world.own(entity) else { return false };
         let start = [view.body.position[0], view.body.position[2]];
+        if self.world.level.is_some() {
+            let Some(to) = self.slid(entity, by) else { return false };
+            let velocity = velocity(start, [to.position[0], to.position[2]]);
+            return self.put_pose(entity, to) && self.change_body(entity, |body| body.velocity = velocity);
+        }
         let [x, z] = self.world.walked(self.ground, start, by);
         let body =
             Body { position: [x, self.ground.height([x, z]), z], velocity: velocity(start, [x, z]), ..*view.body };
@@ -365,6 +373,7 @@ impl<'a, G: Game> Context<'a, G> {
         let event = cluster::CellEvent {
             kind,
             x: quantize(position[0]),
+            y: quantize(position[1]),
             z: quantize(position[2]),
             body,
             audience: audience_record(audience),

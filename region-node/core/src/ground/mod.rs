@@ -46,4 +46,9 @@ pub trait Ground: Send + Sync + 'static {
     fn tiles(&self) -> Option<&TileGround> {
         None
     }
+
+    /// The level, if this ground is one. Regions then move entities through it, with gravity.
+    fn level(&self) -> Option<&crate::level::Level> {
+        None
+    }
 }

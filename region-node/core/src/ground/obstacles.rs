@@ -6,11 +6,16 @@ use super::{Ground, WALKER_RADIUS_M};
 
 /// The walls that rules have placed in a region and near it. See [`World::obstacles`](crate::World::obstacles).
 #[derive(Debug, Default)]
-pub struct Obstacles(Boxes<()>);
+pub struct Obstacles(Boxes<[f32; 2]>);
 
 impl Obstacles {
-    pub(crate) fn new(rects: impl Iterator<Item = Rect>) -> Self {
-        Self(rects.map(|rect| (rect, ())).collect())
+    /// Each has the heights of its underside and top, which only a 3D level uses.
+    pub(crate) fn new(walls: impl Iterator<Item = (Rect, [f32; 2])>) -> Self {
+        Self(walls.collect())
+    }
+
+    pub(crate) fn boxes(&self, area: Rect) -> impl Iterator<Item = [[f32; 3]; 2]> {
+        self.0.within(area).map(|(rect, heights)| [0, 1].map(|side| [rect[side][0], heights[side], rect[side][1]]))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -18,7 +23,7 @@ impl Obstacles {
     }
 
     pub(super) fn within(&self, area: Rect) -> impl Iterator<Item = Rect> {
-        self.0.within(area).map(|(rect, ())| *rect)
+        self.0.within(area).map(|(rect, _)| *rect)
     }
 
     /// The areas near a line that a walker's centre cannot enter.

@@ -166,7 +166,10 @@ impl<G: Game> Region<G> {
             return;
         }
         let at = [held[0], height, held[1]];
-        body.position = self.ground.as_ref().map_or(at, |ground| free_place(&**ground, at));
+        body.position = match &self.ground {
+            _ if self.world.level.is_some() => was,
+            ground => ground.as_ref().map_or(at, |ground| free_place(&**ground, at)),
+        };
         body.velocity = [0.0; 3];
         body.discontinuity = body.discontinuity.wrapping_add(1);
         self.world.put_body(slot, Some(body));

@@ -4,6 +4,8 @@
 //! meanwhile. A client can therefore predict the result exactly, whenever its moves arrive: first the rest of the dash,
 //! and then the moves.
 
+use std::collections::BTreeMap;
+
 use marchland_proto::records::Gait;
 use marchland_types::EntityId;
 use marchland_types::limits::TICK_MS;
@@ -70,17 +72,24 @@ impl<G: Game> Context<'_, G> {
 }
 
 impl<G: Game> Region<G> {
-    /// Returns the slots that have dashed, ascending.
-    pub(super) fn run_dashes(&mut self) -> Vec<u32> {
+    /// Counts all dashes down by a tick, and returns their velocities by slot.
+    pub(super) fn take_dashes(&mut self) -> BTreeMap<u32, [f32; 2]> {
         let rows = self.world.state.components.typed::<Dash>().into_iter().flat_map(|table| table.iter());
-        let mut slots = Vec::from_iter(rows.map(|(slot, _)| slot));
-        slots.retain(|&slot| {
+        let dashes = Vec::from_iter(rows.map(|(slot, _)| slot)).into_iter().filter_map(|slot| {
             let dash = self.world.dash_at(slot);
             let rest = dash.filter(|it| it.ticks_left > 1).map(|it| Dash { ticks_left: it.ticks_left - 1, ..it });
             self.world.put_component(slot, rest);
-            dash.and_then(|dash| self.dash_one(slot, dash.velocity)).is_some()
+            Some((slot, dash?.velocity))
         });
-        slots
+        dashes.collect()
+    }
+
+    /// Returns the slots that have dashed, ascending.
+    pub(super) fn run_dashes(&mut self) -> Vec<u32> {
+        self.take_dashes()
+            .into_iter()
+            .filter_map(|(slot, velocity)| self.dash_one(slot, velocity).map(|()| slot))
+            .collect()
     }
 
     fn dash_one(&mut self, slot: u32, velocity: [f32; 2]) -> Option<()> {
@@ -101,6 +110,14 @@ impl<G: Game> Region<G> {
         let (speed, dash) = (self.speed_of(self.world.state.identities.get(slot)?.entity), self.world.dash_at(slot));
         let (dash, dash_left_ms) =
             dash.map_or(([0.0; 2], 0), |it| (it.velocity, u16::from(it.ticks_left) * TICK_MS as u16));
-        (speed != self.game.max_speed() || dash_left_ms > 0).then_some(Gait { speed, dash, dash_left_ms })
+        let flight = self.world.flight_at(slot);
+        let (rise, ahead_ms) = flight.map_or((None, 0), |flight| (flight.rise, flight.ahead_ms as u16));
+        (speed != self.game.max_speed() || dash_left_ms > 0 || flight.is_some()).then_some(Gait {
+            speed,
+            dash,
+            dash_left_ms,
+            rise,
+            ahead_ms,
+        })
     }
 }

@@ -5,7 +5,6 @@ use marchland_proto::storage::{Admit, ChannelMessage, Directive, LocationUpdate,
 use marchland_types::limits::NOTICE_EVENT;
 use marchland_types::{CharacterId, EntityId, GroupId, MoveNumber, SessionEpoch};
 
-use super::presence::free_place;
 use crate::channel::Body as MessageBody;
 use crate::context::Context;
 use crate::doing::Handler;
@@ -109,10 +108,10 @@ impl<G: Game> Region<G> {
     }
 }
 
-fn move_to<G: Game>(game: &G, ctx: &mut Context<'_, G>, who: EntityId, &Point { x, z, ref map, at_spawn }: &Point) {
-    if game.move_to_map(ctx, who, map, (!at_spawn).then_some([x, z])) {
+fn move_to<G: Game>(game: &G, ctx: &mut Context<'_, G>, who: EntityId, &Point { x, y, z, ref map, at_spawn }: &Point) {
+    if game.move_to_map(ctx, who, map, (!at_spawn).then_some([x, y, z])) {
         return;
     }
-    let place = free_place(ctx.ground(), [x, 0.0, z]);
+    let place = ctx.free_place([x, y, z]);
     let _ = ctx.jump(who, place);
 }

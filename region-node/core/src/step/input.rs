@@ -8,7 +8,7 @@
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredInput, StoredMove, stored_input};
-use marchland_types::limits::{ACTION_MAX_BYTES, QUEUED_MOVES_MAX};
+use marchland_types::limits::{ACTION_MAX_BYTES, JUMP, QUEUED_MOVES_MAX};
 use marchland_types::prefetch::prefetch;
 use marchland_types::{CharacterId, CommandSeq, planted};
 
@@ -87,6 +87,7 @@ impl<G: Game> Region<G> {
         match &input.what {
             None => self.pass(slot, expected),
             Some(stored_input::What::Move(wanted)) => {
+                let jumps = wanted.yaw & JUMP != 0 && self.world.level.is_some();
                 if mover.queue.len() >= QUEUED_MOVES_MAX {
                     if !session.has_room_for_reply() {
                         return Err(Code::TooMany);
@@ -94,7 +95,7 @@ impl<G: Game> Region<G> {
                     self.pass(slot, expected);
                     self.reply(slot, expected, Code::TooMany as u32, Bytes::new(), effects);
                 } else if let Some(mover) = self.world.mover_mut(slot) {
-                    mover.queue.push_back(queued(expected, input.duration_ms, wanted));
+                    mover.queue.push_back(QueuedMove { jumps, ..queued(expected, input.duration_ms, wanted) });
                     mover.applied_seq = expected;
                 }
             }
@@ -176,5 +177,5 @@ fn queued(seq: CommandSeq, duration_ms: u32, wanted: &StoredMove) -> QueuedMove 
     } else {
         [x, z]
     };
-    QueuedMove { seq, direction, yaw: wanted.yaw as u8, left_ms: duration_ms.min(MOVE_DURATION_MAX_MS) }
+    QueuedMove { seq, direction, yaw: wanted.yaw as u8, jumps: false, left_ms: duration_ms.min(MOVE_DURATION_MAX_MS) }
 }

@@ -68,7 +68,8 @@ impl<G: Game> Region<G> {
         };
         // Planted: what an instance has spawned is still there for the next one.
         let holders = if planted!("instance-not-cleared") { Vec::new() } else { self.clear() };
-        (self.ground, self.world.state.genesis) = (Some(Arc::new(ground)), Some(Arc::new(genesis)));
+        self.set_ground(Arc::new(ground));
+        self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
         self.report_destroyed(holders, Destruction::Cleared, effects);
         if let Some(body) = opening {

@@ -11,6 +11,7 @@ mod border;
 mod changes;
 mod dash;
 mod directive;
+mod gravity;
 mod handler;
 mod handoff;
 mod input;
@@ -27,6 +28,7 @@ mod whole;
 
 pub use self::border::{DWELL_MS, HYSTERESIS_M};
 pub(crate) use self::dash::Dash;
+pub(crate) use self::gravity::Flight;
 pub(crate) use self::handler::Failure;
 pub use self::handoff::ATTACHED_MAX;
 pub(crate) use self::instance::{Journey, Reuse, ground_of};
@@ -100,10 +102,16 @@ impl<G: Game> Region<G> {
         self.start_journeys(effects);
         self.world.tend_foreign_walls();
         let before = self.watched_positions();
-        self.move_all();
+        let mut flights = Vec::new();
+        if self.world.level.is_some() {
+            flights = self.move_in_level();
+        } else {
+            self.move_all();
+        }
         if !before.is_empty() {
             self.run_for_tick(index, effects, |game, ctx| game.moved(ctx, &before))?;
         }
+        flights.into_iter().for_each(|ended| self.end_flight(ended, effects));
         self.cross_borders(effects);
         self.retry_set_aside(effects);
         self.end_lingering(effects);

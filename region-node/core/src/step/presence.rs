@@ -199,7 +199,7 @@ impl<G: Game> Region<G> {
         let entered = self.handle(effects, Handler::Enter(character), |game, ctx| {
             let mut spawn = game.enter(ctx, character, &fresh.name);
             spawn.name = fresh.name;
-            spawn.position = free_place(ctx.ground(), spawn.position);
+            spawn.position = ctx.free_place(spawn.position);
             let entity = ctx.world.spawn(spawn, Some(character), move_number).ok_or(())?;
             let slot = ctx.world.slot_of(entity).ok_or(())?;
             begin_session(
@@ -233,7 +233,7 @@ impl<G: Game> Region<G> {
             let (slot, entity) = ctx.world.put_record(&record).ok_or(())?;
             let view = ctx.world.at_slot(slot).ok_or(())?;
             // If borders have moved since, or it comes from elsewhere, it may stand on another region's ground, and goes there from here.
-            let position = free_place(ctx.ground(), view.body.position);
+            let position = ctx.free_place(view.body.position);
             let discontinuity = view.body.discontinuity.wrapping_add(1);
             let body = Body { position, velocity: [0.0; 3], discontinuity, ..*view.body };
             ctx.world.put_body(slot, Some(body));
@@ -258,6 +258,7 @@ impl<G: Game> Region<G> {
 
     /// Takes a character out of the world. When `resumable`, its session goes on and may be taken up with its secret.
     pub(crate) fn leave(&mut self, slot: u32, resumable: bool, effects: &mut Effects<G>) {
+        self.finish_flight(slot, effects);
         self.say_leaving(slot, effects);
         self.leave_quietly(slot, resumable, effects);
     }

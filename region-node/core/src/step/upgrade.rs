@@ -8,13 +8,13 @@ use std::convert::Infallible;
 use marchland_types::{LogIndex, planted};
 
 use super::Failure;
-use super::presence::free_place;
-use crate::context::Context;
+use crate::context::{Context, Route};
 use crate::doing::Handler;
 use crate::effects::{Applied, Effects};
 use crate::entity::Body;
 use crate::game::Game;
 use crate::ground::Ground as _;
+use crate::level::distance;
 use crate::region::{ApplyFault, Region};
 use crate::upgrade::RulesId;
 
@@ -52,15 +52,21 @@ impl<G: Game> Region<G> {
     }
 }
 
-/// Where the ground is another one, characters may stand in a wall: they go to the nearest free place.
+/// Moves characters out of the walls of a new ground. In a level, it also moves the entities that follow paths, and
+/// those whose floor is gone.
 fn free_walkers<G: Game>(ctx: &mut Context<'_, G>) {
     let ground = ctx.ground();
-    let is_stuck = |position: [f32; 3]| !ground.is_free([position[0], position[2]]);
+    let is_stuck = |slot, at: [f32; 3]| match ground.level() {
+        Some(level) if ctx.flight_at(slot).is_some_and(|flight| flight.rise.is_some()) => !level.has_room(at, &[]),
+        Some(level) => level.landing(at, &ctx.blocks(at, 0.0)).is_none_or(|floor| distance(at, floor) > 0.05),
+        None => !ground.is_free([at[0], at[2]]),
+    };
     let characters = ctx.world.state.sessions.iter().map(|(slot, _)| slot);
-    let bodies = characters.filter_map(|slot| Some((slot, *ctx.world.state.bodies.get(slot)?)));
-    let stuck: Vec<(u32, Body)> = bodies.filter(|(_, body)| is_stuck(body.position)).collect();
+    let monsters = ctx.with::<Route>().filter_map(|(entity, _)| ctx.slot_of(entity));
+    let bodies = characters.chain(monsters).filter_map(|slot| Some((slot, *ctx.world.state.bodies.get(slot)?)));
+    let stuck: Vec<(u32, Body)> = bodies.filter(|(slot, body)| is_stuck(*slot, body.position)).collect();
     for (slot, body) in stuck {
-        let position = free_place(ground, body.position);
+        let position = ctx.free_place(body.position);
         let discontinuity = body.discontinuity.wrapping_add(1);
         ctx.world.put_body(slot, Some(Body { position, velocity: [0.0; 3], discontinuity, ..body }));
     }

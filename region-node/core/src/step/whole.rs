@@ -41,7 +41,7 @@ impl<G: Game> Region<G> {
         NewerBehaviour::check(&*self.game, genesis.behaviour)?;
         let ground =
             self.game.ground(&genesis.parameters).map_err(|reason| ApplyFault::Parameters { index, reason })?;
-        self.ground = Some(Arc::new(ground));
+        self.set_ground(Arc::new(ground));
         let core = &mut self.world.state.core;
         core.rules_version = genesis.rules_version;
         core.content_hash = genesis.content_hash;

@@ -21,20 +21,29 @@ pub const WALLS_MAX: usize = 4096;
 /// The longest side of a wall. A longer one could reach a player whose edge does not follow the cell of its centre.
 pub const WALL_SIDE_MAX_M: f32 = 32.0;
 
-/// Half the sides, in quanta.
+/// In a 3D level, unless the game sets another.
+const WALL_HEIGHT_M: f32 = 2.5;
+/// Marks the first stored side of a wall that has a height.
+const HAS_HEIGHT: u16 = 1 << 15;
+
+/// Half the sides, and the height in a 3D level or else 0, in quanta.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) struct Solid(pub(crate) [u16; 2]);
+pub(crate) struct Solid(pub(crate) [u16; 3]);
 
 impl Component for Solid {
     const TAG: u32 = 1_000_005;
     const NAME: &'static str = "MarchlandSolid";
 
     fn put(&self, out: &mut Writer) {
-        self.0.into_iter().for_each(|half| out.u16(half));
+        match self.0 {
+            [x, z, 0] => [x, z].into_iter().for_each(|part| out.u16(part)),
+            [x, z, height] => [x | HAS_HEIGHT, z, height].into_iter().for_each(|part| out.u16(part)),
+        }
     }
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(Self([input.u16()?, input.u16()?]))
+        let x = input.u16()?;
+        Ok(Self([x & !HAS_HEIGHT, input.u16()?, if x & HAS_HEIGHT == 0 { 0 } else { input.u16()? }]))
     }
 }
 
@@ -44,6 +53,8 @@ struct Placed {
     entity: EntityId,
     centre: [i32; 2],
     solid: Solid,
+    /// 0 for a wall without a height.
+    base: i32,
 }
 
 impl Placed {
@@ -56,11 +67,15 @@ impl Placed {
         out.u64(self.entity.0);
         self.centre.into_iter().for_each(|at| out.u32(at as u32));
         self.solid.put(out);
+        if self.solid.0[2] > 0 {
+            out.u32(self.base as u32);
+        }
     }
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         let (entity, centre) = (EntityId(input.u64()?), [input.u32()? as i32, input.u32()? as i32]);
-        Ok(Self { entity, centre, solid: Solid::take(input)? })
+        let solid = Solid::take(input)?;
+        Ok(Self { entity, centre, solid, base: if solid.0[2] > 0 { input.u32()? as i32 } else { 0 } })
     }
 }
 
@@ -71,14 +86,15 @@ impl World {
     pub fn obstacles(&self) -> &std::sync::Arc<Obstacles> {
         self.obstacles.get_or_init(|| {
             let walls = self.own_walls().chain(self.foreign_walls().iter().map(|it| it.wall));
-            Obstacles::new(walls.map(|wall| wall.rect())).into()
+            let heights = |wall: Placed| [wall.base, wall.base.saturating_add(wall.solid.0[2].into())].map(metres);
+            Obstacles::new(walls.map(|wall| (wall.rect(), heights(wall)))).into()
         })
     }
 
     fn wall_at(&self, slot: u32) -> Option<Placed> {
-        let (solid, view) = (*self.get_at(slot)?, self.at_slot(slot)?);
-        let [x, _, z] = view.body.position.map(quantize);
-        Some(Placed { entity: view.identity.entity, centre: [x, z], solid })
+        let (solid, view) = (*self.get_at::<Solid>(slot)?, self.at_slot(slot)?);
+        let [x, y, z] = view.body.position.map(quantize);
+        Some(Placed { entity: view.identity.entity, centre: [x, z], solid, base: if solid.0[2] > 0 { y } else { 0 } })
     }
 
     fn own_walls(&self) -> impl Iterator<Item = Placed> {
@@ -92,9 +108,18 @@ impl<G: Game> Context<'_, G> {
     /// false if the entity is not here, or if the region already has [`WALLS_MAX`].
     #[must_use]
     pub fn set_wall(&mut self, entity: EntityId, size_m: Option<[f32; 2]>) -> bool {
+        self.set_wall_3d(entity, size_m, None)
+    }
+
+    /// Like [`Context::set_wall`]. In a 3D level the wall reaches `height_m` above its entity, or else 2.5 m.
+    #[must_use]
+    pub fn set_wall_3d(&mut self, entity: EntityId, size_m: Option<[f32; 2]>, height_m: Option<f32>) -> bool {
+        let is_3d = self.level().is_some_and(|level| !level.is_side_view());
+        let height =
+            if is_3d { quantize(height_m.unwrap_or(WALL_HEIGHT_M).min(WALL_SIDE_MAX_M)).max(1) as u16 } else { 0 };
         let Some(slot) = self.slot_of(entity) else { return false };
         let half = |side_m: f32| quantize(side_m.min(WALL_SIDE_MAX_M) / 2.0).max(1) as u16;
-        let (old, new) = (self.get_at::<Solid>(slot).copied(), size_m.map(|size| Solid(size.map(half))));
+        let (old, new) = (self.get_at::<Solid>(slot).copied(), size_m.map(|[x, z]| Solid([half(x), half(z), height])));
         if old == new {
             return true;
         }

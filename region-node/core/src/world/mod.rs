@@ -71,6 +71,8 @@ pub struct World {
     pub(crate) reported: BTreeSet<u32>,
     /// Derived from the state on first use, and dropped by every write that affects it.
     pub(crate) obstacles: OnceLock<Arc<Obstacles>>,
+    /// That of the region's ground.
+    pub(crate) level: Option<Arc<crate::level::Level>>,
     pub(crate) scratch: Writer,
 }
 
@@ -154,6 +156,7 @@ impl World {
             jumped: BTreeSet::new(),
             reported: BTreeSet::new(),
             obstacles: OnceLock::new(),
+            level: None,
             scratch: Writer::new(),
         };
         for (slot, identity) in world.state.identities.iter() {
@@ -283,9 +286,9 @@ impl World {
     /// An entity's record for edges.
     #[must_use]
     pub fn record(&self, view: EntityView<'_>) -> cluster::EntityRecord {
-        let [wall_half_x, wall_half_z] =
-            self.get_at::<crate::wall::Solid>(view.slot).map_or([0; 2], |it| it.0.map(u32::from));
-        cluster::EntityRecord { wall_half_x, wall_half_z, ..view.record() }
+        let [wall_half_x, wall_half_z, wall_height] =
+            self.get_at::<crate::wall::Solid>(view.slot).map_or([0; 3], |it| it.0.map(u32::from));
+        cluster::EntityRecord { wall_half_x, wall_half_z, wall_height, ..view.record() }
     }
 
     /// The ground that is this region's own.

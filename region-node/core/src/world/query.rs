@@ -4,6 +4,7 @@ use marchland_types::{CellId, EntityId};
 
 use super::{GHOST_SLOT, World};
 use crate::ground::Ground;
+use crate::level::distance;
 
 /// An entity found around a place.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -12,7 +13,7 @@ pub struct Near {
     pub entity: EntityId,
     /// Its slot; [`GHOST_SLOT`] for the ghost of a neighbour's entity.
     pub slot: u32,
-    /// How far away, squared, in square metres on the ground.
+    /// How far away, squared, in square metres. See [`World::each_near`].
     pub distance_sq: f32,
 }
 
@@ -26,9 +27,21 @@ pub struct RayHit {
 }
 
 impl World {
-    /// Calls `each` with every entity within `radius_m` of `center` on the ground, by cell and slot; then with the ghosts of
-    /// neighbours, by neighbour and entity.
+    /// Calls `each` with every entity within `radius_m` of `center`, by cell and slot, and then with the ghosts, by
+    /// neighbour and entity. Height counts only in a level, as in [`separation`](crate::level::Level::separation).
     pub fn each_near(&self, center: [f32; 3], radius_m: f32, mut each: impl FnMut(Near)) {
+        self.each_in_column(center, radius_m, |near| self.separated(center, radius_m, near).map_or((), &mut each));
+    }
+
+    #[inline]
+    fn separated(&self, center: [f32; 3], radius_m: f32, near: Near) -> Option<Near> {
+        let Some(level) = &self.level else { return Some(near) };
+        let distance = level.separation(center, self.position(near.entity)?);
+        (distance <= radius_m).then_some(Near { distance_sq: distance * distance, ..near })
+    }
+
+    /// Like [`World::each_near`], at any height.
+    pub fn each_in_column(&self, center: [f32; 3], radius_m: f32, mut each: impl FnMut(Near)) {
         let low = CellId::of(center[0] - radius_m, center[2] - radius_m);
         let high = CellId::of(center[0] + radius_m, center[2] + radius_m);
         self.index.in_rectangle(low, high, |slot| {
@@ -74,11 +87,11 @@ impl World {
         mut wanted: impl FnMut(Near) -> bool,
     ) -> Option<EntityId> {
         let mut best: Option<Near> = None;
-        self.each_near(center, radius_m, |near| {
+        self.each_in_column(center, radius_m, |near| {
             let key = |near: &Near| (near.distance_sq, near.slot, near.entity);
-            let better = best.is_none_or(|best| key(&near) < key(&best));
-            if better && wanted(near) {
-                best = Some(near);
+            let is_better = |near: &Near| best.is_none_or(|best| key(near) < key(&best));
+            if is_better(&near) && wanted(near) {
+                best = self.separated(center, radius_m, near).filter(is_better).or(best);
             }
         });
         best.map(|near| near.entity)
@@ -103,6 +116,10 @@ impl World {
         let unit = [direction[0] / norm, direction[1] / norm];
         let start = [from[0], from[2]];
         let end = [start[0] + unit[0] * length_m, start[1] + unit[1] * length_m];
+        if let Some(level) = self.level() {
+            let chest = level.chest(from);
+            return self.along_ray_3d(chest, [end[0], chest[1], end[1]], radius_m);
+        }
         let (sight, placed) = (ground.sight(start, end), self.obstacles().sight(start, end));
         let length_m = length_m * if placed < 1.0 { placed.min(sight) } else { sight };
         let half = length_m * 0.5;
@@ -122,5 +139,37 @@ impl World {
             a.distance_m.total_cmp(&b.distance_m).then(key(*slot_a, a).cmp(&key(*slot_b, b)))
         });
         hits.into_iter().map(|(_, hit)| hit).collect()
+    }
+
+    /// In a level, the share of the way at which a ray hits the level or a placed wall, or else 1.
+    #[must_use]
+    pub fn sight_3d(&self, from: [f32; 3], to: [f32; 3]) -> f32 {
+        self.level().map_or(1.0, |level| level.ray(from, to, &self.blocks(from, distance(from, to))))
+    }
+
+    /// In a level, the entities within `radius_m` of a ray and in sight of it, nearest first. Each counts as an upright
+    /// line as tall as a character.
+    #[must_use]
+    pub fn along_ray_3d(&self, from: [f32; 3], to: [f32; 3], radius_m: f32) -> Vec<RayHit> {
+        let Some(level) = self.level().filter(|level| level.contains(from)) else { return Vec::new() };
+        let (whole_m, height, mut hits) = (distance(from, to), level.character_size()[1], Vec::new());
+        let (unit, length_m) =
+            ([0, 1, 2].map(|axis| (to[axis] - from[axis]) / whole_m), whole_m * self.sight_3d(from, to));
+        let on_ray = |metres: f32| [0, 1, 2].map(|axis| from[axis] + unit[axis] * metres);
+        let (up, below) = if level.is_side_view() { (2, height / 2.0) } else { (1, 0.0) };
+        self.each_in_column(on_ray(length_m / 2.0), length_m / 2.0 + radius_m + below, |Near { entity, .. }| {
+            let Some(mut at) = self.position(entity) else { return };
+            let along = |at: [f32; 3]| (0..3).map(|axis| (at[axis] - from[axis]) * unit[axis]).sum::<f32>();
+            // Where the ray passes nearest when seen from above decides the nearest point of the line.
+            let passes_m = (along(at) - (at[up] - from[up]) * unit[up]) / (1.0 - unit[up] * unit[up]).max(1e-6);
+            at[up] = on_ray(passes_m)[up].max(at[up] - below + 0.05).min(at[up] - below + height - 0.05);
+            let (distance_m, nearest) = (along(at), on_ray(along(at)));
+            let is_near = (-0.001..=length_m).contains(&distance_m) && distance(nearest, at) <= radius_m;
+            if is_near && self.sight_3d(nearest, at) >= 1.0 {
+                hits.push(RayHit { entity, distance_m });
+            }
+        });
+        hits.sort_by(|a, b| a.distance_m.total_cmp(&b.distance_m).then(a.entity.cmp(&b.entity)));
+        hits
     }
 }

@@ -49,6 +49,11 @@ impl Reach {
         [within(0, x), within(1, z)]
     }
 
+    /// Whether a step ends within the region's authority.
+    pub(crate) fn allows(self, from: [f32; 3], [x, _, z]: [f32; 3]) -> bool {
+        self.nearest([from[0], from[2]], [x, z]) == [x, z]
+    }
+
     /// Where a walker comes to stand who was at `from` and whom the ground lets go `to`: the end of authority is a wall.
     pub(crate) fn walked(self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> [f32; 2] {
         let within = self.nearest(from, to);

@@ -183,14 +183,24 @@ impl Measured {
 
 /// Makes a cluster in a folder, lets the crowd walk, and stops the cluster.
 pub(crate) async fn measure(scene: &Scene, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
+    measure_on(scene, None, dir, talk).await
+}
+
+/// The same on a level that covers the square.
+pub(crate) async fn measure_on(
+    scene: &Scene,
+    map: Option<marchland_up::layout::OwnMap>,
+    dir: &Site,
+    talk: bool,
+) -> anyhow::Result<Measured> {
     let plan = ClusterPlan {
         data: dir.to_path_buf(),
         nodes: NODES,
         worlds: vec!["crowd".into()],
         grid: scene.grid,
         animals: scene.animals,
-        ground: GroundConfig::Open { side_m: scene.side_m() },
-        map: None,
+        ground: if map.is_some() { GroundConfig::Map } else { GroundConfig::Open { side_m: scene.side_m() } },
+        map,
         base_port: free_base_port()?,
         tls: scene.tls,
     };

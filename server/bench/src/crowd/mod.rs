@@ -20,7 +20,7 @@ use marchland_node::config::GridConfig;
 use marchland_types::limits::TICK_MS;
 use serde_json::json;
 
-pub(super) use self::measure::{Measured, NODES, Scene, measure};
+pub(super) use self::measure::{Measured, NODES, Scene, measure, measure_on};
 use super::Outcome;
 use super::process::pin_apart;
 use crate::site::Site;

@@ -122,6 +122,8 @@ impl Walker {
                     steps_left -= 1;
                     heading = reflect(heading + rng.random_range(-0.2..0.2), [own.x, own.z], self.side_m);
                     let yaw = (heading.rem_euclid(TAU) / TAU * 256.0) as u32 & 255;
+                    // Only a level has heights. There it jumps about every two seconds.
+                    let yaw = if own.y != 0.0 && steps_left == 0 { yaw | marchland_types::limits::JUMP } else { yaw };
                     let what = What::Move(Move { x: heading.cos(), z: heading.sin(), yaw });
                     let sent = match client.input(what, EVERY.as_millis() as u32) {
                         Ok(_) => client.flush().await,

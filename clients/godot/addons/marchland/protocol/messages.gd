@@ -405,7 +405,7 @@ class _MoveMessage:
 	var x := 0.0
 	## south
 	var z := 0.0
-	## where the character looks: 0 to 255 for a full turn, 0 is east, 64 south
+	## where the character looks: 0 to 255 for a full turn, 0 is east, 64 south. Add 4096 to jump
 	var yaw := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
@@ -701,6 +701,10 @@ class _WallsMessage:
 	var rows := 0
 	## zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
 	var solid := PackedByteArray()
+	## set if the map is a level, which has gravity and no tiles
+	var level_id := ""
+	## its file, if that is at most 128 KiB
+	var level := PackedByteArray()
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _WallsMessage:
@@ -733,6 +737,12 @@ class _WallsMessage:
 		if not solid.is_empty():
 			writer.write_uint64(58)
 			writer.write_bytes(solid)
+		if not level_id.is_empty():
+			writer.write_uint64(66)
+			writer.write_string(level_id)
+		if not level.is_empty():
+			writer.write_uint64(74)
+			writer.write_bytes(level)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -753,8 +763,12 @@ class _WallsMessage:
 				rows = reader.read_uint32()
 			elif key == 58:
 				solid = reader.read_bytes()
+			elif key == 66:
+				level_id = reader.read_string()
+			elif key == 74:
+				level = reader.read_bytes()
 			else:
-				reader.skip(key, key >> 3 <= 7)
+				reader.skip(key, key >> 3 <= 9)
 
 
 class _WelcomeMessage:
@@ -1094,6 +1108,9 @@ class _ObstacleMessage:
 	## from its centre to its east side
 	var half_x := 0
 	var half_z := 0
+	## in a 3D level, its underside
+	var y := 0
+	var height := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _ObstacleMessage:
@@ -1117,6 +1134,12 @@ class _ObstacleMessage:
 		if half_z != 0:
 			writer.write_uint64(32)
 			writer.write_uint32(half_z)
+		if y != 0:
+			writer.write_uint64(40)
+			writer.write_sint32(y)
+		if height != 0:
+			writer.write_uint64(48)
+			writer.write_uint32(height)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1131,8 +1154,12 @@ class _ObstacleMessage:
 				half_x = reader.read_uint32()
 			elif key == 32:
 				half_z = reader.read_uint32()
+			elif key == 40:
+				y = reader.read_sint32()
+			elif key == 48:
+				height = reader.read_uint32()
 			else:
-				reader.skip(key, key >> 3 <= 4)
+				reader.skip(key, key >> 3 <= 6)
 
 
 ## A dungeon, a room, a match, or one of the game's further maps. It has its own walls and
@@ -1324,6 +1351,12 @@ class _GaitMessage:
 	var dash_z := 0.0
 	## it runs in steps of tick_ms, before the moves that are still to come
 	var dash_left_ms := 0
+	## in a level: keep sending moves until the character has landed
+	var airborne := false
+	## its upward speed then, in m/s
+	var rise := 0.0
+	## the region has run so much of a flight without moves, and skips as much of the next ones
+	var ahead_ms := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _GaitMessage:
@@ -1347,6 +1380,15 @@ class _GaitMessage:
 		if dash_left_ms != 0:
 			writer.write_uint64(32)
 			writer.write_uint32(dash_left_ms)
+		if airborne:
+			writer.write_uint64(40)
+			writer.write_bool(airborne)
+		if rise != 0.0:
+			writer.write_uint64(53)
+			writer.write_float(rise)
+		if ahead_ms != 0:
+			writer.write_uint64(56)
+			writer.write_uint32(ahead_ms)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1361,8 +1403,14 @@ class _GaitMessage:
 				dash_z = reader.read_float()
 			elif key == 32:
 				dash_left_ms = reader.read_uint32()
+			elif key == 40:
+				airborne = reader.read_bool()
+			elif key == 53:
+				rise = reader.read_float()
+			elif key == 56:
+				ahead_ms = reader.read_uint32()
 			else:
-				reader.skip(key, key >> 3 <= 4)
+				reader.skip(key, key >> 3 <= 7)
 
 
 class _EnterMessage:
@@ -1537,6 +1585,7 @@ class _AreaEventMessage:
 	var x := 0
 	var z := 0
 	var body := PackedByteArray()
+	var y := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _AreaEventMessage:
@@ -1560,6 +1609,9 @@ class _AreaEventMessage:
 		if not body.is_empty():
 			writer.write_uint64(34)
 			writer.write_bytes(body)
+		if y != 0:
+			writer.write_uint64(40)
+			writer.write_sint32(y)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1574,8 +1626,10 @@ class _AreaEventMessage:
 				z = reader.read_sint32()
 			elif key == 34:
 				body = reader.read_bytes()
+			elif key == 40:
+				y = reader.read_sint32()
 			else:
-				reader.skip(key, key >> 3 <= 4)
+				reader.skip(key, key >> 3 <= 5)
 
 
 class _PongMessage:

@@ -1,0 +1,101 @@
+//! One triangle, as the step and the rays see it.
+
+use super::Kind;
+
+pub(super) type Point = [f64; 3];
+
+pub(super) fn minus(a: Point, b: Point) -> Point {
+    [a[0] - b[0], a[1] - b[1], a[2] - b[2]]
+}
+
+pub(super) fn dot(a: Point, b: Point) -> f64 {
+    a[0] * b[0] + a[1] * b[1] + a[2] * b[2]
+}
+
+fn cross(a: Point, b: Point) -> Point {
+    [a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]]
+}
+
+pub(super) struct Face {
+    corners: [Point; 3],
+    pub(super) kind: Kind,
+    pub(super) low: Point,
+    pub(super) high: Point,
+    /// It points into a solid, and has any length.
+    pub(super) normal: Point,
+    /// Rise over run. It is infinite for a vertical face.
+    pub(super) slope: f64,
+}
+
+impl Face {
+    /// `None` for a triangle without an area.
+    pub(super) fn new([a, b, c]: [Point; 3], kind: Kind) -> Option<Self> {
+        let normal @ [x, y, z] = cross(minus(b, a), minus(c, a));
+        let slope = (x * x + z * z).sqrt() / y.abs();
+        let low = [a[0].min(b[0]).min(c[0]), a[1].min(b[1]).min(c[1]), a[2].min(b[2]).min(c[2])];
+        let high = [a[0].max(b[0]).max(c[0]), a[1].max(b[1]).max(c[1]), a[2].max(b[2]).max(c[2])];
+        (!slope.is_nan()).then_some(Self { corners: [a, b, c], kind, low, high, normal, slope })
+    }
+
+    /// A quick test on its bounding box, seen from above.
+    pub(super) fn is_within(&self, x: f64, z: f64, reach: f64) -> bool {
+        self.low[0] < x + reach && x - reach < self.high[0] && self.low[2] < z + reach && z - reach < self.high[2]
+    }
+
+    /// The horizontal offset to its nearest point between two heights, which it must overlap.
+    pub(super) fn offset_between(&self, x: f64, z: f64, bottom: f64, top: f64) -> [f64; 2] {
+        let (mut outline, mut count) = ([[0.0; 3]; 6], 0);
+        for edge in 0..3 {
+            let (a, b) = (self.corners[edge], self.corners[(edge + 1) % 3]);
+            if a[1] < bottom && b[1] < bottom || a[1] > top && b[1] > top {
+                continue;
+            }
+            for end in [a, b] {
+                let y = end[1].max(bottom).min(top);
+                let share = if y == end[1] { 0.0 } else { (y - end[1]) / (b[1] - a[1]) };
+                outline[count] = [end[0] + (b[0] - a[0]) * share, y, end[2] + (b[2] - a[2]) * share];
+                count += 1;
+            }
+        }
+        offset_to(&outline[..count], x, z)
+    }
+
+    /// The squared horizontal distance to it, the height of its plane at (`x`, `z`), and that of its nearest point.
+    pub(super) fn heights(&self, x: f64, z: f64) -> (f64, f64, f64) {
+        let ([dx, dz], a, n) = (offset_to(&self.corners, x, z), self.corners[0], self.normal);
+        let plane = a[1] - (n[0] * (x - a[0]) + n[2] * (z - a[2])) / n[1];
+        (dx * dx + dz * dz, plane, plane - (n[0] * dx + n[2] * dz) / n[1])
+    }
+
+    /// The share of `by` at which a ray hits either side (Möller and Trumbore, 1997).
+    pub(super) fn hit(&self, from: Point, by: Point) -> Option<f64> {
+        // No ray may slip between two neighbours.
+        const SLACK: f64 = 1e-9;
+        let [a, b, c] = self.corners;
+        let (offset, facing) = (minus(from, a), -dot(by, self.normal));
+        let (across, share) = (cross(offset, by), dot(offset, self.normal) / facing);
+        let (u, v) = (dot(minus(c, a), across) / facing, -dot(minus(b, a), across) / facing);
+        (u >= -SLACK && v >= -SLACK && u + v <= 1.0 + SLACK && (0.0..=1.0).contains(&share)).then_some(share)
+    }
+}
+
+/// The offset from (`x`, `z`) to the nearest point of a convex outline, seen from above.
+fn offset_to(outline: &[Point], x: f64, z: f64) -> [f64; 2] {
+    let (mut nearest, mut nearest_sq, mut left, mut right) = ([0.0; 2], f64::INFINITY, 0.0, 0.0);
+    let last = outline[outline.len() - 1];
+    let (mut ax, mut az) = (last[0] - x, last[2] - z);
+    for corner in outline {
+        let (bx, bz) = (corner[0] - x, corner[2] - z);
+        let (ex, ez, turn) = (bx - ax, bz - az, ax * bz - az * bx);
+        *if turn > 0.0 { &mut left } else { &mut right } += turn.abs();
+        let along = -(ax * ex + az * ez);
+        let share = if along > 0.0 { (along / (ex * ex + ez * ez)).min(1.0) } else { 0.0 };
+        let (px, pz) = (ax + ex * share, az + ez * share);
+        if px * px + pz * pz < nearest_sq {
+            (nearest, nearest_sq) = ([px, pz], px * px + pz * pz);
+        }
+        (ax, az) = (bx, bz);
+    }
+    // A vertical face has no inside, whatever rounding makes of its turns.
+    if (left == 0.0 || right == 0.0) && left + right > 1e-7 { [0.0; 2] } else { nearest }
+}

@@ -1,0 +1,84 @@
+//! One map file of a game: a Tiled map, a side view or a 3D level.
+
+use std::io;
+use std::path::Path;
+
+use glam::Vec3;
+use marchland_maps::{LevelError, LevelFile, LevelObject, Loaded, MapError, Places, Reader, Report, Shape, TiledMap};
+use marchland_region_core::{hash, mix};
+
+use super::{MapObject, SPAWN_LAYER, normalised};
+use crate::{Bytes, Content};
+
+/// A side view has both tiles and a level.
+pub(crate) struct Map {
+    pub(crate) path: &'static str,
+    pub(crate) tiled: Option<(TiledMap, Report)>,
+    pub(crate) level: Option<LevelFile>,
+    pub(crate) objects: Vec<MapObject>,
+    pub(super) spawn_points: Vec<Vec3>,
+}
+
+impl Map {
+    /// `files` are the tilesets and templates that the map names.
+    pub(crate) fn load(file: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
+        let refuse = |error| MapError::of_level(file.path, error);
+        let is_level = LevelFile::is_one(file.path, file.bytes);
+        let map = if is_level { Self::of_level(file).map_err(refuse)? } else { Self::of_tiles(file, files, reader)? };
+        let place = |spawn: &MapObject| match &map.level {
+            Some(level) => level.spawn_point(spawn.name(), spawn.position_3d().into()).map(Vec3::from).map_err(refuse),
+            None => Ok(spawn.position_3d()),
+        };
+        let spawns = map.objects.iter().filter(|object| object.drawn.layer == SPAWN_LAYER);
+        let spawn_points: Vec<_> = spawns.map(place).collect::<Result<_, _>>()?;
+        if spawn_points.is_empty() { Err(refuse(LevelError::NoSpawn)) } else { Ok(Self { spawn_points, ..map }) }
+    }
+
+    fn of_level(file: Content) -> Result<Self, LevelError> {
+        let mut level = LevelFile::read(Bytes::from_static(file.bytes))?;
+        let object = |LevelObject { id, name, class, layer, properties, at: [x, y, z], height, outline }| {
+            let drawn = marchland_maps::MapObject { layer, name, class, at: [x, z], properties };
+            MapObject {
+                id,
+                position: drawn.at.into(),
+                drawn,
+                shape: Shape::polygon(&outline),
+                heights: Some([y, y + height]),
+            }
+        };
+        let objects = std::mem::take(&mut level.objects).into_iter().map(object).collect();
+        Ok(Self { path: file.path, tiled: None, level: Some(level), objects, spawn_points: Vec::new() })
+    }
+
+    fn of_tiles(map: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
+        let mut read = |path: &Path| {
+            let wanted = normalised(path);
+            let file = files.iter().chain([&map]).find(|file| normalised(file.path.as_ref()) == wanted);
+            let missing =
+                || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
+            file.map(|file| file.bytes.to_vec()).ok_or_else(missing)
+        };
+        let Loaded { map: drawn, ids, shapes, report, level, .. } =
+            reader.load_with(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;
+        let object = |((drawn, id), shape): ((&marchland_maps::MapObject, u32), Shape)| MapObject {
+            id,
+            shape,
+            position: drawn.at.into(),
+            drawn: drawn.clone(),
+            heights: None,
+        };
+        let objects = drawn.objects.iter().zip(ids).zip(shapes).map(object).collect();
+        Ok(Self { path: map.path, tiled: Some((drawn, report)), level, objects, spawn_points: Vec::new() })
+    }
+
+    /// A hash of what rules can read. It does not depend on how the file was saved, such as its line endings.
+    pub(crate) fn hash(&self) -> u64 {
+        let tiles = self.tiled.iter().map(|(TiledMap { ground, .. }, _)| {
+            let [width, depth] = ground.size().map(|tiles| tiles as i32);
+            let solid: Vec<u8> = (0..width * depth).map(|at| ground.is_solid(at % width, at / width).into()).collect();
+            hash(mix(width as u64, ground.tile_m().to_bits().into()), &solid)
+        });
+        let ground = self.level.iter().map(|level| level.hash).chain(tiles).next().unwrap_or_default();
+        self.objects.iter().fold(ground, MapObject::hash)
+    }
+}
