@@ -3,12 +3,12 @@
 echo "--- docs/godot.md"
 page=$work/page
 
-# write_files PREFIX: saves each code block of the page that follows a line like PREFIX`main.gd`:
+# write_files PREFIX [PAGE]: saves each code block of the page that follows a line like PREFIX`main.gd`:
 write_files() {
   awk -v folder="$page" -v prefix="$1" '
     $0 ~ "^" prefix "`[a-z_]+\\.[a-z]+`:$" { split($0, parts, "`"); name = parts[2]; next }
     /^```/ { if (inside) { inside = 0; name = "" } else if (name != "") inside = 1; next }
-    inside { print > (folder "/" name) }' "$top/docs/godot.md"
+    inside { print > (folder "/" name) }' "$top/docs/${2:-godot.md}"
   # The page has the ports of a cluster that was started without --base-port.
   sed -i "s/:7201/:$((port + 201))/g; s/:7301/:$((port + 301))/g" "$page"/*.gd "$page"/*.tscn
 }

@@ -13,7 +13,7 @@ const SOLID_NAMES: Array[String] = ["solid", "collides", "collision"]
 const DEFAULT_TILE_SIZE := 32.0
 ## The fraction of a tile that counts as a rounding error.
 const TOLERANCE := 0.001
-## The air around a side view, whose top is a ceiling. Only a higher jump changes the map's size.
+## The air around a side view, for jumps and falls. Only a higher jump changes the map's size.
 const AIR_M := 8.0
 
 ## Outlines of walls. One with only two points is a line.
