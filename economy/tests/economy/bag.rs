@@ -173,3 +173,19 @@ fn an_item_that_leaves_and_returns_is_still_bound() {
     settle(&mut world);
     refused(world.run(ada, move |ctx| marchland_economy::tradable(ctx, ada, item).map(drop)), "bound");
 }
+
+#[test]
+fn a_pile_falls_to_the_floor_and_cannot_be_taken_from_the_room_below() {
+    let mut world =
+        TestWorld::new(|app: &mut App| _ = app.plugin(game).map(content!("../maps/tests/levels/yard.level")));
+    let (ada, bob) = (world.join("Ada"), world.join("Bob"));
+    world.mint(ada, wood(2));
+    world.place_3d(bob, [7.0, 0.0, 7.0].into());
+    world.place_3d(ada, [7.0, 30.0, 7.0].into());
+    world.act(ada, "bag.drop", BagRemove { lot: wood(2), slot: None }).unwrap();
+    world.advance(Duration::from_secs(2));
+    for pile in [None, Some(world.all::<Pile>()[0])] {
+        refused(world.act(bob, "bag.pick_up", BagPickUp { pile, lots: Vec::new() }), "within reach");
+    }
+    world.act(ada, "bag.pick_up", BagPickUp::default()).unwrap();
+}

@@ -22,8 +22,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.start_by_hand().await?;
     let leader = cluster.leader(GroupId::region(WorldId(1), RegionId(1))).await?;
     let (desk, mut ada) = (Desk::of(scene, &cluster), enter(&cluster, leader % 3 + 1).await?);
-    for (to, y) in [("", 0.0), ("--y 5", 3.0)] {
-        desk.admin(&format!("player move Ada --x -2 --z -16 {to}")).await?;
+    for (to, y) in [("", 0.0), (" --y 5", 3.0)] {
+        desk.admin(&format!("player move Ada --x -2 --z -16{to}")).await?;
         until(&mut ada, "the move", |view| feet(view) == [-2.0, y, -16.0]).await?;
     }
     // She sends nothing more, so the next owner must complete the jump.

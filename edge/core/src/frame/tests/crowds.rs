@@ -76,3 +76,12 @@ fn a_wall_is_sent_once_for_each_change_although_a_crowd_hides_its_entity() {
     scene.owner.despawn(door);
     assert_eq!(sent(&mut scene), [[]]);
 }
+
+#[test]
+fn a_crowd_on_another_storey_does_not_hide_a_neighbour() {
+    let mut scene = Scene::new();
+    (0..100).for_each(|_| _ = scene.owner.spawn([0, 4 * 64, 0]));
+    let neighbour = scene.owner.spawn([6 * 64, 0, 0]);
+    ticks(&mut scene, 8);
+    assert!(sees(&mut scene, neighbour));
+}

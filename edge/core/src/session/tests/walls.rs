@@ -35,3 +35,13 @@ fn a_client_that_does_not_ask_gets_none() {
     assert!(matches!(&attached(&mut driven, 7)[..], [Effect::Welcome(_)]));
     assert_eq!(attached(&mut driven, 8), []);
 }
+
+#[test]
+fn a_level_that_does_not_fit_a_message_is_only_named() {
+    let level = |size| Walls { level_id: "id".into(), level: vec![0; size].into(), ..known() };
+    for (size, sent) in [(131_072, 131_072), (131_073, 0)] {
+        let mut driven = attaching(true);
+        driven.config.walls = level(size);
+        assert!(attached(&mut driven, 7)[0] == Effect::Walls(level(sent)));
+    }
+}
