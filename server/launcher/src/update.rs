@@ -1,96 +1,138 @@
 //! Installs the version of a game that a manifest describes. The Godot addon's updater uses the same layout.
 //!
 //! ```text
-//! DIR/versions/ID/    a version; ID is the start of its manifest's hash
-//! DIR/current         the ID of the complete version. Replacing this file is the update
+//! DIR/versions/ID/         a version; ID is the start of its manifest's hash
+//! DIR/manifests/ID         its manifest, saved before its first file
+//! DIR/current              the ID of the complete version. Replacing this file is the update
+//! DIR/site                 the address that it came from
+//! DIR/downloads/SHA-256    an incomplete file
 //! ```
 
-use std::fs::{self, File, Permissions};
-use std::io::{self, Read};
-use std::os::unix::fs::PermissionsExt;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
-use marchland_storage::disk::{RealDisk, replace_file};
-use marchland_types::output::println;
+use marchland_types::output::{eprintln, println};
 use ureq::Agent;
 
-use super::manifest::{Entry, Manifest, copy_hashed};
+use crate::files::{copy_hashed, matches, replace};
+use crate::manifest::{Entry, Manifest};
+use crate::signature::PublicKey;
+use crate::system::{self, Access};
+use crate::{cleanup, http};
 
-const MANIFEST_MAX_BYTES: u64 = 64 << 20;
 const ID_CHARS: usize = 16;
-/// A download that is slower has stalled.
-const SLOWEST_BYTES_PER_S: u64 = 20_000;
+
+struct Version {
+    id: String,
+    text: Vec<u8>,
+    manifest: Manifest,
+}
+
+impl Version {
+    fn parse(text: Vec<u8>, key: Option<&PublicKey>) -> anyhow::Result<Self> {
+        let id = copy_hashed(&text[..], &mut io::sink())?.1[..ID_CHARS].to_owned();
+        Ok(Self { id, manifest: Manifest::parse(&text, key)?, text })
+    }
+
+    /// Ignores a version from another address, so that a player can return from a beta to an older release.
+    fn installed(dir: &Path, address: &str, key: Option<&PublicKey>) -> Option<Self> {
+        fs::read_to_string(dir.join("site")).ok().filter(|site| site == address)?;
+        let id = fs::read_to_string(dir.join("current")).ok()?;
+        Self::parse(fs::read(dir.join("manifests").join(&id)).ok()?, key).ok().filter(|version| version.id == id)
+    }
+}
 
 /// Returns the manifest, and the folder that now has exactly these files' contents.
-pub(super) fn update(agent: &Agent, url: &str, dir: &Path) -> anyhow::Result<(Manifest, PathBuf)> {
-    let mut text = Vec::new();
-    let (size, hash) = copy_hashed(download(agent, url, 0)?.take(MANIFEST_MAX_BYTES), &mut text)?;
-    ensure!(size < MANIFEST_MAX_BYTES, "{url} exceeds {MANIFEST_MAX_BYTES} bytes");
-    let manifest: Manifest = serde_json::from_slice(&text).with_context(|| format!("{url} is not a manifest"))?;
-    manifest.check()?;
-    let (id, versions, site) = (&hash[..ID_CHARS], dir.join("versions"), url.rsplit_once('/').unwrap_or_default().0);
-    fs::create_dir_all(versions.join(id)).with_context(|| format!("cannot create {}", versions.display()))?;
+pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> anyhow::Result<(Manifest, PathBuf)> {
+    let offered = Version::parse(http::manifest(agent, url)?, key).with_context(|| format!("cannot use {url}"))?;
+    for folder in ["versions", "manifests", "downloads"].map(|name| dir.join(name)) {
+        fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    }
     let lock = File::create(dir.join("lock"))?;
     lock.try_lock().map_err(|_| anyhow!("another launcher is updating {}", dir.display()))?;
-    let is_id = |name: &str| name.len() == ID_CHARS && name.bytes().all(|c| c.is_ascii_hexdigit());
-    let others =
-        fs::read_dir(&versions)?.flatten().filter(|it| it.file_name().to_str().is_some_and(|it| is_id(it) && it != id));
-    let (others, folder): (Vec<_>, _) = (others.map(|other| other.path()).collect(), versions.join(id).canonicalize()?);
 
-    let bar = ProgressBar::new(manifest.files.iter().fold(0, |sum, file| file.size.saturating_add(sum)));
-    bar.set_style(ProgressStyle::with_template("{wide_bar} {bytes}/{total_bytes} {eta}")?);
-    let (part, mut fetched) = (dir.join("part"), (0, 0));
-    for file in &manifest.files {
-        let (target, done) = (folder.join(&file.path), bar.position());
-        let is_linked = target.ancestors().any(Path::is_symlink);
-        ensure!(!is_linked, "{} is behind a symbolic link, which could lead out of the game's folder", file.path);
-        if !has(&target, file) {
-            let mut copy = File::create(&part)?;
-            let source: Box<dyn Read> = match others.iter().map(|old| old.join(&file.path)).find(|old| has(old, file)) {
-                Some(unchanged) => Box::new(File::open(unchanged)?),
-                None => {
-                    fetched = (fetched.0 + 1, fetched.1 + file.size);
-                    Box::new(download(agent, &format!("{site}/files/{}", file.sha256), file.size)?)
-                }
-            };
-            let found = copy_hashed(bar.wrap_read(source.take(file.size.saturating_add(1))), &mut copy);
-            let (size, hash) = found.with_context(|| format!("cannot fetch {}; nothing was changed", file.path))?;
-            ensure!(
-                (size, &hash) == (file.size, &file.sha256),
-                "the server's copy of {} does not match the manifest; nothing was changed",
-                file.path
-            );
-            copy.set_permissions(Permissions::from_mode(if file.executable { 0o755 } else { 0o644 }))?;
-            copy.sync_all()?;
-            target.parent().map_or(Ok(()), fs::create_dir_all)?;
-            fs::rename(&part, &target).with_context(|| format!("cannot write {}", target.display()))?;
-        }
-        bar.set_position(done + file.size);
+    let address = url.split('?').next().unwrap_or(url);
+    let newer = Version::installed(dir, address, key).filter(|it| it.manifest.serial > offered.manifest.serial);
+    let newer = newer.inspect(|_| println!("the server offers an older version, which is ignored"));
+    let Version { id, text, manifest } = newer.unwrap_or(offered);
+    let versions = system::absolute(&dir.join("versions"))?;
+    let (folder, others) = (versions.join(&id), other_versions(&versions, &id)?);
+    replace(&dir.join("manifests").join(&id), &text, Access::Public)?;
+    let fetched = fill(agent, address.rsplit_once('/').unwrap_or_default().0, dir, &folder, &others, &manifest)?;
+    replace(&dir.join("current"), id.as_bytes(), Access::Public)?;
+    replace(&dir.join("site"), address.as_bytes(), Access::Public)?;
+
+    // The game can start without the cleanup, and the next start tries it again.
+    let retired = others.iter().map(|old| cleanup::retire(dir, old, &folder, &manifest));
+    for error in retired.chain([fs::remove_dir_all(dir.join("downloads"))]).filter_map(Result::err) {
+        eprintln!("cannot remove old files from {}: {error}", dir.display());
     }
-    bar.finish_and_clear();
-    replace_file(&RealDisk, &dir.join("current"), id.as_bytes())?;
-    others.iter().try_for_each(fs::remove_dir_all).context("cannot remove an earlier version")?;
-    println!(
-        "version {id} is installed; downloaded {} of {} files, {} bytes",
-        fetched.0,
-        manifest.files.len(),
-        fetched.1
-    );
+    let (count, bytes) = (fetched.len(), fetched.iter().sum::<u64>());
+    println!("version {id} is installed; downloaded {count} of {} files, {bytes} bytes", manifest.files.len());
     Ok((manifest, folder))
 }
 
-fn has(path: &Path, file: &Entry) -> bool {
-    let hashed = || copy_hashed(File::open(path)?, &mut io::sink());
-    path.metadata().is_ok_and(|found| found.len() == file.size) && hashed().is_ok_and(|(_, hash)| hash == file.sha256)
+fn other_versions(versions: &Path, id: &str) -> io::Result<Vec<PathBuf>> {
+    let is_other = |name: &str| name != id && name.len() == ID_CHARS && name.bytes().all(|c| c.is_ascii_hexdigit());
+    let folders = fs::read_dir(versions)?.flatten().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+    Ok(folders.filter(|entry| entry.file_name().to_str().is_some_and(is_other)).map(|entry| entry.path()).collect())
 }
 
-fn download(agent: &Agent, url: &str, size: u64) -> anyhow::Result<impl Read + use<>> {
-    let within = Duration::from_secs(120 + (size / SLOWEST_BYTES_PER_S).min(1 << 30));
-    let response = agent.get(url).config().timeout_global(Some(within)).build().call();
-    let response = response.with_context(|| format!("cannot fetch {url}"))?;
-    ensure!(response.status().is_success(), "cannot fetch {url}: {}", response.status());
-    Ok(response.into_body().into_reader())
+/// Replaces the missing and damaged files in `folder`, and returns the sizes of those that had to be downloaded.
+fn fill(
+    agent: &Agent,
+    site: &str,
+    dir: &Path,
+    folder: &Path,
+    others: &[PathBuf],
+    manifest: &Manifest,
+) -> anyhow::Result<Vec<u64>> {
+    let bar = ProgressBar::new(manifest.files.iter().fold(0, |sum, file| file.size.saturating_add(sum)));
+    bar.set_style(ProgressStyle::with_template("{wide_bar} {bytes}/{total_bytes} {eta}")?);
+    let (mut fetched, mut by_hash) = (Vec::new(), BTreeMap::new());
+    for file in &manifest.files {
+        let (target, done) = (folder.join(&file.path), bar.position());
+        if let Some(obstacle) = cleanup::obstacle(folder, &file.path) {
+            cleanup::set_aside(dir, &obstacle).with_context(|| format!("cannot move {}", obstacle.display()))?;
+        }
+        if !matches(&target, file) {
+            let part = dir.join("downloads").join(&file.sha256);
+            let mut local = others.iter().map(|old| old.join(&file.path)).chain(by_hash.remove(&file.sha256));
+            if let Some(same) = local.find(|path| matches(path, file)) {
+                let copied = io::copy(&mut File::open(same)?, &mut File::create(&part)?);
+                copied.with_context(|| format!("cannot copy {}; nothing was changed", file.path))?;
+            } else {
+                let downloaded = download(agent, site, file, &part, &bar);
+                downloaded.with_context(|| format!("cannot install {}; nothing was changed", file.path))?;
+                fetched.push(file.size);
+            }
+            File::options().write(true).open(&part)?.sync_all()?;
+            target.parent().map_or(Ok(()), fs::create_dir_all)?;
+            fs::rename(&part, &target).with_context(|| format!("cannot write {}", target.display()))?;
+        }
+        system::set_access(&target, if file.executable { Access::Executable } else { Access::Public })?;
+        by_hash.insert(&file.sha256, target);
+        bar.set_position(done + file.size);
+    }
+    bar.finish_and_clear();
+    Ok(fetched)
+}
+
+fn download(agent: &Agent, site: &str, file: &Entry, part: &Path, bar: &ProgressBar) -> anyhow::Result<()> {
+    let done = bar.position();
+    loop {
+        // A crash may have damaged the bytes of an earlier start, so they get one more attempt, from scratch.
+        let is_resumed = part.exists();
+        http::resume(agent, &format!("{site}/files/{}", file.sha256), part, file.size, bar)?;
+        if matches(part, file) {
+            return Ok(());
+        }
+        fs::remove_file(part)?;
+        ensure!(is_resumed, "the server's copy of {} does not match the manifest", file.path);
+        bar.set_position(done);
+    }
 }

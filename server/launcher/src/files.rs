@@ -1,0 +1,49 @@
+//! Hashes files, and replaces them atomically.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::path::Path;
+
+use anyhow::Context;
+use ring::digest;
+
+use crate::manifest::Entry;
+use crate::system::{self, Access};
+
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Copies bytes, and returns their number and their SHA-256 in hex.
+pub fn copy_hashed(mut from: impl Read, to: &mut impl Write) -> io::Result<(u64, String)> {
+    let (mut hash, mut size, mut buffer) = (digest::Context::new(&digest::SHA256), 0, vec![0; 64 * 1024]);
+    loop {
+        let read = from.read(&mut buffer)?;
+        if read == 0 {
+            return Ok((size, hex(hash.finish().as_ref())));
+        }
+        hash.update(&buffer[..read]);
+        to.write_all(&buffer[..read])?;
+        size += read as u64;
+    }
+}
+
+pub fn matches(path: &Path, file: &Entry) -> bool {
+    let hashed = || copy_hashed(File::open(path)?, &mut io::sink());
+    path.metadata().is_ok_and(|found| found.len() == file.size) && hashed().is_ok_and(|(_, hash)| hash == file.sha256)
+}
+
+/// After a crash, the file has either its old content or the new one.
+pub fn replace(path: &Path, bytes: &[u8], access: Access) -> anyhow::Result<()> {
+    let write = || {
+        let part = path.with_added_extension("part");
+        let mut file = File::create(&part)?;
+        system::set_access(&part, access)?;
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        drop(file);
+        fs::rename(part, path)?;
+        path.parent().map_or(Ok(()), system::sync_folder)
+    };
+    write().with_context(|| format!("cannot write {}", path.display()))
+}

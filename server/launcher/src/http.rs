@@ -1,0 +1,107 @@
+//! Downloads over a link that can break or stall. A slow download has no time limit.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context;
+use indicatif::ProgressBar;
+use ureq::http::{Response, StatusCode};
+use ureq::tls::{Certificate, TlsConfig};
+use ureq::{Agent, Body, Error};
+
+/// A connection that is silent for this long is dead.
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(20);
+/// Consecutive attempts without progress.
+const ATTEMPTS_MAX: u32 = 3;
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+const MANIFEST_MAX_BYTES: u64 = 64 << 20;
+
+/// Trusts the same authorities as a server: the system's and Mozilla's.
+pub fn agent(stall_timeout: Duration) -> Agent {
+    let system = rustls_native_certs::load_native_certs().certs;
+    let roots = system.iter().chain(webpki_root_certs::TLS_SERVER_ROOT_CERTS);
+    let roots = roots.map(|der| Certificate::from_der(der).to_owned());
+    Agent::config_builder()
+        .tls_config(TlsConfig::builder().root_certs(roots.into()).build())
+        .http_status_as_error(false)
+        .timeout_global(Some(Duration::from_secs(20)))
+        .timeout_connect(Some(Duration::from_secs(10)))
+        .timeout_per_read(Some(stall_timeout))
+        .build()
+        .into()
+}
+
+pub fn manifest(agent: &Agent, url: &str) -> anyhow::Result<Vec<u8>> {
+    let attempt = || {
+        let body = get(agent, url, Some(("cache-control", "no-cache")))?.into_body();
+        body.into_with_config().limit(MANIFEST_MAX_BYTES).read_to_vec()
+    };
+    retry(url, || 0, attempt)
+}
+
+/// Extends `part` to `size` bytes. The caller checks the hash, which also catches a response with the wrong range.
+pub fn resume(agent: &Agent, url: &str, part: &Path, size: u64, bar: &ProgressBar) -> anyhow::Result<()> {
+    let mut file = File::options().write(true).create(true).truncate(false).open(part)?;
+    let (length, done) = (|| part.metadata().map_or(0, |part| part.len()), bar.position());
+    retry(url, length, || {
+        if length() >= size {
+            return Ok(());
+        }
+        let range = format!("bytes={}-", length());
+        let response = get(agent, url, (length() > 0).then_some(("range", &range)))?;
+        // A server may ignore the range and send the whole file.
+        let from = if response.status() == StatusCode::PARTIAL_CONTENT { length() } else { 0 };
+        file.seek(SeekFrom::Start(from))?;
+        bar.set_position(done + from);
+        io::copy(&mut bar.wrap_read(response.into_body().into_reader().take(size.saturating_sub(from))), &mut file)?;
+        if length() < size { Err(Error::Io(io::ErrorKind::UnexpectedEof.into())) } else { Ok(()) }
+    })
+}
+
+fn get(agent: &Agent, url: &str, header: Option<(&str, &str)>) -> Result<Response<Body>, Error> {
+    let mut request = agent.get(url).header("accept-encoding", "identity");
+    if let Some((name, value)) = header {
+        request = request.header(name, value);
+    }
+    request.config().timeout_global(None).http_status_as_error(true).build().call()
+}
+
+fn retry<T>(url: &str, progress: impl Fn() -> u64, mut attempt: impl FnMut() -> Result<T, Error>) -> anyhow::Result<T> {
+    let mut failures = 0;
+    loop {
+        let (before, result) = (progress(), attempt());
+        failures = if progress() > before { 0 } else { failures + 1 };
+        let is_final = matches!(result, Ok(_) | Err(Error::StatusCode(400..500) | Error::BodyExceedsLimit(_)));
+        if is_final || failures == ATTEMPTS_MAX {
+            return result.with_context(|| format!("cannot fetch {url}"));
+        }
+        std::thread::sleep(RETRY_PAUSE * failures);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn a_body_that_stalls_times_out() {
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (url, dir) = (format!("http://{}", server.local_addr().unwrap()), tempfile::tempdir().unwrap());
+        std::thread::scope(|scope| {
+            // The thread's result keeps the connection open.
+            let _stalled = scope.spawn(|| {
+                let mut stream = server.accept()?.0;
+                BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+                stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhalf").map(|()| stream)
+            });
+            let agent = agent(Duration::from_millis(100));
+            let error = resume(&agent, &url, &dir.path().join("part"), 9, &ProgressBar::hidden()).unwrap_err();
+            assert!(matches!(error.downcast_ref(), Some(Error::Timeout(_))), "{error:#}");
+        });
+    }
+}

@@ -1,0 +1,118 @@
+//! `marchland manifest`: publishes a game's files for a static web server.
+//!
+//! ```text
+//! OUT/files/SHA-256    each file under its hash, so that a new version replaces nothing that a launcher is fetching
+//! OUT/manifest.json    written last
+//! ```
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use marchland_types::output::println;
+
+use crate::files::{copy_hashed, replace};
+use crate::manifest::{Entry, FORMAT, Manifest};
+use crate::signature::PrivateKey;
+use crate::system::{self, Access};
+
+/// Arguments of `marchland manifest`.
+#[derive(Args, Clone, Debug)]
+#[command(after_help = "Example: marchland manifest export --out site --start game.x86_64 -- --fullscreen")]
+pub struct ManifestArgs {
+    /// Folder with the exported game.
+    game: PathBuf,
+    /// Folder to serve with a web server. Files of earlier versions stay in it.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// The program that starts the game, relative to the game's folder.
+    #[arg(long, value_name = "FILE")]
+    start: String,
+    /// Sign the manifest with this private RSA key, as PEM.
+    #[arg(long, value_name = "FILE")]
+    private_key: Option<PathBuf>,
+    /// Arguments for that program.
+    #[arg(last = true)]
+    arguments: Vec<String>,
+}
+
+/// Follows Microsoft's "Naming Files, Paths, and Namespaces". Launchers skip this check, to accept older manifests.
+fn is_valid_on_windows(name: &str) -> bool {
+    let stem = name.split('.').next().unwrap_or_default().trim_end().to_lowercase();
+    let port = stem.strip_prefix("com").or(stem.strip_prefix("lpt")).and_then(|rest| rest.parse::<char>().ok());
+    let is_device = ["con", "prn", "aux", "nul"].contains(&&*stem) || port.is_some_and(|c| "123456789¹²³".contains(c));
+    !is_device && !name.ends_with(['.', ' ']) && !name.contains(['?', '*', '"', '<', '>', '|'])
+}
+
+/// Follows links, because every launcher can install copies on every system. `parents` starts with the game's folder.
+fn list(folder: &Path, prefix: &str, parents: &[&Path], found: &mut Vec<String>) -> anyhow::Result<()> {
+    let unreadable = || format!("cannot read {}", folder.display());
+    let real = folder.canonicalize().with_context(unreadable)?;
+    ensure!(!parents.contains(&&*real), "{prefix} is a link to a folder that contains it");
+    let parents = [parents, &[&real]].concat();
+    ensure!(real.starts_with(parents[0]), "{prefix} is a link to a folder outside the game");
+    for entry in fs::read_dir(folder).with_context(unreadable)? {
+        let entry = entry?;
+        let (path, name) = (entry.path(), entry.file_name());
+        let name = name.to_str().with_context(|| format!("the name of {} is not UTF-8", path.display()))?;
+        ensure!(is_valid_on_windows(name), "Windows does not allow the name of {}: rename it", path.display());
+        if path.is_dir() {
+            list(&path, &format!("{prefix}{name}/"), &parents, found)?;
+        } else {
+            ensure!(path.is_file(), "{} is neither a file, a folder, nor a link to one", path.display());
+            found.push(format!("{prefix}{name}"));
+        }
+    }
+    Ok(())
+}
+
+/// Runs `marchland manifest`.
+pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: ManifestArgs) -> anyhow::Result<()> {
+    let (mut paths, store, start) = (Vec::new(), out.join("files"), start.trim_start_matches("./").to_owned());
+    list(&game, "", &[], &mut paths)?;
+    let key = private_key.as_deref().map(PrivateKey::read).transpose()?;
+    if let Some(path) = private_key {
+        ensure!(
+            !path.canonicalize()?.starts_with(game.canonicalize()?),
+            "--private-key must be outside the game's folder"
+        );
+    }
+    paths.sort();
+    let is_inside = out.ancestors().map(|up| Path::new(".").join(up).canonicalize()).find_map(Result::ok);
+    ensure!(
+        !is_inside.unwrap_or_default().starts_with(game.canonicalize()?),
+        "--out must be outside the game's folder"
+    );
+    fs::create_dir_all(&store).with_context(|| format!("cannot create {}", store.display()))?;
+    let (part, mut files, mut new_bytes) = (store.join("part"), Vec::new(), 0);
+    for path in paths {
+        let (source, mut copy) =
+            (File::open(game.join(&path)).with_context(|| format!("cannot read {path}"))?, File::create(&part)?);
+        let executable = path == start || system::is_executable(&source.metadata()?);
+        let (size, sha256) = copy_hashed(source, &mut copy).with_context(|| format!("cannot copy {path}"))?;
+        copy.sync_all()?;
+        drop(copy);
+        new_bytes += if store.join(&sha256).exists() { 0 } else { size };
+        fs::rename(&part, store.join(&sha256))?;
+        files.push(Entry { path, size, sha256, executable });
+    }
+    let path = out.join("manifest.json");
+    let previous = fs::read(&path).ok().and_then(|text| Manifest::parse(&text, None).ok());
+    let serial = previous.as_ref().map_or(0, |previous| previous.serial);
+    let mut manifest = Manifest { format: FORMAT, serial, start, arguments, files };
+    manifest.check()?;
+    if previous.as_ref() != Some(&manifest) {
+        // The clock covers a build that starts with an empty folder, and the increment covers a clock that is behind.
+        manifest.serial = UNIX_EPOCH.elapsed()?.as_secs().max(serial.saturating_add(1));
+    }
+    let mut text = serde_json::to_string_pretty(&manifest)?;
+    if let Some(key) = key {
+        text = key.sign(&text)?;
+    }
+    // A web server often runs as another user.
+    replace(&path, text.as_bytes(), Access::Public)?;
+    println!("{}: {} files, {new_bytes} new bytes", path.display(), manifest.files.len());
+    Ok(())
+}
