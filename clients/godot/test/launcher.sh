@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # A part of `run`: publishes the demo on a local web server, and has both launchers install, update and start it.
 echo "--- accounts and launchers"
+run 120 "updates: ok" --path "$work/project" -s test/updates.gd -- "$marchland" "$work/updates"
 game=$work/launched/game site=$work/launched/site url=http://127.0.0.1:$((port + 400))
 mkdir -p "$game/data" "$site"
 run 60 "" --path "$work/project" --export-pack Web "$game/demo.pck" >"$work/export.log"
@@ -9,7 +10,7 @@ run 60 "" --path "$work/project" --export-pack Web "$game/demo.pck" >"$work/expo
 cat >"$game/start" <<SCRIPT
 #!/usr/bin/env bash
 exec 3< <(exec timeout 60 stdbuf -oL "$godot" --headless --main-pack "\$(dirname "\$0")/demo.pck" -- "\$@")
-trap 'kill \$!' EXIT
+trap 'kill \$!; wait \$!' EXIT
 grep -m 1 '^Entered as' <&3
 SCRIPT
 publish() {
