@@ -18,7 +18,7 @@ pub(crate) fn run(data: &[u8]) {
         let Ok(position) = file.spawn_point("", [0.5, 1.0, 0.5]) else { continue };
         let step = |pose, _| file.level.step(pose, [0.6, 0.8], 5.0, 25, true, &[]);
         let end = (0..20).fold(Pose { position, rise: None }, step).position;
-        assert!(end.iter().all(|part| part.is_finite()) && file.level.separation(position, end).is_finite());
+        assert!(end.iter().all(|part| part.is_finite()) && file.level.separation(position, end, &[]).is_finite());
         assert!(file.level.path(position, end, &[], 100).1 < 1000);
     }
 }

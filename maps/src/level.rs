@@ -232,11 +232,9 @@ impl LevelFile {
     /// It is in a wall, or there is no floor.
     pub fn spawn_point(&self, name: &str, point @ [x, _, z]: [f32; 3]) -> Result<[f32; 3], LevelError> {
         let (level, name) = (&self.level, name.to_owned());
-        // A position in a side view is a body's centre, but designers also put the point on the floor.
-        let lifted = level.is_side_view().then(|| [x, 0.0, z - level.character_size()[1] / 2.0]);
         let at = if level.is_side_view() { vec![x, z] } else { point.to_vec() };
-        match lifted.into_iter().chain([point]).find(|it| level.fit(*it, &[]).is_some()) {
-            Some(point) => level.landing(point, &[]).ok_or(LevelError::SpawnOverVoid { name, at }),
+        match level.fit(point, &[]) {
+            Some(_) => level.landing(point, &[]).ok_or(LevelError::SpawnOverVoid { name, at }),
             None => Err(LevelError::SpawnInWall { name, at }),
         }
     }

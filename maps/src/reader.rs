@@ -243,6 +243,9 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     let mut objects: Vec<_> = placed.into_iter().map(object).collect();
     let starts = if needs_spawn { spawn::choose(&objects, &cells, &ground) } else { Vec::new() };
     let tile_of = |start: &MapObject| [0, 1].map(|axis: usize| (start.at[axis] / scale) as i64 + cells.at[axis]);
+    if let Some(value) = property(map.root, "movement").filter(|it| !is_first && !is_side_view && it != "top_down") {
+        marks.warnings.add(Warning::UnknownMovement { value: crate::values::shortened(&value) });
+    }
     marks.finish();
     let report = Report {
         map: map.path.to_owned(),
@@ -250,6 +253,7 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
         walls: cells.count(&marks.markings, false),
         empty: cells.cells.iter().filter(|cell| cell.is_empty()).count() as u64,
         default_tile_m,
+        is_side_view,
         chosen_spawn: starts.first().map(tile_of),
         warnings: std::mem::take(&mut marks.warnings.0),
     };

@@ -24,6 +24,8 @@ pub struct Report {
     pub default_tile_m: Option<f32>,
     /// The column and row where players start, if the map has no `spawn` layer.
     pub chosen_spawn: Option<[i64; 2]>,
+    /// Whether it has gravity.
+    pub is_side_view: bool,
     /// What the designer should check; at most 20.
     pub warnings: Vec<Warning>,
 }
@@ -57,6 +59,9 @@ impl fmt::Display for Report {
         write!(f, "{}x{} tiles, {} solid", self.size[0], self.size[1], self.solid())?;
         if !self.walls.is_empty() {
             write!(f, ", from {}", self.sources())?;
+        }
+        if self.is_side_view {
+            f.write_str("; a side view")?;
         }
         if self.empty > 0 {
             write!(f, "; {} empty and impassable", self.empty)?;
@@ -118,6 +123,8 @@ pub enum Warning {
          list your own layer, class or property names in a map property `walls`"
     )]
     NoWalls,
+    #[error("the map has no gravity, because its property `movement` is {value:?} instead of \"side_view\"")]
+    UnknownMovement { value: String },
     #[error(
         "{count} tiles of {marking} were left walkable, because the map marks its walls in another way; if they are \
          walls too, add that name to a map property `walls`"

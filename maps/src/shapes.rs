@@ -62,8 +62,10 @@ fn points(shape: Node<'_, '_>) -> Result<Arc<[Point]>, Lack> {
 /// A polygon, or a line that has no inside.
 #[derive(Clone, Debug)]
 pub(crate) struct Outline {
-    points: Vec<Point>,
+    pub(crate) points: Vec<Point>,
     pub(crate) is_closed: bool,
+    /// A tile's collision shape has that property. Only a side view uses it.
+    pub(crate) is_one_way: bool,
 }
 
 impl Outline {
@@ -81,16 +83,16 @@ impl Outline {
             Some(Form::Ellipse) => ((0..ELLIPSE_CORNERS).map(on_ellipse).collect(), true),
             None => (vec![[0.0, 0.0], [width, 0.0], [width, height], [0.0, height]], true),
         };
-        Some(Self { points, is_closed })
+        Some(Self { points, is_closed, is_one_way: false })
     }
 
     /// A shape that covers only the cell that it lies in.
     pub(crate) fn dot() -> Self {
-        Self { points: vec![[0.0; 2]], is_closed: false }
+        Self { points: vec![[0.0; 2]], is_closed: false, is_one_way: false }
     }
 
     pub(crate) fn map(&self, moved: impl Fn(Point) -> Point) -> Self {
-        Self { points: self.points.iter().copied().map(moved).collect(), is_closed: self.is_closed }
+        Self { points: self.points.iter().copied().map(moved).collect(), ..*self }
     }
 
     pub(crate) fn edges(&self) -> impl Iterator<Item = [Point; 2]> {
@@ -127,7 +129,7 @@ impl Shape {
     #[must_use]
     pub fn outline(&self) -> Vec<[f32; 2]> {
         let outline = Outline::of(self.form.as_ref(), self.size_px).filter(|outline| outline.points.len() > 1);
-        let Some(Outline { points, is_closed }) = outline else { return vec![[0.0; 2]; 2] };
+        let Some(Outline { points, is_closed, .. }) = outline else { return vec![[0.0; 2]; 2] };
         let in_metres = |point: &Point| {
             let turned = rotated([0, 1].map(|axis| point[axis] - self.size_px[axis] / 2.0), self.degrees);
             [0, 1].map(|axis| (turned[axis] * self.m_per_px[axis]) as f32)

@@ -44,7 +44,7 @@ impl SideView {
     pub(crate) fn add(&mut self, outline: &Outline, is_one_way: bool) -> Result<(), Lack> {
         let area: f64 = outline.edges().map(|[a, b]| a[0] * b[1] - a[1] * b[0]).sum();
         let mut edges = outline.edges().map(|[a, b]| if area < 0.0 { [b, a] } else { [a, b] });
-        edges.try_for_each(|edge @ [a, b]| match (is_one_way, outline.is_closed) {
+        edges.try_for_each(|edge @ [a, b]| match (is_one_way || outline.is_one_way, outline.is_closed) {
             // An edge without a length is ignored later. It still counts, which bounds the work.
             (true, true) if a[0] >= b[0] => self.push([a, a], Kind::OneWay),
             (true, _) => self.push(edge, Kind::OneWay),

@@ -233,7 +233,8 @@ impl Tile {
                 let place = |point| [0, 1].map(|axis| (at[axis] + rotated(point, degrees)[axis]) / self.size_px[axis]);
                 let outline = Outline::of(Form::read(object)?.as_ref(), pair(object, ["width", "height"]));
                 let blocks = !matches!(mark, Some(Mark::Floor | Mark::Neutral));
-                shapes.extend(outline.filter(|_| blocks).map(|outline| outline.map(place)));
+                let is_one_way = crate::side_view::is_one_way(&properties(object));
+                shapes.extend(outline.filter(|_| blocks).map(|outline| Outline { is_one_way, ..outline.map(place) }));
             }
         }
         self.shapes = (!shapes.is_empty()).then(|| (shapes, Mark::Wall(marks.wall(Marking::TileShapes))));

@@ -18,6 +18,7 @@ func _initialize() -> void:
 		_height_maps_stay_grids_unless_rotated,
 		_areas_and_doors_become_prisms,
 		_omissions_are_reported,
+		_likely_mistakes_are_reported,
 		_players_start_on_a_floor,
 		_bad_settings_are_refused,
 		_limits_name_the_node,
@@ -87,6 +88,7 @@ func _export(text := "Exported") -> MarchlandStage:
 
 
 func _expect_refusal(cause: String, path := "user://refused.level") -> void:
+	DirAccess.remove_absolute(path)
 	var result := MarchlandMapExport.save(_scene, path)
 	_check(result.error != OK and cause in result.message, [cause, result.message])
 	_check(not FileAccess.file_exists(path), "nothing is written despite: " + cause)
@@ -227,6 +229,19 @@ func _areas_and_doors_become_prisms() -> void:
 	_check(door.at == [1.0, 0.5, 3.0] and door.height == 3 and [-1.0, 0.25] in door.outline, door)
 	_check(objects[2].properties.to_map == "cave" and objects[2].height == 1, objects[2])
 	_check(objects[3].name == "Exit#2" and objects[3].at == [4.0, 5.5, 0.0], objects[3])
+
+
+func _likely_mistakes_are_reported() -> void:
+	_scene.set_meta("jump_hight", 2)
+	var gate := _body("Gate", _box(), Vector3(3, 1, 0))
+	gate.add_to_group("door")
+	gate.rotation.y = PI / 4
+	_body("Rock", _box(Vector3(3, 3, 3)), Vector3(-4, 1, 0))
+	_body("Lost", _box(), Vector3(-4, 1, 0), Area3D.new()).set_meta("to_map", "cave")
+	_body("Cave", _box(), Vector3(-4, 1, 1.2), Area3D.new()).set_meta("to_map", "cave")
+	var text := "\n".join(_export().report.warnings())
+	for part: String in ["is it jump_height?", "Gate: this door is turned", "Lost: this portal"]:
+		_check(part in text and "Cave" not in text, text)
 
 
 func _omissions_are_reported() -> void:

@@ -104,8 +104,9 @@ fn stairs_of_any_steepness_are_climbed_up_to_the_step_height() {
             assert_eq!(walk[79].position[1], if climbs { 8.0 * rise } else { 0.0 }, "{rise} by {run}");
             assert!(walk.iter().all(|pose| pose.rise.is_none()));
         }
-        let path = level.path([19.0, 0.0, -28.0], [35.0, 8.0 * rise, -25.0], &[], SEARCH_MAX).0;
-        assert_eq!(path.is_some(), climbs, "{rise} by {run}");
+        let ends = [[19.0, 0.0, -28.0], [35.0, 8.0 * rise, -28.0]];
+        let paths = [0, 1].map(|it| level.path(ends[it], ends[1 - it], &[], SEARCH_MAX).0.is_some());
+        assert_eq!(paths, [climbs; 2], "{rise} by {run}");
     }
 }
 
@@ -148,8 +149,39 @@ fn floors_are_outside_solids_and_have_headroom() {
     let level = load(&yard().0);
     let heights = |at| Vec::from_iter(level.floors(at).into_iter().map(|floor| floor[1]));
     assert_eq!([[0.0, -15.0], [-18.5, 12.0], [50.0, 0.0]].map(heights), [vec![3.0, 0.0], vec![2.0], vec![]]);
-    assert_eq!(level.separation([7.0, 0.0, 7.0], [7.0, 2.2, 7.0]), 10.5);
-    assert!(level.separation([-6.0, 0.0, -9.5], [-6.0, 1.5, -11.0]) < 2.2);
+}
+
+#[test]
+fn only_a_floor_between_two_places_separates_them() {
+    let mut parts = yard().0;
+    parts.add_box([-1.0, 0.7, -1.0], [1.0, 0.8, 1.0]);
+    let (level, roof) = (load(&parts), [7.0, 2.2, 7.0]);
+    let trapdoor = [level.block([[19.0, 2.0, -1.0], [21.0, 2.1, 1.0]])];
+    for (what, lower, upper, is_divided) in [
+        ("a room", [7.0, 0.0, 7.0], roof, true),
+        ("its ceiling", [7.0, 1.98, 7.0], roof, true),
+        ("a trapdoor", [20.0, 0.0, 0.0], [20.0, 2.1, 0.0], true),
+        ("the trapdoor itself", [20.0, 2.0, 0.0], [20.0, 2.1, 0.5], false),
+        ("the same from below", [20.0, 0.0, 0.0], [20.0, 2.0, 0.0], false),
+        ("stairs", [-6.0, 0.0, -9.5], [-6.0, 1.5, -11.0], false),
+        ("a table", [0.0; 3], [1.5, 0.1, 0.0], false),
+        ("a sunken marker", [7.0, 2.1, 7.0], roof, false),
+        ("the same in a jump", [7.0, 2.1, 7.0], [7.0, 3.0, 7.0], false),
+    ] {
+        assert_eq!(level.separation(lower, upper, &trapdoor) == 10.5, is_divided, "{what}");
+    }
+}
+
+#[test]
+fn a_side_view_reads_one_way_from_a_shape_and_reports_an_unknown_movement() {
+    let text = std::fs::read_to_string(format!("{FOLDER}/side.tmx")).unwrap();
+    let load = |from, to| Reader::LATEST.load_with("m.tmx", &[], &mut |_| Ok(text.replace(from, to).into())).unwrap();
+    let one_way = load("<polygon", r#"<properties><property name="one_way" value="true"/></properties><polygon"#);
+    let passes = |file: LevelFile| file.level.ray([20.5, 0.0, 28.0], [20.5, 0.0, 29.9], &[]) == 1.0;
+    assert!(
+        one_way.report.to_string().contains("a side view") && passes(one_way.level.unwrap()) && !passes(side_view())
+    );
+    assert!(load("side_view", "platformer").report.warnings.iter().any(|it| it.to_string().contains("no gravity")));
 }
 
 #[test]
@@ -174,6 +206,7 @@ fn a_side_view_has_walls_slopes_and_one_way_platforms() {
     assert_ends(&poses(level, start, [0.0, 1.0], true, 60), start);
     assert_ends(&poses(level, start, [1.0, 0.0], false, 92), [21.5, 0.0, 28.05]);
     assert_ends(&poses(level, start, [1.0, 0.0], false, 168), [31.0, 0.0, 28.05]);
+    assert_eq!([28.0, 30.2].map(|z| level.landing([10.0, 0.0, z], &[]).map(|at| at[2])), [Some(27.55), Some(29.55)]);
     assert!(level.is_out(poses(level, [58.0, 0.0, 29.55], [1.0, 0.0], false, 80)[79].position));
     assert_eq!(
         [[25.5, 0.0, 29.0], [25.5, 0.0, 20.0], [25.5, 0.0, 36.0]].map(|at| level.has_room(at, &[])),

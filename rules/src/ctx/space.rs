@@ -38,10 +38,8 @@ impl<'a> Ctx<'a> {
 
     /// The distance between two entities. In a level it includes height, and is over 10 m if a floor is between them.
     pub fn distance(&self, a: Entity, b: Entity) -> Result<f32> {
-        if let Some(level) = self.raw.level() {
-            return Ok(level.separation(self.position_3d(a)?.into(), self.position_3d(b)?.into()));
-        }
-        Ok(self.position(a)?.distance(self.position(b)?))
+        let (a, b) = (self.position_3d(a)?.into(), self.position_3d(b)?.into());
+        Ok(self.raw.separation(a, b).unwrap_or_else(|| flat(a).distance(flat(b))))
     }
 
     /// The corners of this region's area, north-west first. `None` if it was merged into another region.

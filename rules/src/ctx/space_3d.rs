@@ -13,7 +13,7 @@ use crate::map::at_zero;
 use crate::rules::run_hooks;
 use crate::{App, Entity, Error, Result, Walk};
 
-/// How far before a wall a flying entity stops.
+/// A hit is this far before the surface, so that it is clear on which side it is.
 const SHORT_M: f32 = 0.05;
 const SEVERAL_FLOORS: Error =
     Error::Misused("this place has several floors; give its height to the method's `_3d` form");
@@ -54,7 +54,10 @@ impl Ctx<'_> {
             places.extend(self.land().marked_at(at));
         }
         if places.is_empty() {
-            places.extend(level.floors(at.into()).into_iter().map(Vec3::from));
+            // A place in the wall next to the entity does not mean the top of that wall.
+            let own = self.subject.and_then(|own| self.position_3d(own).ok());
+            let is_in_reach = |floor: &Vec3| own.is_none_or(|own| floor.y - own.y <= own.xz().distance(at) + 0.5);
+            places.extend(level.floors(at.into()).into_iter().map(Vec3::from).filter(is_in_reach));
         }
         let (first, own) = (*places.first().ok_or(Error::Blocked(at))?, self.own_height());
         match own {
@@ -118,7 +121,7 @@ impl Ctx<'_> {
         level.landing(at.into(), &self.raw.blocks(at.into(), 50.0)).map(Vec3::from)
     }
 
-    /// The first point of a line that is on a wall or a floor, or outside the map.
+    /// The point of a line just before it hits a wall or a floor, or leaves the map.
     #[must_use]
     pub fn first_hit(&self, from: Vec3, to: Vec3) -> Option<Vec3> {
         if self.on_map(from).is_err() || !from.distance(to).is_finite() {
@@ -132,7 +135,7 @@ impl Ctx<'_> {
             Some(_) => self.raw.sight_3d(from.into(), end.into()),
             None => self.raw.ground().sight(a, b).min(self.raw.obstacles().sight(a, b)),
         };
-        (share.min(inside) < 1.0).then(|| from.lerp(end, share))
+        (share.min(inside) < 1.0).then(|| from.lerp(end, share).move_towards(from, SHORT_M))
     }
 
     /// Whether nothing is between two points. Any bump hides a foot, so use [`Ctx::has_sight_of`] for entities.
@@ -171,7 +174,9 @@ impl Ctx<'_> {
             return self.lead_out_to_3d(entity, to);
         }
         let to = self.on_map(to)?;
-        if self.is_free_3d(to) && self.raw.jump(entity, to.into()) { Ok(()) } else { Err(Error::Blocked(to.xz())) }
+        let fitted =
+            self.raw.level().and_then(|level| level.fit(to.into(), &[])).map_or(to.into(), |pose| pose.position);
+        if self.is_free_3d(to) && self.raw.jump(entity, fitted) { Ok(()) } else { Err(Error::Blocked(to.xz())) }
     }
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.
@@ -197,7 +202,7 @@ impl Ctx<'_> {
         }
         let from = self.position_3d(entity)?;
         let hit = self.first_hit(from, from + by + by.normalize_or_zero() * SHORT_M);
-        let to = self.on_map(hit.map_or(from + by, |hit| hit.move_towards(from, SHORT_M)));
+        let to = self.on_map(hit.unwrap_or(from + by));
         Ok(to.is_ok_and(|to| self.raw.glide(entity, to.into())) && hit.is_none())
     }
 

@@ -74,8 +74,11 @@ impl Areas {
 
     fn touches(&self, Area { object, outline, .. }: &Area, line @ [from, to]: [Vec3; 2]) -> bool {
         let ([radius, height], line) = (self.size, line.map(Vec3::xz));
-        let is_level =
-            |[bottom, top]: [f32; 2]| from.y.min(to.y) <= top + MARGIN_M && from.y.max(to.y) + height >= bottom;
+        // Feet on top of a pressure plate touch it. On top of a room, they are on the next storey.
+        let is_level = |[bottom, top]: [f32; 2]| {
+            let margin = if top - bottom < height { MARGIN_M } else { -MARGIN_M };
+            from.y.min(to.y) <= top + margin && from.y.max(to.y) + height >= bottom
+        };
         // In a side view, the head and the feet touch it too.
         let half = Vec2::Y * (height / 2.0 + MARGIN_M - radius);
         let body = || [line.map(|at| at - half), line.map(|at| at + half), [line[1] - half, line[1] + half]];

@@ -52,6 +52,11 @@ fn entities(spawners: &[(&'static str, Spawner)], land: &Land, errors: &mut Vec<
                     let key = u64::from(code_of(selector)) << 32 | u64::from(id);
                     entities.push(MapEntity { key, position: object.position, spawn, is_added: at < land.added.len() });
                 }
+                // Godot does not show the id.
+                Err(error) if object.heights.is_some() => {
+                    let error = crate::Error::Refused(format!("node {:?}: {error}", object.name()).into());
+                    errors.push(SetupError::MapObject { file, id, selector, error });
+                }
                 Err(error) => errors.push(SetupError::MapObject { file, id, selector, error }),
             }
         }

@@ -190,8 +190,11 @@ fn a_wall_blocks_its_own_storey_and_can_be_stood_on() {
     world.leave(ada);
     world.join("Ada");
     assert_at(&world, ada, SPAWN + Vec3::Y * 2.5);
+    let [walker, coin] = [(); 2].map(|()| world.spawn_3d(SPAWN + Vec3::Y * 2.5, Sign::default()));
+    world.run(walker, move |ctx| ctx.walk(walker, Vec2::ZERO)).unwrap();
     world.run(walls[1], move |ctx| ctx.despawn(walls[1])).unwrap();
     world.advance(SECOND);
+    assert_eq!([walker, coin].map(|it| world.position_3d(it).y), [0.0, 2.5]);
     assert_at(&world, ada, SPAWN);
 }
 
@@ -271,4 +274,25 @@ fn replicas_agree_in_random_play() {
     let (mut world, _) = start(game);
     world.play_randomly(1, 15 * SECOND, |_| ());
     assert!(world.all::<Diary>().into_iter().any(|who| world.get::<Diary>(who).text.contains('7')));
+}
+
+#[test]
+fn an_area_ends_with_its_storey_and_a_blink_does_not_climb_a_wall() {
+    let (mut world, ada) = start(|app: &mut App| {
+        let room = LevelObject { height: 3.0, ..area(marker(2, "room ", "zone", BELOW_DECK.into()), 2.0) };
+        let plate = LevelObject { height: 0.0, ..area(marker(3, "plate ", "zone", DECK.into()), 2.0) };
+        app.plugin(game).map(level("yard.level", |_, objects| objects.extend([room, plate])));
+        app.on_area_entered("zone", |ctx, who, zone| note(ctx, who, zone.name()));
+        app.route("blink", |ctx, who, by: Vec2| ctx.teleport(who, ctx.position(who)? + by));
+    });
+    world.place_3d(ada, DECK);
+    world.act(ada, "blink", Vec2::X).unwrap();
+    assert_at(&world, ada, DECK + Vec3::X);
+    world.place_3d(ada, BELOW_DECK);
+    assert_eq!(world.get::<Diary>(ada).text, "plate room ");
+    world.place_3d(ada, Vec3::new(-20.4, 0.0, 12.0));
+    assert_contains(world.act(ada, "blink", Vec2::X).unwrap_err(), "in a wall");
+    let walled_in = world.spawn_3d(Vec3::new(-19.5, 0.0, 12.0), seeks(SPAWN));
+    world.advance(4 * SECOND);
+    assert_at(&world, walled_in, SPAWN);
 }

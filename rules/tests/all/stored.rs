@@ -77,7 +77,7 @@ fn so_does_a_log_on_a_level() {
     }
     (1..).zip(script.log()).for_each(|(index, entry)| drop(region.apply(LogIndex(index), entry).unwrap()));
     assert!(region.own_state(CharacterId(1)).unwrap().gait.is_some_and(|gait| gait.rise.is_some()));
-    assert_eq!([region.content_hash(), region.state_hash()], [2789855980778382592, 10963325043440059941]);
+    assert_eq!([region.content_hash(), region.state_hash()], [2789855980778382592, 4951294568765420176]);
     let stored = Region::decode(level_rules(), include_bytes!("stored_level.state")).unwrap();
     assert_eq!(stored.state_hash(), region.state_hash());
 }

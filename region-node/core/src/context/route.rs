@@ -30,6 +30,7 @@ pub enum Walk {
     NoPath,
 }
 
+/// An entity gets one when it first walks or is launched. From then on it falls when it has no floor.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct Route {
     target: [f32; 3],
@@ -98,10 +99,7 @@ impl<G: Game> Context<'_, G> {
         // A stride cuts corners a little, so only its end is clear of all doors.
         let position = known.as_ref().map_or(pose.position, |route| route.stride);
         let exit = self.way_out(Pose { position, ..pose });
-        // One that stands still may have lost its floor.
-        let is_under_way = known.as_ref().is_some_and(|route| route.at != route.stride);
-        let settled = if is_under_way { None } else { self.slid(entity, [0.0; 2]) };
-        let pose = exit.or(settled.filter(|it| known.is_none() || it.rise.is_some())).unwrap_or(pose);
+        let pose = exit.or_else(|| if known.is_some() { Some(pose) } else { self.slid(entity, [0.0; 2]) })?;
         if pose.rise.is_some() || exit.is_some() || self.is_dashing(entity) {
             return self.put_pose(entity, pose).then_some(Walk::Walking);
         }
@@ -119,7 +117,7 @@ impl<G: Game> Context<'_, G> {
         }
         let walk = self.advance(&mut route, reach_m)?;
         if self.position(entity) != Some(route.at) {
-            self.glide(entity, route.at);
+            self.change_body(entity, |body| body.position = route.at);
         }
         let has_moved_on = walk == Walk::Arrived && route.target != target;
         if self.get(entity) != Some(&route) {

@@ -18,6 +18,7 @@ pub use self::parts::{BadLevel, HEIGHTS_MAX, HeightMap, Kind, Parts, Physique, T
 pub use self::path::SEARCH_MAX;
 pub use self::query::THROUGH_FLOOR_M;
 pub(crate) use self::query::distance;
+pub(crate) use self::step::Nearby;
 pub use self::step::{FALL_SPEED_MAX, Pose, STEP_MS};
 use crate::ground::Ground;
 

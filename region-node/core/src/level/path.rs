@@ -115,8 +115,17 @@ impl Level {
 
     /// Returns whether the stride was straight, or `None` if it falls or gets nowhere.
     fn stride_towards(&self, body: &mut Cylinder<'_>, to: Point) -> Option<bool> {
+        let from = body.feet;
+        self.shift_towards(body, to, STRIDE).or_else(|| {
+            // A whole stride can skip two of very steep stairs, which is a fall.
+            body.feet = from;
+            if body.phase == Phase::Standing { None } else { self.shift_towards(body, to, STRIDE / 3.0) }
+        })
+    }
+
+    fn shift_towards(&self, body: &mut Cylinder<'_>, to: Point, stride: f64) -> Option<bool> {
         let (from, left) = (body.feet, beside(body.feet, to));
-        let share = (STRIDE * self.radius / left).min(1.0);
+        let share = (stride * self.radius / left).min(1.0);
         let by = [(to[0] - from[0]) * share, 0.0, (to[2] - from[2]) * share];
         body.phase = Phase::Standing;
         let stands = body.shift(by) && body.phase == Phase::Standing;
@@ -142,9 +151,10 @@ impl Search<'_> {
             let before = body.feet;
             self.shifts += self.shift_cost;
             let stride = self.level.stride_towards(body, to).filter(|_| self.shifts < self.limit);
-            // The ends themselves may be anywhere.
+            // The ends may be anywhere, and only its rim carries a walker on steep stairs.
+            let climbs = (body.feet[1] - before[1]).abs() > self.level.radius / 2.0;
             let is_at_end = || self.ends.iter().any(|end| apart(*end, body.feet) < self.level.radius);
-            match stride.filter(|_| body.overhang_sq <= overhang * overhang || is_at_end()) {
+            match stride.filter(|_| body.overhang_sq <= overhang * overhang || climbs || is_at_end()) {
                 Some(stride) => is_straight &= stride,
                 None => return (before, false),
             }

@@ -90,16 +90,48 @@ impl Level {
 
     /// The straight distance between two bodies, but at least [`THROUGH_FLOOR_M`] if a floor is between them.
     #[must_use]
-    pub fn separation(&self, a: [f32; 3], b: [f32; 3]) -> f32 {
+    pub fn separation(&self, a: [f32; 3], b: [f32; 3], blocks: &[Block]) -> f32 {
         let (straight, a, b) = (distance(a, b), self.point(a), self.point(b));
-        let (rise, lower, upper) = if a[1] < b[1] { (b[1] - a[1], a, b) } else { (a[1] - b[1], b, a) };
-        // From the eyes of one to the waist of the other, so that a crate or a staircase does not separate them.
-        let centre = if self.is_side_view { self.height / 2.0 } else { 0.0 };
-        let is_divided = || {
-            let eyes = self.raised(upper, self.height - centre);
-            self.first_hit(eyes, self.raised(lower, self.height / 2.0 - centre), self.slope) < 1.0
-        };
-        if straight < THROUGH_FLOOR_M && rise > 0.4 && is_divided() { THROUGH_FLOOR_M } else { straight }
+        let (lower, upper) = if a[1] < b[1] { (a, b) } else { (b, a) };
+        let may_be_divided = straight < THROUGH_FLOOR_M && upper[1] - lower[1] > END_M;
+        if may_be_divided && self.has_floor_between(lower, upper, blocks) { THROUGH_FLOOR_M } else { straight }
+    }
+
+    /// Looks from the eyes of one to the waist of the other, so that a crate or a staircase does not count.
+    fn has_floor_between(&self, lower @ [x, y, z]: Point, upper: Point, blocks: &[Block]) -> bool {
+        let (half, centre) = (self.height / 2.0, if self.is_side_view { self.height / 2.0 } else { 0.0 });
+        let eyes = || self.raised(upper, self.height - centre);
+        let is_trapdoor = |[low, high]: &&Block| low[1] > y + END_M && high[1] < upper[1] + END_M;
+        if blocks.iter().filter(is_trapdoor).any(|block| crossing(block, lower, minus(eyes(), lower)).is_some()) {
+            return true;
+        }
+        let mut waist = self.raised(lower, half);
+        let is_covered = waist[1] < y + half - 3.0 * END_M;
+        let is_buried = is_covered && self.is_buried(lower);
+        if is_buried {
+            waist[1] = y + half;
+        }
+        // At much the same height, a lamp under the ceiling is on another storey, but a coin under a table is not.
+        let is_over_room = || self.floors([x as f32, z as f32]).into_iter().any(|floor| self.feet(floor)[1] < y - half);
+        let is_below = upper[1] - y > 0.4 || is_covered && !is_buried && is_over_room();
+        is_below && self.first_hit(eyes(), waist, self.slope) < 1.0
+    }
+
+    /// Whether a point is inside a solid, or under the lowest surface. Markers are often a little too deep.
+    fn is_buried(&self, [x, y, z]: Point) -> bool {
+        let mut lowest = (f64::INFINITY, false);
+        self.each_above([x, self.bounds[0][1], z], |face, at| {
+            if (at, face.kind == Kind::Surface) < lowest {
+                lowest = (at, face.kind == Kind::Surface);
+            }
+        });
+        lowest.0 > y + END_M && lowest.1 || self.is_in_solid([x, y - END_M, z]) && self.is_in_solid([x, y + END_M, z])
+    }
+
+    fn is_in_solid(&self, at: Point) -> bool {
+        let mut depth = 0;
+        self.each_above(at, |face, _| depth -= i32::from(face.kind == Kind::Solid) * face.normal[1].signum() as i32);
+        depth > 0
     }
 
     /// Calls `each` with every face above a point, and the height at which it is there.
@@ -114,18 +146,29 @@ impl Level {
     /// Where a character comes to be that is put at a position: it is pushed off walls, and lifted out of the floor.
     #[must_use]
     pub fn fit(&self, at: [f32; 3], blocks: &[Block]) -> Option<Pose> {
+        let (pose, y) = (self.fit_feet(at, blocks), self.feet(at)[1]);
+        if !self.is_side_view || !self.contains(at) || pose.is_some_and(|pose| pose.rise.is_none()) {
+            return pose;
+        }
+        // A position in a side view is a body's centre, but designers put their points on the floor.
+        let is_meant = |floor: &[f32; 3]| (y..y + self.height / 2.0 + self.step).contains(&self.feet(*floor)[1]);
+        self.floors([at[0], at[2]]).into_iter().rfind(is_meant).and_then(|floor| self.fit_feet(floor, blocks)).or(pose)
+    }
+
+    fn fit_feet(&self, at: [f32; 3], blocks: &[Block]) -> Option<Pose> {
         let mut body = Cylinder::new(self, self.feet(at), blocks);
         body.phase = Phase::Falling;
-        if !self.contains(at) || !body.shift([0.0, -END_M, 0.0]) || body.blocked_by().is_some() {
+        if !self.contains(at) || !body.shift([0.0; 3]) || body.blocked_by().is_some() {
             return None;
         }
-        let ([x, y, z], mut solids) = (body.feet, 0);
-        self.each_above([x, y + self.height - END_M, z], |face, _| {
-            solids -= i32::from(face.kind == Kind::Solid) * face.normal[1].signum() as i32;
-        });
-        let y = if body.phase == Phase::Standing { y } else { self.feet(at)[1] };
-        (solids <= 0)
-            .then(|| Pose { position: self.position([x, y, z]), rise: (body.phase != Phase::Standing).then_some(0.0) })
+        let aloft = body.feet;
+        if body.phase != Phase::Standing {
+            body.shift([0.0, -END_M, 0.0]);
+        }
+        let stands = body.phase == Phase::Standing;
+        let feet @ [x, y, z] = if stands { body.feet } else { aloft };
+        let pose = Pose { position: self.position(feet), rise: (!stands).then_some(0.0) };
+        (!self.is_in_solid([x, y + self.height - END_M, z])).then_some(pose)
     }
 
     /// Whether a character fits at a position without being pushed aside. It may be in the air.
@@ -155,7 +198,7 @@ impl Level {
         self.each_above([x, self.bounds[0][1], z], |face, y| heights.extend((face.slope <= self.slope).then_some(y)));
         heights.sort_by(|a, b| b.total_cmp(a));
         heights.dedup_by(|lower, higher| *higher - *lower < self.step);
-        let poses = heights.into_iter().filter_map(|y| self.fit(self.position([x, rounded(y), z]), &[]));
+        let poses = heights.into_iter().filter_map(|y| self.fit_feet(self.position([x, rounded(y), z]), &[]));
         let mut floors = Vec::from_iter(poses.filter(|pose| pose.rise.is_none()).map(|pose| pose.position));
         floors.dedup();
         floors

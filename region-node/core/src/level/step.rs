@@ -40,11 +40,18 @@ pub(super) enum Phase {
     Falling,
 }
 
+/// The faces in a box. Consecutive steps share them, and having more than they need changes no result.
+#[derive(Default)]
+pub(crate) struct Nearby {
+    area: Block,
+    faces: Vec<Face>,
+}
+
 /// A character in the level's own coordinates, with its surroundings.
 pub(super) struct Cylinder<'a> {
     level: &'a Level,
     all_blocks: &'a [Block],
-    faces: Vec<Face>,
+    nearby: Nearby,
     blocks: Vec<Block>,
     /// Above the feet.
     knee: f64,
@@ -59,7 +66,20 @@ impl Level {
     /// a one-way platform.
     #[must_use]
     pub fn step(&self, pose: Pose, direction: [f32; 2], speed: f32, ms: u32, jumps: bool, blocks: &[Block]) -> Pose {
+        self.step_among(pose, direction, speed, ms, jumps, (blocks, &mut Nearby::default()))
+    }
+
+    pub(crate) fn step_among(
+        &self,
+        pose: Pose,
+        direction: [f32; 2],
+        speed: f32,
+        ms: u32,
+        jumps: bool,
+        (blocks, nearby): (&[Block], &mut Nearby),
+    ) -> Pose {
         let (mut body, seconds) = (Cylinder::new(self, self.feet(pose.position), blocks), f64::from(ms) / 1000.0);
+        body.nearby = std::mem::take(nearby);
         let way = f64::from(speed) * seconds;
         let dx = f64::from(direction[0]) * way;
         let dz = if self.is_side_view { 0.0 } else { f64::from(direction[1]) * way };
@@ -92,6 +112,7 @@ impl Level {
                 (rise, dy) = (0.0, 0.0);
             }
         }
+        *nearby = body.nearby;
         Pose { position: self.position(body.feet), rise: (body.phase != Phase::Standing).then_some(rise as f32) }
     }
 
@@ -113,8 +134,8 @@ fn offset_to([low, high]: &Block, x: f64, z: f64) -> [f64; 2] {
 
 impl<'a> Cylinder<'a> {
     pub(super) fn new(level: &'a Level, feet: Point, all_blocks: &'a [Block]) -> Self {
-        let (faces, blocks) = (Vec::with_capacity(16), Vec::new());
-        Self { level, all_blocks, faces, blocks, knee: level.step, feet, phase: Phase::Standing, overhang_sq: 0.0 }
+        let (nearby, blocks) = Default::default();
+        Self { level, all_blocks, nearby, blocks, knee: level.step, feet, phase: Phase::Standing, overhang_sq: 0.0 }
     }
 
     /// Moves by up to a stride, sideways or vertically. Returns false, and stays, if there is no room.
@@ -134,6 +155,7 @@ impl<'a> Cylinder<'a> {
             if (x - x0) * (x - x0) + (z - z0) * (z - z0) > radius * radius {
                 return false;
             }
+            self.gather(x, z, [dx, dz]);
             let (mut wall, mut floor) = (self.wall([x, y, z]), None);
             if wall.is_none() {
                 floor = self.floor(x, z, lowest, dx.abs());
@@ -158,18 +180,30 @@ impl<'a> Cylinder<'a> {
         false
     }
 
-    /// Collects all that a shift can touch. Collecting more would change no result.
-    pub(super) fn look_around(&mut self) {
+    /// Collects the faces that a shift to this place can touch, and those for one more shift `ahead`.
+    fn gather(&mut self, x: f64, z: f64, ahead: [f64; 2]) {
+        let (level, y, Nearby { area, faces }) = (self.level, self.feet[1], &mut self.nearby);
+        let (wide, tall) = (level.radius + GAP_M, self.knee.max(level.radius) + GAP_M);
+        let [low, high] = [[x - wide, y - tall, z - wide], [x + wide, y + level.height + tall, z + wide]];
+        if (0..3).any(|axis| low[axis] < area[0][axis] || area[1][axis] < high[axis]) {
+            let [dx, dz] = ahead.map(|by| 1.1 * by);
+            area[0] = [low[0] + dx.min(0.0), low[1] - wide, low[2] + dz.min(0.0)];
+            area[1] = [high[0] + dx.max(0.0), high[1] + wide, high[2] + dz.max(0.0)];
+            faces.clear();
+            faces.reserve(16);
+            level.index.each_face(*area, &mut |face| faces.push(face));
+        }
+    }
+
+    /// Finds the height of the knee, and the blocks that a shift can touch.
+    fn look_around(&mut self) {
         let (level, [x, y, z]) = (self.level, self.feet);
         let knee_on = |slope: f64| (1.5 * level.radius * slope).min(level.height - level.radius).max(level.step);
-        let (wide, tall) = (2.0 * level.radius + GAP_M, knee_on(level.slope).max(level.radius) + GAP_M);
-        let area = [[x - wide, y - tall, z - wide], [x + wide, y + level.height + tall, z + wide]];
-        self.faces.clear();
-        level.index.each_face(area, &mut |face| self.faces.push(face));
         // A slope must stay below the knee, even with a low step height.
         self.knee = level.step;
         if knee_on(level.slope) > level.step {
-            for face in self.faces.iter().filter(|face| face.slope <= level.slope) {
+            self.gather(x, z, [0.0; 2]);
+            for face in self.nearby.faces.iter().filter(|face| face.slope <= level.slope) {
                 let (distance_sq, _, nearest) = face.heights(x, z);
                 if distance_sq < level.radius * level.radius && (nearest - y).abs() <= level.step {
                     self.knee = self.knee.max(knee_on(face.slope));
@@ -181,7 +215,7 @@ impl<'a> Cylinder<'a> {
             let [dx, dz] = offset_to(block, x, z);
             // A door that has closed on the character does not hold it.
             let is_inside = dx.abs().max(dz.abs()) < 2.0 * GAP_M && self.is_level_with(block, y);
-            if dx.abs().max(dz.abs()) < wide && !is_inside {
+            if dx.abs().max(dz.abs()) < 2.0 * level.radius + GAP_M && !is_inside {
                 self.blocks.push(*block);
             }
         }
@@ -208,7 +242,7 @@ impl<'a> Cylinder<'a> {
                 nearest = (dx * dx + dz * dz, dx, dz);
             }
         };
-        for face in &self.faces {
+        for face in &self.nearby.faces {
             // The feet must not sink into a steep hillside. The bevel of a stair is too small for that.
             let is_hillside = face.slope > self.level.slope && face.high[1] - face.low[1] > radius / 2.0;
             let bottom = y + if is_hillside { self.knee.min(radius * face.slope) } else { self.knee };
@@ -232,7 +266,7 @@ impl<'a> Cylinder<'a> {
                 (highest, overhang_sq) = (highest.max(height), overhang_sq.min(distance_sq));
             }
         };
-        for face in &self.faces {
+        for face in &self.nearby.faces {
             if face.slope <= self.level.slope && face.low[1] <= y + self.knee && face.is_within(x, z, radius + GAP_M) {
                 // The lower one keeps the feet on a slope, and still lifts them onto a stair that the rim touches.
                 let (distance_sq, plane, nearest) = face.heights(x, z);

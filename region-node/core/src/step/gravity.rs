@@ -11,12 +11,12 @@ use marchland_types::limits::TICK_MS;
 use super::movement::{BACKLOG_KEPT_MS, velocity};
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
-use crate::context::Context;
+use crate::context::{Context, Route};
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::Game;
-use crate::level::{Block, FALL_SPEED_MAX, Level, Pose, STEP_MS, distance};
+use crate::level::{Block, FALL_SPEED_MAX, Level, Nearby, Pose, STEP_MS, distance};
 use crate::region::Region;
 use crate::session::{MOVE_CREDIT_MAX_MS, Mover};
 use crate::world::{Reach, World};
@@ -28,6 +28,8 @@ const LATE_MAX_MS: u32 = 250;
 const AHEAD_MAX_MS: u32 = 2_000;
 /// How much of its flight a character completes when it leaves the world.
 const FLIGHT_MAX_MS: u32 = 60_000;
+/// How often a monster checks that it still has a floor.
+const SETTLE_EVERY_TICKS: u64 = 4;
 
 /// An entity has it while it is in the air, or ahead of its client.
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -101,17 +103,34 @@ impl<G: Game> Context<'_, G> {
         let (flight, discontinuity) = (self.flight_at(view.slot).unwrap_or_default(), view.body.discontinuity);
         let rise = Some(rise.clamp(-FALL_SPEED_MAX, FALL_SPEED_MAX));
         self.report_speed(entity);
+        self.give_weight(entity);
         self.set(entity, Flight { rise, late_ms: LATE_MAX_MS, discontinuity, ..flight })
     }
 
-    /// Moves an entity without any check, and without the discontinuity of a teleport.
+    /// Moves an entity without any check, and without the discontinuity of a teleport. It stays there until it walks.
     pub fn glide(&mut self, entity: EntityId, position: [f32; 3]) -> bool {
+        self.remove::<Route>(entity);
         self.change_body(entity, |body| body.position = position)
+    }
+
+    fn is_weightless(&self, entity: EntityId) -> bool {
+        self.get::<Route>(entity).is_none() && self.character_of(entity).is_none()
+    }
+
+    fn give_weight(&mut self, entity: EntityId) {
+        if self.is_weightless(entity) {
+            self.set(entity, Route::default());
+        }
     }
 
     /// Where a walk in a level would end, within the region's authority.
     pub(crate) fn slid(&self, entity: EntityId, by: [f32; 2]) -> Option<Pose> {
-        let (level, from) = (self.level()?, self.pose(entity)?);
+        let (level, mut from) = (self.level()?, self.pose(entity)?);
+        if self.is_weightless(entity) {
+            // It may have been spawned in a wall or a floor.
+            let fitted = level.fit(from.position, &[]).map(|pose| pose.position);
+            from.position = fitted.or_else(|| level.floor_near(from.position, &[])).unwrap_or(from.position);
+        }
         let to = level.slide(from, by, &self.blocks(from.position, by[0].abs() + by[1].abs()));
         Some(if self.reach().allows(from.position, to.position) { to } else { from })
     }
@@ -119,7 +138,8 @@ impl<G: Game> Context<'_, G> {
     /// Completes a walk, which may begin a fall.
     pub(crate) fn put_pose(&mut self, entity: EntityId, pose: Pose) -> bool {
         let falls = pose.rise.is_some() && self.pose(entity).is_some_and(|was| was.rise.is_none());
-        self.glide(entity, pose.position) && (!falls || self.launch(entity, 0.0))
+        self.give_weight(entity);
+        self.change_body(entity, |body| body.position = pose.position) && (!falls || self.launch(entity, 0.0))
     }
 }
 
@@ -127,6 +147,7 @@ impl<G: Game> Context<'_, G> {
 struct Run<'a> {
     level: &'a Level,
     blocks: Vec<Block>,
+    nearby: Nearby,
     reach: Reach,
     speed: f32,
     body: Body,
@@ -143,7 +164,7 @@ impl Run<'_> {
 
     fn step(&mut self, direction: [f32; 2], speed: f32, ms: u32, jumps: bool) {
         let from = self.pose();
-        let mut to = self.level.step(from, direction, speed, ms, jumps, &self.blocks);
+        let mut to = self.level.step_among(from, direction, speed, ms, jumps, (&self.blocks, &mut self.nearby));
         if !self.reach.allows(from.position, to.position) {
             to = self.level.step(from, direction, 0.0, ms, jumps, &self.blocks);
         }
@@ -200,10 +221,14 @@ impl Run<'_> {
         if late_ms >= AHEAD_MAX_MS {
             self.flight.ahead_ms = 0;
         }
-        // A teleport, an upgrade or a trapdoor may have taken its floor away.
-        if self.used_ms == 0 {
+        self.settle(0.01);
+    }
+
+    /// A teleport, an upgrade or a trapdoor may have taken the floor away from one that has not moved.
+    fn settle(&mut self, tolerance_m: f32) {
+        if self.used_ms == 0 && self.flight.rise.is_none() {
             let settled = self.level.step(self.pose(), [0.0; 2], 0.0, STEP_MS, false, &self.blocks);
-            if settled.rise.is_some() || distance(settled.position, self.body.position) > 0.01 {
+            if settled.rise.is_some() || distance(settled.position, self.body.position) > tolerance_m {
                 self.body.position = settled.position;
                 self.flight = Flight { rise: settled.rise, late_ms: LATE_MAX_MS, ..Flight::default() };
             }
@@ -218,6 +243,12 @@ impl<G: Game> Region<G> {
         let flights = self.world.state.components.typed::<Flight>().into_iter().flat_map(|table| table.iter());
         let characters = self.world.state.movers.iter().map(|(slot, _)| slot);
         let mut slots = Vec::from_iter(characters.chain(flights.map(|it| it.0)).chain(dashes.keys().copied()));
+        let walkers = self.world.state.components.typed::<Route>().into_iter().flat_map(|table| table.iter());
+        slots.extend(
+            walkers
+                .map(|it| it.0)
+                .filter(|slot| (self.world.tick().0 + u64::from(*slot)).is_multiple_of(SETTLE_EVERY_TICKS)),
+        );
         slots.sort();
         slots.dedup();
         let run = |slot| {
@@ -228,6 +259,8 @@ impl<G: Game> Region<G> {
                     (Some(dash), _) => (0..TICK / STEP_MS).for_each(|_| run.step(*dash, 1.0, STEP_MS, false)),
                     (None, None) => {
                         run.coast(TICK);
+                        // One that follows a path is between two strides, so its height is not exact.
+                        run.settle(f32::INFINITY);
                         run.flight.ahead_ms = 0;
                     }
                     (None, Some(credit_ms)) => {
@@ -264,7 +297,17 @@ impl<G: Game> Region<G> {
         let within_m = fastest * longest_ms as f32 / 1000.0 + dash_m;
         let blocks = self.world.blocks(was.position, within_m);
         let (reach, flight) = (self.world.reach(), self.world.flight_at(slot).unwrap_or_default());
-        let mut run = Run { level: &level, blocks, reach, speed, body: was, flight, used_ms: 0, impact: None };
+        let mut run = Run {
+            level: &level,
+            blocks,
+            nearby: Nearby::default(),
+            reach,
+            speed,
+            body: was,
+            flight,
+            used_ms: 0,
+            impact: None,
+        };
         if is_character
             && !run.blocks.is_empty()
             && let Some(exit) = self.world.way_out(run.pose())

@@ -4,7 +4,7 @@ use marchland_types::{CellId, EntityId};
 
 use super::{GHOST_SLOT, World};
 use crate::ground::Ground;
-use crate::level::distance;
+use crate::level::{THROUGH_FLOOR_M, distance};
 
 /// An entity found around a place.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,9 +35,18 @@ impl World {
 
     #[inline]
     fn separated(&self, center: [f32; 3], radius_m: f32, near: Near) -> Option<Near> {
-        let Some(level) = &self.level else { return Some(near) };
-        let distance = level.separation(center, self.position(near.entity)?);
+        if self.level.is_none() {
+            return Some(near);
+        }
+        let distance = self.separation(center, self.position(near.entity)?)?;
         (distance <= radius_m).then_some(Near { distance_sq: distance * distance, ..near })
+    }
+
+    /// In a level, the [distance](crate::level::Level::separation) between two bodies. Closed trapdoors count as floors.
+    #[must_use]
+    pub fn separation(&self, a: [f32; 3], b: [f32; 3]) -> Option<f32> {
+        let (level, straight) = (self.level()?, distance(a, b));
+        Some(if straight < THROUGH_FLOOR_M { level.separation(a, b, &self.blocks(a, straight)) } else { straight })
     }
 
     /// Like [`World::each_near`], at any height.

@@ -33,6 +33,9 @@ func _init(scene: Node, report: MarchlandMapReport, is_side_view := false) -> vo
 		var limits := RANGES[key]
 		values[key] = limits[3 if is_side_view else 2]
 		if not scene.has_meta(key):
+			for other: String in scene.get_meta_list():
+				if other not in RANGES and other.to_snake_case().similarity(key) >= 0.75:
+					report.warn(scene.name, "ignored the metadata %s; is it %s?" % [other, key])
 			continue
 		var value: Variant = scene.get_meta(key)
 		if (value is float or value is int) and value >= limits[0] and value <= limits[1]:

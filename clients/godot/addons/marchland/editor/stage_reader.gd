@@ -55,6 +55,8 @@ func _read(node: Node, parent_transform: Transform3D, path: String, has_body: bo
 	var triangles := _stage.triangle_count()
 	if is_door:
 		_doors.append([])
+		if absf(transform.basis.x.normalized().x * transform.basis.x.normalized().z) > 0.05:
+			_report.warn(label, "this door is turned, so it blocks its whole bounding box")
 	_read_own(node, transform, label)
 	for child in node.get_children():
 		_read(child, transform, path.path_join(child.name), has_body)

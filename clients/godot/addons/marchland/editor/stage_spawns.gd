@@ -25,6 +25,7 @@ func _init(stage: MarchlandStage) -> void:
 ## Checks the spawn points, or adds one.
 func settle(scene_name: String) -> void:
 	var spawns := _stage.spawns()
+	_warn_of_buried_portals()
 	for spawn in spawns:
 		var middle := spawn.position_3d() + Vector3.UP * spawn.height / 2.0
 		var problem := _problem(middle)
@@ -48,11 +49,7 @@ func settle(scene_name: String) -> void:
 func _problem(point: Vector3) -> String:
 	if not _stage.bounds.has_point(point):
 		return "is outside the bounds"
-	var depth := 0.0
-	for hit in _probe.column(point):
-		if hit.is_solid and hit.y > _knee(point):
-			depth += signf(hit.normal.y)
-	if depth > 0.0:
+	if _is_in_solid(point):
 		return "is inside a solid"
 	var ground := _floor_under(point)
 	if ground == null:
@@ -65,6 +62,25 @@ func _problem(point: Vector3) -> String:
 
 
 ## The millimetre is for a floor that is exactly one step above the feet.
+func _is_in_solid(feet: Vector3) -> bool:
+	var depth := 0.0
+	for hit in _probe.column(feet):
+		if hit.is_solid and hit.y > _knee(feet):
+			depth += signf(hit.normal.y)
+	return depth > 0.0
+
+
+func _warn_of_buried_portals() -> void:
+	for portal in _stage.portals():
+		var is_buried := _is_in_solid(portal.position_3d())
+		for corner in portal.outline:
+			var at := corner.move_toward(portal.position, -0.05)
+			var top := portal.elevation + portal.height - _body.step
+			is_buried = is_buried and _is_in_solid(Vector3(at.x, top, at.y))
+		if is_buried:
+			_stage.report.warn(portal.path, "this portal is inside a solid")
+
+
 func _knee(feet: Vector3) -> float:
 	return feet.y + _body.step + 0.001
 
