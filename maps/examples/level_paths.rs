@@ -1,6 +1,6 @@
 //! Has a monster walk between pairs of places, and counts its arrivals: `level_paths LEVEL PAIRS`.
 //!
-//! Each line of `PAIRS` has both places and the length of a known path. `clients/godot/test/level_trial.gd` writes them.
+//! A line of `PAIRS` has both places and the length of a known path. `clients/godot/test/level_trial.gd` writes them.
 
 use std::sync::Arc;
 

@@ -257,7 +257,7 @@ impl<'a> Cylinder<'a> {
         (nearest.0 < radius * radius).then_some([nearest.1, nearest.2])
     }
 
-    /// The height at which the character would stand, from `lowest` up to its knee. `run` is its way to the east or west.
+    /// The height at which the character would stand, from `lowest` up to its knee. `run` is its shift along x.
     fn floor(&mut self, x: f64, z: f64, lowest: f64, run: f64) -> Option<f64> {
         let (radius, y) = (self.level.radius, self.feet[1]);
         let (mut highest, mut overhang_sq) = (f64::NEG_INFINITY, f64::INFINITY);

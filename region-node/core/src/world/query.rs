@@ -42,7 +42,7 @@ impl World {
         (distance <= radius_m).then_some(Near { distance_sq: distance * distance, ..near })
     }
 
-    /// In a level, the [distance](crate::level::Level::separation) between two bodies. Closed trapdoors count as floors.
+    /// In a level, the [distance](crate::level::Level::separation) between two bodies. Trapdoors count as floors.
     #[must_use]
     pub fn separation(&self, a: [f32; 3], b: [f32; 3]) -> Option<f32> {
         let (level, straight) = (self.level()?, distance(a, b));
