@@ -19,6 +19,7 @@ mod instances;
 mod level;
 #[cfg(feature = "demo")]
 mod lost_folder;
+#[cfg(feature = "demo")]
 mod maps;
 #[cfg(feature = "demo")]
 mod mishaps;
@@ -133,6 +134,7 @@ pub static ALL: &[Scenario] = &[
     economy::SCENARIO,
     #[cfg(feature = "demo")]
     maps::SCENARIO,
+    #[cfg(feature = "demo")]
     level::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
