@@ -181,15 +181,15 @@ test('a dash is smooth, passes under a door upstairs, and ends at one on its sto
   assert.ok(scene.longestQueue <= 6, `${scene.longestQueue} moves pile up`);
 });
 
-test('a launch by the rules is corrected only until the region has moves for the flight', () => {
-  for (const [x, corrections] of [[1, 1], [0, 4]]) {
+test('a launch by the rules costs one correction, walking or standing', () => {
+  for (const x of [1, 0]) {
     const scene = new Scene();
     scene.walker.walk({ x, y: 0 });
     scene.play(500);
     [scene.pose.rise, scene.lateMs] = [10, 250];
     scene.play(400);
     assert.ok(scene.prediction.isAirborne && scene.walker.position3d.y > 2);
-    scene.settle(corrections);
+    scene.settle(1);
   }
 });
 
