@@ -92,7 +92,7 @@ func _a_download_continues_beyond_four_gibibytes() -> void:
 	var offset := 1 << 32
 	_write("site/large", "ab", offset)
 	_write("part", "a", offset)
-	var download := MarchlandUpdater.Download.new(_updater, MarchlandWaiter.new())
+	var download := MarchlandUpdateDownload.new(_updater, MarchlandWaiter.new())
 	download.stall_timeout_s = 20.0
 	var part := FileAccess.open(_folder + "part", FileAccess.READ_WRITE)
 	_check(await download.resume(_site.url + "/large", part, offset + 2), "it is complete")

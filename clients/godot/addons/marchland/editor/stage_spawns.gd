@@ -85,7 +85,7 @@ func _knee(feet: Vector3) -> float:
 	return feet.y + _body.step + 0.001
 
 
-func _floor_under(point: Vector3) -> MarchlandStageProbe.Hit:
+func _floor_under(point: Vector3) -> MarchlandStageProbe._Hit:
 	for hit in _probe.column(point):
 		if hit.y <= _knee(point):
 			return hit

@@ -1,5 +1,6 @@
 @warning_ignore_start("inferred_declaration", "return_value_discarded")
 @warning_ignore_start("shadowed_global_identifier")
+class_name MarchlandUpdateDownload
 extends RefCounted
 ## Downloads over a link that can break or stall. A slow download has no time limit.
 ##
@@ -53,7 +54,7 @@ func _retry(attempt: Callable, progress: Callable) -> bool:
 		while pause_s > 0.0:
 			pause_s -= await _waiter.frame()
 		var before: int = progress.call()
-		var outcome: Outcome = await attempt.call()
+		var outcome: MarchlandUpdateDownload.Outcome = await attempt.call()
 		_client.close()
 		if outcome != Outcome.BROKEN:
 			return outcome == Outcome.COMPLETE
@@ -61,7 +62,7 @@ func _retry(attempt: Callable, progress: Callable) -> bool:
 	return false
 
 
-func _try_manifest(url: String, body: StreamPeerBuffer) -> Outcome:
+func _try_manifest(url: String, body: StreamPeerBuffer) -> MarchlandUpdateDownload.Outcome:
 	body.clear()
 	var outcome := await _open(url, ["Cache-Control: no-cache"])
 	if outcome != Outcome.COMPLETE:
@@ -77,7 +78,7 @@ func _try_manifest(url: String, body: StreamPeerBuffer) -> Outcome:
 	return outcome
 
 
-func _try_file(url: String, part: FileAccess, size: int) -> Outcome:
+func _try_file(url: String, part: FileAccess, size: int) -> MarchlandUpdateDownload.Outcome:
 	var from := part.get_length()
 	if from >= size:
 		return Outcome.COMPLETE
@@ -96,7 +97,7 @@ func _try_file(url: String, part: FileAccess, size: int) -> Outcome:
 
 
 ## Sends a request and follows redirects, up to the start of the body.
-func _open(url: String, headers: Array) -> Outcome:
+func _open(url: String, headers: Array) -> MarchlandUpdateDownload.Outcome:
 	for redirect in REDIRECTS_MAX:
 		var parts := RegEx.create_from_string(URL_PATTERN).search(url)
 		if parts == null:
@@ -139,7 +140,7 @@ func _location(from: RegExMatch) -> String:
 
 
 ## Passes the body to [param store] until the response ends, or fails when that returns false.
-func _read(store: Callable) -> Outcome:
+func _read(store: Callable) -> MarchlandUpdateDownload.Outcome:
 	var until_ms := Time.get_ticks_msec() + FRAME_BUDGET_MS
 	while _client.get_status() == HTTPClient.STATUS_BODY:
 		var chunk := _client.read_response_body_chunk()

@@ -1,12 +1,10 @@
 @warning_ignore_start("inferred_declaration", "return_value_discarded")
 @warning_ignore_start("shadowed_global_identifier")
+class_name MarchlandUpdateInstallation
 extends RefCounted
 ## The folder that a game is installed in. The terminal launcher uses the same layout.
 ##
 ## Only files that a manifest lists are deleted: all others belong to the player.
-
-const Manifest := preload("manifest.gd")
-const System := preload("system.gd")
 
 var _folder: String
 var _access: DirAccess
@@ -43,9 +41,9 @@ func move(from: String, to: String) -> bool:
 
 ## The current version, or null. One from another address does not count, so that a player can
 ## return from a beta to an older release.
-func current(address: String) -> Manifest:
+func current(address: String) -> MarchlandUpdateManifest:
 	var id := _read("current").get_string_from_ascii()
-	var manifest := Manifest.new(_read("manifests/" + id))
+	var manifest := MarchlandUpdateManifest.new(_read("manifests/" + id))
 	return manifest if manifest.id == id and _read("site") == address.to_utf8_buffer() else null
 
 
@@ -58,7 +56,7 @@ func other_versions(id: String) -> Array[String]:
 	return others
 
 
-func matches(path: String, file: Manifest.Entry) -> bool:
+func matches(path: String, file: MarchlandUpdateManifest._Entry) -> bool:
 	if not FileAccess.file_exists(path):
 		return false
 	return await _on_thread(func() -> bool: return FileAccess.get_sha256(path) == file.sha256)
@@ -75,19 +73,21 @@ func clear_path(version: String, file: String) -> bool:
 
 
 ## Removes downloads, and the other versions that are not running. The next start retries failures.
-func clean_up(manifest: Manifest) -> void:
+func clean_up(manifest: MarchlandUpdateManifest) -> void:
 	for old in other_versions(manifest.id):
-		if not await _on_thread(System.is_in_use.bind(old)):
+		if not await _on_thread(MarchlandUpdateSystem.is_in_use.bind(old)):
 			await _retire(old, manifest)
 	for part in DirAccess.get_files_at(at("downloads")):
 		DirAccess.remove_absolute(at("downloads/" + part))
 
 
-func _retire(old: String, manifest: Manifest) -> void:
+func _retire(old: String, manifest: MarchlandUpdateManifest) -> void:
 	var record := "manifests/" + old.get_file()
-	var installed := Manifest.new(_read(record))
+	var installed := MarchlandUpdateManifest.new(_read(record))
 	# Earlier launchers saved no manifest. In their folders, only duplicates are safe to delete.
-	for file: Manifest.Entry in installed.files if installed.is_valid else manifest.files:
+	for file: MarchlandUpdateManifest._Entry in (
+		installed.files if installed.is_valid else manifest.files
+	):
 		var path := old.path_join(file.path)
 		var is_plain := _obstacle(old, file.path).is_empty() and FileAccess.file_exists(path)
 		if is_plain and (installed.is_valid or await matches(path, file)):

@@ -10,10 +10,6 @@ extends Node
 ## From 0 to 1.
 signal progressed(share: float)
 
-const Download := preload("download.gd")
-const Installation := preload("installation.gd")
-const Manifest := preload("manifest.gd")
-
 ## A connection that is silent for this long is replaced.
 @export var stall_timeout_s := 20.0
 
@@ -25,9 +21,9 @@ var arguments := PackedStringArray()
 var downloads := 0
 
 var _waiter := MarchlandWaiter.new()
-var _download := Download.new(self, _waiter)
+var _download := MarchlandUpdateDownload.new(self, _waiter)
 ## Set during an update.
-var _installation: Installation
+var _installation: MarchlandUpdateInstallation
 var _done_bytes := 0
 var _total_bytes := 0
 
@@ -49,14 +45,14 @@ func update(manifest_url: String, folder: String, public_key := "") -> String:
 	if _installation != null:
 		return "An update is already running."
 	_download.stall_timeout_s = stall_timeout_s
-	_installation = Installation.new(ProjectSettings.globalize_path(folder), _waiter)
+	_installation = MarchlandUpdateInstallation.new(ProjectSettings.globalize_path(folder), _waiter)
 	var problem := await _update(manifest_url, public_key)
 	_installation = null
 	return problem
 
 
 func _update(url: String, public_key: String) -> String:
-	var manifest := Manifest.new(await _download.manifest(url))
+	var manifest := MarchlandUpdateManifest.new(await _download.manifest(url))
 	if manifest.bytes.is_empty():
 		return "Cannot fetch %s. Nothing was changed." % url
 	if not manifest.is_valid:
@@ -71,7 +67,7 @@ func _update(url: String, public_key: String) -> String:
 	return await _install(manifest, address)
 
 
-func _install(manifest: Manifest, address: String) -> String:
+func _install(manifest: MarchlandUpdateManifest, address: String) -> String:
 	var version := _installation.at("versions/" + manifest.id)
 	if not _installation.write("manifests/" + manifest.id, manifest.bytes):
 		return "Cannot write to %s." % _installation.at("")
@@ -88,7 +84,7 @@ func _install(manifest: Manifest, address: String) -> String:
 
 
 ## Replaces the missing and damaged files of a version.
-func _fill(manifest: Manifest, site: String, version: String) -> String:
+func _fill(manifest: MarchlandUpdateManifest, site: String, version: String) -> String:
 	var others := _installation.other_versions(manifest.id)
 	var by_hash := {}
 	downloads = 0
@@ -117,14 +113,14 @@ func _fill(manifest: Manifest, site: String, version: String) -> String:
 	return ""
 
 
-func _copy(file: Manifest.Entry, candidates: Array, part: String) -> bool:
+func _copy(file: MarchlandUpdateManifest._Entry, candidates: Array, part: String) -> bool:
 	for path: String in candidates:
 		if await _installation.matches(path, file) and await _installation.copy(path, part):
 			return await _installation.matches(part, file)
 	return false
 
 
-func _fetch(file: Manifest.Entry, url: String, part: String) -> String:
+func _fetch(file: MarchlandUpdateManifest._Entry, url: String, part: String) -> String:
 	var is_resumed := FileAccess.file_exists(part)
 	var output := FileAccess.open(
 		part, FileAccess.READ_WRITE if is_resumed else FileAccess.WRITE_READ
