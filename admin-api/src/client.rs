@@ -578,14 +578,16 @@ struct Word {
 }
 
 /// Asks every node how it is: those that were added too, and not those that have left.
-pub async fn ask_all(cluster: &AdminCluster) -> Words {
-    let words = ask_each(cluster).await;
-    let said: Vec<_> =
-        words.0.iter().filter_map(|word| Some((word.address.as_str(), word.said.as_ref().ok()?))).collect();
-    match cluster.changed(&said) {
-        Some(current) => ask_each(&current).await,
-        None => words,
-    }
+pub fn ask_all(cluster: &AdminCluster) -> BoxFuture<'_, Words> {
+    Box::pin(async move {
+        let words = ask_each(cluster).await;
+        let said: Vec<_> =
+            words.0.iter().filter_map(|word| Some((word.address.as_str(), word.said.as_ref().ok()?))).collect();
+        match cluster.changed(&said) {
+            Some(current) => ask_each(&current).await,
+            None => words,
+        }
+    })
 }
 
 pub(crate) async fn ask_each(cluster: &AdminCluster) -> Words {

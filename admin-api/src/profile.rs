@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use futures::future::BoxFuture;
 use futures::future::join_all;
 use marchland_discovery::{DiscoveryConfig, Source};
 use marchland_os::{self as os, Process};
@@ -143,14 +144,16 @@ impl Profile {
     }
 
     /// Clients for the nodes of some worlds.
-    pub async fn connect(&self, wanted: Worlds<'_>) -> Result<AdminCluster, EndpointError> {
-        let (names, mut endpoint) = (self.select(wanted)?, self.endpoint(Vec::new())?);
-        let discovered = self.discover(&endpoint).await?;
-        for name in names {
-            let found = Vec::from_iter(discovered.iter().filter(|it| it.0.0 == name).map(|it| it.1.clone()));
-            endpoint.addresses.extend(if found.is_empty() { self.worlds[name].endpoints.clone() } else { found });
-        }
-        endpoint.connect(&TokioTransport)
+    pub fn connect<'a>(&'a self, wanted: Worlds<'a>) -> BoxFuture<'a, Result<AdminCluster, EndpointError>> {
+        Box::pin(async move {
+            let (names, mut endpoint) = (self.select(wanted)?, self.endpoint(Vec::new())?);
+            let discovered = self.discover(&endpoint).await?;
+            for name in names {
+                let found = Vec::from_iter(discovered.iter().filter(|it| it.0.0 == name).map(|it| it.1.clone()));
+                endpoint.addresses.extend(if found.is_empty() { self.worlds[name].endpoints.clone() } else { found });
+            }
+            endpoint.connect(&TokioTransport)
+        })
     }
 
     /// The listed addresses at which this cluster's nodes answer, by world and node.

@@ -4,7 +4,7 @@ mod plan;
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use clap::{ArgGroup, Args};
 use marchland_admin::backup::{BackupChoice, Manifest, Member, Source};
 use marchland_types::output::{eprintln, println};
@@ -101,8 +101,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         warnings.extend(plan::warnings(&config, &plan, &backup));
         (config.world.name, "Start this node, then start the other members with empty data folders.".to_owned())
     } else {
-        let mut world: WorldConfig =
-            toml::from_str(&backup.world).context("the backup's [world] section is damaged")?;
+        let mut world = WorldConfig::of_backup(&backup)?;
         world.name = args.name.clone().unwrap_or(world.name);
         world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
         let served = serve(&world)?;

@@ -21,7 +21,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{LocalBoxFuture, join_all};
+use futures::future::{BoxFuture, LocalBoxFuture, join_all};
 use marchland_proto::cluster::BackupNote;
 use marchland_types::GroupId;
 use serde::{Deserialize, Serialize};
@@ -142,15 +142,17 @@ pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZero
 }
 
 /// Has the world write a backup to its own destination now, and waits for it.
-pub async fn request(cluster: &AdminCluster) -> Result<Made, BackupError> {
-    let said = join_all(cluster.nodes.iter().map(|node| node.status())).await;
-    let able = cluster.nodes.iter().zip(&said).filter_map(|(node, said)| {
-        let status = said.as_ref().ok()?;
-        Some((status.backup.as_ref()?.is_in_charge, status.node, node))
-    });
-    let (_, number, node) = able.max_by_key(|(is_in_charge, ..)| *is_in_charge).ok_or(BackupError::NoSchedule)?;
-    let reply = node.back_up().await.map_err(BackupError::Refused)?;
-    serde_json::from_str(&reply.made).map_err(|_| BackupError::Node(number, reply.error))
+pub fn request(cluster: &AdminCluster) -> BoxFuture<'_, Result<Made, BackupError>> {
+    Box::pin(async move {
+        let said = join_all(cluster.nodes.iter().map(|node| node.status())).await;
+        let able = cluster.nodes.iter().zip(&said).filter_map(|(node, said)| {
+            let status = said.as_ref().ok()?;
+            Some((status.backup.as_ref()?.is_in_charge, status.node, node))
+        });
+        let (_, number, node) = able.max_by_key(|(is_in_charge, ..)| *is_in_charge).ok_or(BackupError::NoSchedule)?;
+        let reply = node.back_up().await.map_err(BackupError::Refused)?;
+        serde_json::from_str(&reply.made).map_err(|_| BackupError::Node(number, reply.error))
+    })
 }
 
 impl Destination {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use marchland_proto::cluster::StatusReply;
 use marchland_proto::storage::NodeState;
@@ -15,8 +16,8 @@ const OTHERS_WITHIN: Duration = Duration::from_millis(200);
 
 impl AdminCluster {
     /// With the nodes that were added, and without those that have left.
-    pub async fn current(&self) -> Self {
-        self.admitted().await.unwrap_or_else(|_| self.clone())
+    pub fn current(&self) -> BoxFuture<'_, Self> {
+        Box::pin(async move { self.admitted().await.unwrap_or_else(|_| self.clone()) })
     }
 
     /// The same, or why the caller's credentials get no answer from any node.

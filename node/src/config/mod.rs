@@ -451,7 +451,7 @@ impl NodeConfig {
         } else {
             let mut merged = toml::from_str(text).map_err(malformed)?;
             overrides.iter().try_for_each(|it| it.apply(&mut merged))?;
-            toml::Value::try_into(merged).map_err(|error| invalid(error.to_string().trim_end().replace('\n', ", ")))?
+            Self::from_value(&merged).map_err(|error| invalid(error.to_string().trim_end().replace('\n', ", ")))?
         };
         config.resolve_paths(path.parent().unwrap_or(Path::new("."))).map_err(invalid)?;
         config.validate().map_err(invalid)?;
@@ -460,7 +460,17 @@ impl NodeConfig {
 
     /// Reads unchecked settings. Other crates call this and [`Self::to_toml`], so that serde's code is compiled once.
     pub fn from_table(settings: toml::Table) -> Result<Self, toml::de::Error> {
-        toml::Value::Table(settings).try_into()
+        Self::from_value(&settings.into())
+    }
+
+    /// Converts it to text first, because a second deserializer for every section takes long to compile.
+    fn from_value(settings: &toml::Value) -> Result<Self, toml::de::Error> {
+        let text = toml::to_string(settings).map_err(serde::de::Error::custom)?;
+        toml::from_str(&text).map_err(|mut error| {
+            // The error then names the key, instead of quoting a line that may hold a secret.
+            error.set_input(None);
+            error
+        })
     }
 
     /// The text of its file.

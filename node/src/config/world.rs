@@ -3,7 +3,9 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use anyhow::Context;
 use clap::ValueEnum;
+use marchland_admin::backup::Manifest;
 pub use marchland_maps::Reader;
 use marchland_proto::storage::ReplicaCount;
 use marchland_router_core::placement::{Misplaced, check_count};
@@ -77,6 +79,11 @@ const fn default_seed() -> u64 {
 }
 
 impl WorldConfig {
+    /// Reads the section that a backup has recorded.
+    pub fn of_backup(backup: &Manifest) -> anyhow::Result<Self> {
+        toml::from_str(&backup.world).context("the backup's [world] section is damaged")
+    }
+
     /// A world with the default of every optional key.
     #[must_use]
     pub fn new(id: u32, name: &str) -> Self {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
+use futures::future::BoxFuture;
 use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::{Genesis, ServiceSetup};
@@ -100,23 +101,23 @@ impl<S: Seams> Context<S> {
     }
 
     /// Runs `work` until the node stops.
-    pub(super) fn until_stop<F: Future<Output = ()>>(&self, work: F) -> impl Future<Output = ()> + use<S, F> {
+    pub(super) fn until_stop(&self, work: impl Future<Output = ()> + Send + 'static) -> BoxFuture<'static, ()> {
         let mut stopping = self.stopping.subscribe();
-        async move {
+        Box::pin(async move {
             tokio::select! {
                 () = work => {}
                 () = async { drop(stopping.wait_for(|stopping| *stopping).await) } => {}
             }
-        }
+        })
     }
 
     /// Runs `work` once the groups that the node starts with are all open.
-    pub(super) fn once_open<F: Future<Output = ()>>(&self, work: F) -> impl Future<Output = ()> + use<S, F> {
+    pub(super) fn once_open(&self, work: impl Future<Output = ()> + Send + 'static) -> BoxFuture<'static, ()> {
         let mut is_open = self.is_open.subscribe();
-        async move {
+        Box::pin(async move {
             if is_open.wait_for(|is_open| *is_open).await.is_ok() {
                 work.await;
             }
-        }
+        })
     }
 }

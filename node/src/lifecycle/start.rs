@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use futures::FutureExt;
 use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions, SessionConfig};
 use marchland_proto::client::Walls;
@@ -58,7 +59,7 @@ pub(crate) struct Start<'a, S: Seams> {
     ghosts: GhostPosts,
     /// They end when the groups and the port have.
     pub(crate) tasks: JoinSet<()>,
-    /// They never end by themselves.
+    /// They run until aborted. Box their futures, because tokio compiles a task for each type.
     pub(crate) watchers: JoinSet<()>,
     /// Why the node cannot go on.
     pub(crate) fatal: watch::Sender<Option<String>>,
@@ -114,7 +115,7 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(crate) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
         let Self { seams, settings, source, ref front, ref regions, .. } = *self;
         let clock = source.clock.clone();
-        self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()));
+        self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()).boxed());
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(
             DirectoryServer::new(front.clone())
@@ -274,9 +275,9 @@ impl<'a, S: Seams> Start<'a, S> {
             executor: seams.executor(),
             found: source.rot_found(),
         };
-        watchers.spawn(scrubber.run());
+        watchers.spawn(scrubber.run().boxed());
         let (data, directory) = (settings.data.clone(), GroupId::directory(settings.world));
-        watchers.spawn(source.last_backup.clone().keep(seams.disk(), seams.executor(), data, directory));
+        watchers.spawn(source.last_backup.clone().keep(seams.disk(), seams.executor(), data, directory).boxed());
         let neighbours = Neighbours {
             raft: raft.clone(),
             regions: regions.clone(),
@@ -284,16 +285,16 @@ impl<'a, S: Seams> Start<'a, S> {
             members: members.clone(),
             posts: ghosts.clone(),
         };
-        watchers.spawn(neighbours.run());
-        watchers.spawn(Arc::clone(source).watch_realm());
-        watchers.spawn(crate::leadership::handover::make_way(raft.clone()));
-        watchers.spawn(crate::leadership::idle_groups::let_rest(raft.clone()));
-        watchers.spawn(crate::leadership::spread::spread(raft.clone(), members.clone()));
-        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), folder.id()));
+        watchers.spawn(neighbours.run().boxed());
+        watchers.spawn(Arc::clone(source).watch_realm().boxed());
+        watchers.spawn(crate::leadership::handover::make_way(raft.clone()).boxed());
+        watchers.spawn(crate::leadership::idle_groups::let_rest(raft.clone()).boxed());
+        watchers.spawn(crate::leadership::spread::spread(raft.clone(), members.clone()).boxed());
+        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), folder.id()).boxed());
         let (replicas, known, world) = (source.replicas.clone(), members.clone(), settings.world);
         let confirm = move || host::confirm(replicas.clone(), known.clone(), world);
-        watchers.spawn(keep_members(raft.clone(), registry.clone(), confirm));
-        watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()));
+        watchers.spawn(keep_members(raft.clone(), registry.clone(), confirm).boxed());
+        watchers.spawn(incarnation::stand_down(registry.clone(), raft.replica(), fatal.clone()).boxed());
         tasks.spawn(incarnation::register::<S>(
             peers.clone(),
             settings.clone(),
@@ -310,14 +311,15 @@ impl<'a, S: Seams> Start<'a, S> {
         if let Err(error) = members.load(&seams.disk(), NO_FOLDER) {
             tracing::warn!(%error, "cannot read the saved node list; using only the configured members");
         }
-        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), NO_FOLDER));
+        watchers.spawn(members.clone().keep(seams.disk(), seams.executor(), NO_FOLDER).boxed());
         tasks.spawn(Arc::clone(source).report_edge(peers.clone(), gate.introduction().run, stopping.subscribe()));
     }
 
     pub(crate) fn watch_overload(&mut self, edge: Option<Edge>) {
         let (seams, source) = (self.seams, self.source.clone());
         let overload = source.clock.overload.clone();
-        self.watchers.spawn(overload.watch(seams.clock(), seams.executor(), edge, move || source.player_count()));
+        self.watchers
+            .spawn(overload.watch(seams.clock(), seams.executor(), edge, move || source.player_count()).boxed());
     }
 
     /// Returns the edge and its end, if this node serves players.
@@ -344,7 +346,7 @@ impl<'a, S: Seams> Start<'a, S> {
             Edge::bind(options, seams.transport(), security.clone(), seams.clock(), seams.entropy()).await?;
         edge.set_peers(self.members.for_edge());
         let told = edge.clone();
-        self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())));
+        self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())).boxed());
         let end = seams.run_edge(workers)?;
         source.set_edge(edge.clone());
         Ok(Some((edge, end)))

@@ -34,7 +34,7 @@ pub fn check(
     shelf: &Shelf,
     backup: &Manifest,
 ) -> anyhow::Result<()> {
-    let was: WorldConfig = toml::from_str(&backup.world).context("the backup's [world] section is damaged")?;
+    let was = WorldConfig::of_backup(backup)?;
     ensure!(was.id == world.id, "the backup is of {}: choose another one, or correct world.id", backup.source());
     ensure!(
         (was.id, was.grid, was.ground) == (world.id, world.grid, world.ground),

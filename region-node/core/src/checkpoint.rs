@@ -219,6 +219,7 @@ impl State {
 impl<G: Game> RegionView<G> {
     /// The state as bytes. Equal states give equal bytes.
     #[must_use]
+    #[inline(never)]
     pub fn encode(&self) -> Vec<u8> {
         let components = self.state.components.columns.iter().filter(|(_, column)| !column.slots().is_empty());
         let resources = self.state.components.resources.iter().filter(|(_, column)| column.has_row(RESOURCE_SLOT));
@@ -291,6 +292,7 @@ impl<G: Game> Region<G> {
         Self::decode_as(game, bytes, true)
     }
 
+    #[inline(never)]
     fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool) -> Result<Self, DecodeError> {
         let state = State::decode(Registry::of(&*game), bytes)?;
         let mut ground = None;

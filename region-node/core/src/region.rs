@@ -211,6 +211,8 @@ impl<G: Game> Region<G> {
     }
 
     /// Applies a committed entry; the effects replace what is in `effects`, whose memory is used again.
+    // Even in an optimised build, crates share an instance of a generic function if it is never inlined.
+    #[inline(never)]
     pub fn apply_into(&mut self, index: LogIndex, entry: &[u8], effects: &mut Effects<G>) -> Result<(), ApplyFault> {
         effects.clear();
         let entry =

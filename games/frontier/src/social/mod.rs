@@ -82,6 +82,11 @@ struct ProfileItem {
 /// Adds all of it to a game whose worlds are made from these parameters.
 #[must_use]
 pub fn app(game: Frontier, parameters: impl Into<Bytes>) -> App {
+    assemble(game, parameters.into())
+}
+
+/// Not generic, or each caller would compile the handlers again.
+fn assemble(game: Frontier, parameters: Bytes) -> App {
     let mut app = App::new("frontier");
     app.version(game.rules_version()).wrap(game, parameters);
     app.plugin(friends).plugin(parties).plugin(guilds).plugin(Chat::default()).filter_speech(action::SAY, screen);
