@@ -14,7 +14,7 @@ use super::CommandError;
 use super::comparison::{CompareArgs, RestoreArgs};
 use super::operations::{Ended, Terminal};
 use super::output::table;
-use crate::operations::{OperateError, ask_until, random_id};
+use crate::operations::{OperateError, ask_counting, random_id};
 use crate::status::timestamp;
 
 const TRY_FOR: Duration = Duration::from_secs(20);
@@ -35,9 +35,18 @@ pub(super) enum PlayerCommand {
 
 impl<W: Write> Terminal<'_, W> {
     pub(super) async fn moderate<T: DeserializeOwned>(&self, action: Action) -> Result<T, CommandError> {
+        // These remove the name that they were given, so a retry cannot find it.
+        let removes_target = matches!(&action, Action::Erase { confirm, .. } if !confirm.is_empty())
+            || matches!(action, Action::Rename { .. });
         let request = Moderation { id: random_id().ok_or(CommandError::NoEntropy)?, action };
         let request = What::Moderate(serde_json::to_string(&request).map_err(std::io::Error::from)?);
-        let reply = ask_until(self.cluster, request, Instant::now() + TRY_FOR).await?;
+        let mut attempts = 0;
+        let reply = match ask_counting(self.cluster, request, Instant::now() + TRY_FOR, &mut attempts).await {
+            Err(OperateError::Refused(why)) if removes_target && attempts > 1 => Err(OperateError::Unknown(format!(
+                "an attempt may have taken effect, and its retry was refused: {why}"
+            ))),
+            reply => reply,
+        }?;
         let too_old = |_| OperateError::Refused("the node runs a version without this command: update it first".into());
         Ok(serde_json::from_str(&reply.moderated).map_err(too_old)?)
     }

@@ -59,10 +59,21 @@ async fn ask_for(cluster: &AdminCluster, what: What, time: Duration) -> Result<O
 
 /// Asks the nodes in turn until one has a definite answer.
 pub(crate) async fn ask_until(cluster: &AdminCluster, what: What, end: Instant) -> Result<OperateReply, OperateError> {
-    // A node's own words say more than another node's silence.
+    ask_counting(cluster, what, end, &mut 0).await
+}
+
+/// The same, and adds the number of requests that it sends to `attempts`.
+pub(crate) async fn ask_counting(
+    cluster: &AdminCluster,
+    what: What,
+    end: Instant,
+    attempts: &mut u32,
+) -> Result<OperateReply, OperateError> {
+    // A node's reason is more useful than another node's timeout.
     let (mut said, mut silence) = (None, "timed out".to_owned());
     while Instant::now() < end {
         for node in &cluster.nodes {
+            *attempts += 1;
             match node.operate(OperateRequest { what: Some(what.clone()) }).await {
                 Ok(reply) => match Code::from_u32(reply.code) {
                     Some(Code::Ok) => return Ok(reply),
