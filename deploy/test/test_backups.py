@@ -161,3 +161,34 @@ def test_schedule_with_an_upgrade_and_a_copy(site):
     assert eventually(lambda: account("10.0.0.9", "Ada")) == ada
     eventually(lambda: "the backup schedule" in site.run("marchland admin --profile staging health || true"))
     assert "that it may use" in site.run("marchland admin --profile staging backup", 1) and listed() == before
+
+
+def test_folder_that_is_not_shared_or_hangs(site):
+    folder = site.folder / "backups"
+    folder.mkdir()
+    site.run(f"marchland init --out live --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup-to {folder}")
+    site.env["MARCHLAND_BACKUP__EVERY"] = "5s"
+    # Each machine has its own mount namespace.
+    local = f"sh -c 'mount -t tmpfs none {folder} && exec marchland node'"
+    nodes = [site.node(it, f"10.0.0.{it}", local) for it in (1, 2, 3)]
+    eventually(lambda: "all must mount the same folder" in site.admin("health", 1))
+    stop(*nodes)
+    nodes = [site.node(it, f"10.0.0.{it}") for it in (1, 2, 3)]
+    eventually(lambda: len(list(folder.glob("backup-*"))) >= 3)
+    site.until_well(3)
+
+    # Reading a pipe blocks, like a mount whose server is gone.
+    site.run("mkfifo backups/backup-999999.json")
+    eventually(lambda: "overdue" in site.admin("health", 1))
+
+
+def test_retry_of_an_erasure(site):
+    site.run("marchland init --out live --hosts 10.0.0.1,10.0.0.2,10.0.0.3")
+    nodes = [site.node(it, f"10.0.0.{it}") for it in (1, 2, 3)]
+    site.until_well(3)
+    erase = f"player erase --user Ada --confirm {eventually(lambda: account('10.0.0.1', 'Ada'))}"
+    site.admin(erase)
+    assert "may have taken effect" not in site.admin(erase, 1)
+    # For the command, this looks the same as if node 1 had erased the account and then died.
+    kill(nodes[0])
+    assert "may have taken effect" in site.admin(erase, 1)

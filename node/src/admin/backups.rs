@@ -26,6 +26,8 @@ pub(crate) struct Runs {
     pub(crate) is_running: bool,
     /// Why this node's last one failed, and the time of the newest backup that it knew afterwards.
     pub(crate) failure: Option<(String, u64)>,
+    /// The folder in `backup.to` lacks backups that were written to that path.
+    pub(crate) lacks_backups: bool,
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -61,7 +63,10 @@ impl<C: Clock> NodeAdmin<C> {
         let uptime_ms = self.clock.monotonic().saturating_sub(self.started).as_millis() as u64;
         let is_overdue = self.clock.wall_ms().saturating_sub(last_ms).min(uptime_ms) > 2 * config.every_ms() + GRACE_MS;
         let overdue = is_overdue.then(|| format!("one is due every {}, and the last two are overdue", config.every));
-        Some(trouble(TroubleKind::Backup, failure.or(overdue)?))
+        let unshared = state.borrow().lacks_backups.then(|| {
+            format!("on some node, {} lacks the latest backups: all must mount the same folder", config.to.display())
+        });
+        Some(trouble(TroubleKind::Backup, failure.or(overdue).or(unshared)?))
     }
 
     pub(super) async fn request_backup(&self) -> BackupReply {

@@ -4,12 +4,13 @@
 //! safe for two nodes to write at once.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland_admin::backup::{Destination, Made, Origin, PublicKeys, Retention, Shelf};
+use marchland_admin::backup::{Destination, Made, Origin, PublicKeys, Retention, Shelf, is_url};
 use marchland_admin::client::AdminCluster;
-use marchland_proto::cluster::BackupReply;
+use marchland_proto::cluster::{BackupNote, BackupReply};
 use marchland_types::seam::Clock;
 use tokio::sync::watch;
 
@@ -23,20 +24,32 @@ const FIRST_RETRY: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 /// One backup answers all requests that are waiting.
 const REQUESTS_MAX: usize = 16;
+const CHECK_FOLDER_EVERY: Duration = Duration::from_secs(5);
+/// By default, an NFS client may not see a new file for this long.
+const VISIBLE_AFTER_MS: u64 = 60_000;
 
 pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> anyhow::Result<()> {
     let Some(config) = node.backup.clone().filter(|_| node.is_shard()) else { return Ok(()) };
     let (keys, retention) = (PublicKeys::parse(&config.encrypt_to)?, Retention::Days(config.keep_days));
     let (destination, every_ms) = (Destination { shelf: Shelf::at(&config.to), keys, retention }, config.every_ms());
     let ((requests, waiting), state) = (std::sync::mpsc::sync_channel(REQUESTS_MAX), watch::Sender::<Runs>::default());
+    let folder = Some(config.to.clone()).filter(|to| !is_url(to));
     let runs_in_copy = node.copy_may_use.contains(&Outside::Backups);
     drop(admin.schedule.set(Schedule { config, runs_in_copy, requests, state: state.clone() }));
     let (admin, name, runtime) = (admin.clone(), node.cluster.clone(), tokio::runtime::Handle::current());
     let run = move || {
-        let (mut not_before, mut pause) = (Duration::ZERO, FIRST_RETRY);
+        let (mut not_before, mut pause, mut checked) = (Duration::ZERO, FIRST_RETRY, Duration::ZERO);
         loop {
             let asked = Vec::from_iter(waiting.recv_timeout(CHECK_EVERY).into_iter().chain(waiting.try_iter()));
             let began = admin.clock.monotonic();
+            if let Some(folder) = folder.as_ref().filter(|_| began >= checked + CHECK_FOLDER_EVERY) {
+                let lacks =
+                    lacks_backups(&destination.shelf, folder, admin.last_backup.notes().backups, admin.clock.wall_ms());
+                state.send_modify(|runs| runs.lacks_backups = lacks);
+                if !lacks {
+                    checked = began;
+                }
+            }
             // A last backup in the future, after a wrong clock, must not suspend the schedule.
             let is_due =
                 began >= not_before && admin.clock.wall_ms().abs_diff(admin.last_backup.by_node_ms()) >= every_ms;
@@ -51,7 +64,7 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
             };
             let made = catch_unwind(AssertUnwindSafe(|| runtime.block_on(work))).unwrap_or(Err("it panicked".into()));
             let failure = log(&made).map(|why| (why, admin.last_backup.by_node_ms()));
-            state.send_replace(Runs { is_running: false, failure });
+            state.send_modify(|runs| (runs.is_running, runs.failure) = (false, failure));
             let (every, mut reply) = (Duration::from_millis(every_ms), BackupReply::default());
             match made {
                 Ok(made) => {
@@ -67,6 +80,20 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
     };
     std::thread::Builder::new().name("backup".into()).spawn(run)?;
     Ok(())
+}
+
+/// Detects a folder that is local to each machine, whose backups would be lost with the machine that wrote them.
+fn lacks_backups(shelf: &Shelf, folder: &Path, notes: Vec<BackupNote>, now_ms: u64) -> bool {
+    let folder = marchland_os::canonicalize(folder).unwrap_or(folder.into());
+    for note in notes.iter().rev().filter(|note| note.is_by_node).take_while(|note| folder == note.folder) {
+        if shelf.manifest(note.number).is_ok_and(|found| found.taken_ms == note.taken_ms) {
+            return false;
+        }
+        if note.taken_ms.saturating_add(VISIBLE_AFTER_MS) < now_ms {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns what an operator must attend to.
