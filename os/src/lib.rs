@@ -68,3 +68,12 @@ pub fn lock_file(path: &Path) -> io::Result<File> {
     file.try_lock()?;
     Ok(file)
 }
+
+/// Whether a file can have this name, by Microsoft's "Naming Files, Paths, and Namespaces".
+#[must_use]
+pub fn is_valid_on_windows(name: &str) -> bool {
+    let stem = name.split('.').next().unwrap_or_default().trim_end().to_lowercase();
+    let port = stem.strip_prefix("com").or(stem.strip_prefix("lpt")).and_then(|rest| rest.parse::<char>().ok());
+    let is_device = ["con", "prn", "aux", "nul"].contains(&&*stem) || port.is_some_and(|c| "123456789¹²³".contains(c));
+    !is_device && !name.ends_with(['.', ' ']) && !name.contains(['?', '*', '"', '<', '>', '|'])
+}

@@ -18,6 +18,7 @@ func _initialize() -> void:
 		_a_stale_manifest_is_ignored_but_a_rollback_is_not,
 		_a_damaged_installation_is_repaired,
 		_the_players_files_move_to_the_new_version_or_are_kept,
+		_a_folder_that_the_player_already_uses_loses_nothing,
 		_manifests_and_installations_of_earlier_releases_work,
 		_a_running_version_stays_until_it_exits,
 		_a_key_accepts_only_its_signature,
@@ -77,13 +78,13 @@ func _a_download_survives_breaks_stalls_and_chunks() -> void:
 
 
 func _the_next_start_finishes_a_download() -> void:
-	_write("game/downloads/" + "intact".sha256_text(), "int")
+	_write("game/downloads/" + "intact".sha256_text() + ".marchland", "int")
 	await _release("intact")
 	_check("bytes=3-" in _site.heard, "only the rest is requested")
-	_write("game/downloads/" + "damaged".sha256_text(), "???")
+	_write("game/downloads/" + "damaged".sha256_text() + ".marchland", "???")
 	await _release("damaged")
 	_site.fault = Site.Fault.IGNORES_RANGES
-	_write("game/downloads/" + "whole".sha256_text(), "who")
+	_write("game/downloads/" + "whole".sha256_text() + ".marchland", "who")
 	await _release("whole")
 
 
@@ -143,6 +144,15 @@ func _the_players_files_move_to_the_new_version_or_are_kept() -> void:
 	var kept := "game/kept/1/" + old.get_file()
 	var paths := [version + "/data/.save", version + "/notes", kept + "/notes", kept + "/start"]
 	_check(paths.map(_read) == ["mine", "theirs", "mine", ""], "nothing is lost")
+
+
+func _a_folder_that_the_player_already_uses_loses_nothing() -> void:
+	for path in ["downloads/tax.pdf", "site", "current", "downloads/abandoned.marchland"]:
+		_write("game/" + path, "mine")
+	await _release("one")
+	for path in ["downloads/tax.pdf", "site", "kept/1/current"]:
+		_check(_read("game/" + path) == "mine", "%s is intact" % path)
+	_check(_read("game/downloads/abandoned.marchland") == "", "an abandoned download is removed")
 
 
 func _manifests_and_installations_of_earlier_releases_work() -> void:

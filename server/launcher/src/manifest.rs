@@ -35,7 +35,8 @@ pub(super) struct Entry {
 impl Manifest {
     pub(super) fn parse(text: &[u8], key: Option<&PublicKey>) -> anyhow::Result<Self> {
         key.map(|key| key.verify(text)).transpose()?;
-        let manifest: Self = serde_json::from_slice(text).context("it is not a manifest")?;
+        let manifest: Self =
+            serde_json::from_slice(text).context("it is not a manifest: expected the address of manifest.json")?;
         manifest.check()?;
         Ok(manifest)
     }

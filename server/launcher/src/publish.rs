@@ -6,17 +6,18 @@
 //! ```
 
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Args;
 use marchland_os::{self as os, Access};
 use marchland_types::output::println;
 
-use crate::files::{copy_hashed, replace};
+use crate::files::{copy_hashed, matches, replace};
 use crate::manifest::{Entry, FORMAT, Manifest};
-use crate::signature::PrivateKey;
+use crate::signature::{PrivateKey, is_signed};
 
 /// Arguments of `marchland manifest`.
 #[derive(Args, Clone, Debug)]
@@ -38,14 +39,6 @@ pub struct ManifestArgs {
     arguments: Vec<String>,
 }
 
-/// Follows Microsoft's "Naming Files, Paths, and Namespaces". Launchers skip this check, to accept older manifests.
-fn is_valid_on_windows(name: &str) -> bool {
-    let stem = name.split('.').next().unwrap_or_default().trim_end().to_lowercase();
-    let port = stem.strip_prefix("com").or(stem.strip_prefix("lpt")).and_then(|rest| rest.parse::<char>().ok());
-    let is_device = ["con", "prn", "aux", "nul"].contains(&&*stem) || port.is_some_and(|c| "123456789¹²³".contains(c));
-    !is_device && !name.ends_with(['.', ' ']) && !name.contains(['?', '*', '"', '<', '>', '|'])
-}
-
 /// Follows links, because every launcher can install copies on every system. `parents` starts with the game's folder.
 fn list(folder: &Path, prefix: &str, parents: &[&Path], found: &mut Vec<String>) -> anyhow::Result<()> {
     let unreadable = || format!("cannot read {}", folder.display());
@@ -57,7 +50,8 @@ fn list(folder: &Path, prefix: &str, parents: &[&Path], found: &mut Vec<String>)
         let entry = entry?;
         let (path, name) = (entry.path(), entry.file_name());
         let name = name.to_str().with_context(|| format!("the name of {} is not UTF-8", path.display()))?;
-        ensure!(is_valid_on_windows(name), "Windows does not allow the name of {}: rename it", path.display());
+        // Launchers skip this check, to accept older manifests.
+        ensure!(os::is_valid_on_windows(name), "Windows does not allow the name of {}: rename it", path.display());
         if path.is_dir() {
             list(&path, &format!("{prefix}{name}/"), &parents, found)?;
         } else {
@@ -70,15 +64,26 @@ fn list(folder: &Path, prefix: &str, parents: &[&Path], found: &mut Vec<String>)
 
 /// Runs `marchland manifest`.
 pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: ManifestArgs) -> anyhow::Result<()> {
-    let (mut paths, store, start) = (Vec::new(), out.join("files"), start.trim_start_matches("./").to_owned());
+    let start = start.replace('\\', "/").trim_start_matches("./").to_owned();
+    let (mut paths, store) = (Vec::new(), out.join("files"));
     list(&game, "", &[], &mut paths)?;
     let key = private_key.as_deref().map(PrivateKey::read).transpose()?;
-    if let Some(path) = private_key {
-        ensure!(
-            !path.canonicalize()?.starts_with(game.canonicalize()?),
-            "--private-key must be outside the game's folder"
-        );
+    if let Some(key) = private_key {
+        let (size, sha256) = copy_hashed(File::open(key)?, &mut io::sink())?;
+        let key = Entry { path: String::new(), size, sha256, executable: false };
+        if let Some(path) = paths.iter().find(|path| matches(&game.join(path), &key)) {
+            bail!("{path} is the private key, which must be outside the game's folder");
+        }
     }
+    let path = out.join("manifest.json");
+    let previous = fs::read(&path).unwrap_or_default();
+    ensure!(
+        key.is_some() || !is_signed(&previous),
+        "{} is signed, and launchers with its key would refuse an unsigned one: add --private-key, or delete it",
+        path.display()
+    );
+    // Windows and macOS ignore case, but manifests do not.
+    let start = paths.iter().find(|path| path.to_lowercase() == start.to_lowercase()).cloned().unwrap_or(start);
     paths.sort();
     let is_inside = out.ancestors().map(|up| Path::new(".").join(up).canonicalize()).find_map(Result::ok);
     ensure!(
@@ -98,8 +103,7 @@ pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: Manife
         fs::rename(&part, store.join(&sha256))?;
         files.push(Entry { path, size, sha256, executable });
     }
-    let path = out.join("manifest.json");
-    let previous = fs::read(&path).ok().and_then(|text| Manifest::parse(&text, None).ok());
+    let previous = Manifest::parse(&previous, None).ok();
     let serial = previous.as_ref().map_or(0, |previous| previous.serial);
     let mut manifest = Manifest { format: FORMAT, serial, start, arguments, files };
     manifest.check()?;

@@ -26,13 +26,19 @@ pub enum SignatureError {
     Invalid,
 }
 
+pub fn is_signed(manifest: &[u8]) -> bool {
+    manifest.starts_with(BEFORE.as_bytes())
+}
+
 pub struct PrivateKey(RsaKeyPair);
 
 impl PrivateKey {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let der = read_pem(path)?;
         let key = RsaKeyPair::from_pkcs8(&der).or_else(|_| RsaKeyPair::from_der(&der)).ok().map(Self);
-        key.with_context(|| format!("{} is not an unencrypted RSA key of 2048, 3072 or 4096 bits", path.display()))
+        key.with_context(|| {
+            format!("{} is not an unencrypted private RSA key of 2048, 3072 or 4096 bits", path.display())
+        })
     }
 
     pub fn sign(&self, manifest: &str) -> anyhow::Result<String> {

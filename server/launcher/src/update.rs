@@ -1,12 +1,14 @@
 //! Installs the version of a game that a manifest describes. The Godot addon's updater uses the same layout.
 //!
 //! ```text
-//! DIR/versions/ID/         a version; ID is the start of its manifest's hash
-//! DIR/manifests/ID         its manifest, saved before its first file
-//! DIR/current              the ID of the complete version. Replacing this file is the update
-//! DIR/site                 the address that it came from
-//! DIR/downloads/SHA-256    an incomplete file
+//! DIR/versions/ID/                   a version; ID is the start of its manifest's hash
+//! DIR/manifests/ID                   its manifest, saved before its first file
+//! DIR/current                        the ID of the complete version. Replacing this file is the update
+//! DIR/site.marchland                 the address that it came from
+//! DIR/downloads/SHA-256.marchland    an incomplete file
 //! ```
+//!
+//! DIR may be a folder in which the player has other files, and even a `Downloads` of their own.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -25,6 +27,8 @@ use crate::signature::PublicKey;
 use crate::{cleanup, http};
 
 const ID_CHARS: usize = 16;
+const SITE: &str = "site.marchland";
+const PART_EXTENSION: &str = "marchland";
 
 struct Version {
     id: String,
@@ -40,7 +44,7 @@ impl Version {
 
     /// Ignores a version from another address, so that a player can return from a beta to an older release.
     fn installed(dir: &Path, address: &str, key: Option<&PublicKey>) -> Option<Self> {
-        fs::read_to_string(dir.join("site")).ok().filter(|site| site == address)?;
+        fs::read_to_string(dir.join(SITE)).ok().filter(|site| site == address)?;
         let id = fs::read_to_string(dir.join("current")).ok()?;
         Self::parse(fs::read(dir.join("manifests").join(&id)).ok()?, key).ok().filter(|version| version.id == id)
     }
@@ -52,7 +56,7 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
     for folder in ["versions", "manifests", "downloads"].map(|name| dir.join(name)) {
         fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
     }
-    let lock = File::create(dir.join("lock"))?;
+    let lock = File::options().write(true).create(true).truncate(false).open(dir.join("lock"))?;
     lock.try_lock().map_err(|_| anyhow!("another launcher is updating {}", dir.display()))?;
 
     let address = url.split('?').next().unwrap_or(url);
@@ -63,12 +67,16 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
     let (folder, others) = (versions.join(&id), other_versions(&versions, &id)?);
     replace(&dir.join("manifests").join(&id), &text, Access::Public)?;
     let fetched = fill(agent, address.rsplit_once('/').unwrap_or_default().0, dir, &folder, &others, &manifest)?;
-    replace(&dir.join("current"), id.as_bytes(), Access::Public)?;
-    replace(&dir.join("site"), address.as_bytes(), Access::Public)?;
+    let current = dir.join("current");
+    if current.exists() && !fs::read_to_string(&current).is_ok_and(|text| is_id(&text)) {
+        cleanup::set_aside(dir, &current)?;
+    }
+    replace(&current, id.as_bytes(), Access::Public)?;
+    replace(&dir.join(SITE), address.as_bytes(), Access::Public)?;
 
     // The game can start without the cleanup, and the next start tries it again.
     let retired = others.iter().map(|old| cleanup::retire(dir, old, &folder, &manifest));
-    for error in retired.chain([fs::remove_dir_all(dir.join("downloads"))]).filter_map(Result::err) {
+    for error in retired.chain([remove_parts(dir)]).filter_map(Result::err) {
         eprintln!("cannot remove old files from {}: {error}", dir.display());
     }
     let (count, bytes) = (fetched.len(), fetched.iter().sum::<u64>());
@@ -76,8 +84,17 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
     Ok((manifest, folder))
 }
 
+fn remove_parts(dir: &Path) -> io::Result<()> {
+    let paths = fs::read_dir(dir.join("downloads"))?.flatten().map(|entry| entry.path());
+    paths.filter(|path| path.extension().is_some_and(|it| it == PART_EXTENSION)).try_for_each(fs::remove_file)
+}
+
+fn is_id(name: &str) -> bool {
+    name.len() == ID_CHARS && name.bytes().all(|c| c.is_ascii_hexdigit())
+}
+
 fn other_versions(versions: &Path, id: &str) -> io::Result<Vec<PathBuf>> {
-    let is_other = |name: &str| name != id && name.len() == ID_CHARS && name.bytes().all(|c| c.is_ascii_hexdigit());
+    let is_other = |name: &str| name != id && is_id(name);
     let folders = fs::read_dir(versions)?.flatten().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
     Ok(folders.filter(|entry| entry.file_name().to_str().is_some_and(is_other)).map(|entry| entry.path()).collect())
 }
@@ -100,7 +117,7 @@ fn fill(
             cleanup::set_aside(dir, &obstacle).with_context(|| format!("cannot move {}", obstacle.display()))?;
         }
         if !matches(&target, file) {
-            let part = dir.join("downloads").join(&file.sha256);
+            let part = dir.join("downloads").join(&file.sha256).with_extension(PART_EXTENSION);
             let mut local = others.iter().map(|old| old.join(&file.path)).chain(by_hash.remove(&file.sha256));
             if let Some(same) = local.find(|path| matches(path, file)) {
                 let copied = io::copy(&mut File::open(same)?, &mut File::create(&part)?);

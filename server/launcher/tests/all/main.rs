@@ -28,7 +28,7 @@ fn the_next_start_finishes_a_download() {
         let part = fs::read_dir(studio.at("game/downloads")).unwrap().next().unwrap().unwrap();
         assert_eq!(read(part.path()), "0123");
         write(part.path(), on_disk);
-        write(studio.at("site/files").join(part.file_name()), on_site);
+        write(studio.at("site/files").join(part.path().file_stem().unwrap()), on_site);
         studio.serve(server);
         studio.launch("").unwrap();
         assert_eq!(read(studio.installed("data/pack")), "0123456789");
@@ -88,6 +88,26 @@ fn the_players_files_move_to_the_new_version_or_are_kept() {
 }
 
 #[test]
+fn a_folder_that_the_player_already_uses_loses_nothing() {
+    let studio = Studio::new();
+    let (game, own) = (studio.at("game"), ["downloads/tax.pdf", "downloads/a/b", "versions/a", "site", "lock"]);
+    let abandoned = "downloads/abandoned.marchland";
+    own.iter().chain(&["current", abandoned]).for_each(|path| write(game.join(path), "mine"));
+    studio.release("one");
+    studio.release("two");
+    own.iter().chain(&["kept/1/current"]).for_each(|path| assert_eq!(read(game.join(path)), "mine"));
+    assert!(!game.join(abandoned).exists() && !game.join("kept/2").exists());
+}
+
+#[test]
+fn the_program_can_be_named_as_on_windows() {
+    let mut studio = Studio::new();
+    studio.start = r".\Data\Pack";
+    studio.release("one");
+    assert!(read(studio.at("site/manifest.json")).contains(r#""start": "data/pack""#));
+}
+
+#[test]
 fn manifests_and_installations_of_earlier_releases_work() {
     let studio = Studio::new();
     studio.publish("one", None).unwrap();
@@ -117,7 +137,9 @@ fn a_launcher_with_a_key_accepts_only_its_signature() {
     fails(studio.launch("--public-key ours"), "not a public RSA key");
     write(studio.at("site/manifest.json"), &read(studio.at("site/manifest.json")).replace("data/", "other/"));
     fails(studio.launch("--public-key public"), "was changed");
-    fs::rename(studio.at("ours"), studio.at("export/key")).unwrap();
+    fails(studio.publish("one", None), "add --private-key");
+    fs::copy(studio.at("ours"), studio.at("export/key")).unwrap();
+    fails(studio.publish("one", Some("ours")), "key is the private key");
     fails(studio.publish("one", Some("export/key")), "outside the game's folder");
 }
 

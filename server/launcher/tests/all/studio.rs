@@ -24,6 +24,7 @@ pub struct Studio {
     folder: tempfile::TempDir,
     server: Arc<Mutex<Server>>,
     pub url: String,
+    pub start: &'static str,
 }
 
 impl Studio {
@@ -31,7 +32,7 @@ impl Studio {
     pub fn new() -> Self {
         let (folder, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
         let url = format!("http://{}/manifest.json", listener.local_addr().unwrap());
-        let studio = Self { folder, url, server: Arc::new(Mutex::new(Server::Plain)) };
+        let studio = Self { folder, url, start: "start", server: Arc::new(Mutex::new(Server::Plain)) };
         let (site, server) = (studio.at("site"), studio.server.clone());
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
@@ -56,7 +57,8 @@ impl Studio {
 
     pub fn publish(&self, pack: &str, key: Option<&str>) -> anyhow::Result<()> {
         write(self.at("export/data/pack"), pack);
-        let mut words = vec!["".into(), self.at("export"), "--start=start".into(), "--out".into(), self.at("site")];
+        let mut words =
+            vec!["".into(), self.at("export"), "--start".into(), self.start.into(), "--out".into(), self.at("site")];
         words.extend(key.into_iter().flat_map(|key| ["--private-key".into(), self.at(key)]));
         let matches = ManifestArgs::augment_args(clap::Command::new("manifest")).try_get_matches_from(words)?;
         publish(ManifestArgs::from_arg_matches(&matches)?)

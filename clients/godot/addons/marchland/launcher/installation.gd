@@ -6,6 +6,10 @@ extends RefCounted
 ##
 ## Only files that a manifest lists are deleted: all others belong to the player.
 
+## The player may have other files in the folder, so the launcher's have an extension of their own.
+const EXTENSION := ".marchland"
+const SITE := "site" + EXTENSION
+
 var _folder: String
 var _access: DirAccess
 var _waiter: MarchlandWaiter
@@ -44,7 +48,16 @@ func move(from: String, to: String) -> bool:
 func current(address: String) -> MarchlandUpdateManifest:
 	var id := _read("current").get_string_from_ascii()
 	var manifest := MarchlandUpdateManifest.new(_read("manifests/" + id))
-	return manifest if manifest.id == id and _read("site") == address.to_utf8_buffer() else null
+	return manifest if manifest.id == id and _read(SITE) == address.to_utf8_buffer() else null
+
+
+func make_current(id: String, address: String) -> bool:
+	var old := _read("current").get_string_from_ascii()
+	var exists := _access.file_exists(at("current")) or _access.dir_exists(at("current"))
+	var is_id := old.length() == id.length() and old.is_valid_hex_number()
+	if exists and not is_id and not _set_aside(at("current")):
+		return false
+	return write("current", id.to_utf8_buffer()) and write(SITE, address.to_utf8_buffer())
 
 
 func other_versions(id: String) -> Array[String]:
@@ -78,7 +91,8 @@ func clean_up(manifest: MarchlandUpdateManifest) -> void:
 		if not await _on_thread(MarchlandUpdateSystem.is_in_use.bind(old)):
 			await _retire(old, manifest)
 	for part in DirAccess.get_files_at(at("downloads")):
-		DirAccess.remove_absolute(at("downloads/" + part))
+		if part.ends_with(EXTENSION):
+			DirAccess.remove_absolute(at("downloads/" + part))
 
 
 func _retire(old: String, manifest: MarchlandUpdateManifest) -> void:

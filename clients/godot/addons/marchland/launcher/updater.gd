@@ -74,8 +74,7 @@ func _install(manifest: MarchlandUpdateManifest, address: String) -> String:
 	var problem := await _fill(manifest, address.get_base_dir(), version)
 	if problem:
 		return problem
-	var is_current := _installation.write("current", manifest.id.to_utf8_buffer())
-	if not is_current or not _installation.write("site", address.to_utf8_buffer()):
+	if not _installation.make_current(manifest.id, address):
 		return "Cannot write to %s." % _installation.at("")
 	await _installation.clean_up(manifest)
 	program = version.path_join(manifest.start)
@@ -97,7 +96,7 @@ func _fill(manifest: MarchlandUpdateManifest, site: String, version: String) -> 
 		if not _installation.clear_path(version, file.path):
 			return "Cannot write %s." % target
 		if not await _installation.matches(target, file):
-			var part := _installation.at("downloads/" + file.sha256)
+			var part := _installation.at("downloads/" + file.sha256 + _installation.EXTENSION)
 			var local := others.map(func(old: String) -> String: return old.path_join(file.path))
 			if not await _copy(file, local + [by_hash.get(file.sha256, "")], part):
 				downloads += 1
