@@ -7,7 +7,7 @@ use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use marchland_os::canonicalize;
+use marchland_os::{canonicalize, is_valid_on_windows};
 use marchland_types::output::println;
 
 use self::templates::{HILLS, MEADOW};
@@ -152,6 +152,7 @@ fn check_name(name: &str) -> anyhow::Result<()> {
         );
     }
     ensure!(!TAKEN.contains(&name) && !name.starts_with("marchland"), "the name {name:?} is reserved; choose another");
+    ensure!(is_valid_on_windows(name), "the name {name:?} is reserved on Windows; choose another");
     Ok(())
 }
 
@@ -214,7 +215,7 @@ mod tests {
 
     #[test]
     fn names_that_cargo_or_rust_refuse_are_refused_at_once() {
-        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "a/b/../.."] {
+        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "aux", "a/b/../.."] {
             assert!(check_name(name).is_err(), "{name}");
         }
         for name in ["my-game", "wolves_2", "a"] {

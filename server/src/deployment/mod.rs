@@ -153,9 +153,10 @@ impl Written {
             for WrittenNode { folder, grpc, ws, .. } in &self.nodes {
                 println!("wrote {} for {grpc}; players connect to {ws}", folder.display());
             }
+            let quote = if self.profile.to_string_lossy().contains(' ') { "\"" } else { "" };
             println!(
                 "\nCopy each folder to its machine, and run `marchland node` in it. Then check the cluster:\n\n  \
-                 marchland admin --profile {} health",
+                 marchland admin --profile {quote}{}{quote} health",
                 self.profile.display()
             );
         }

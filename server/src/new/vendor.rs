@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use marchland_types::output::println;
 
-use super::{copy_addon, write};
+use super::{are_sources, copy_addon, write};
 
 /// The path and content of each source file.
 pub type Embedded<'a> = &'a [(&'a str, &'a [u8])];
@@ -24,8 +24,17 @@ pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
     let game = Path::new(".");
     let manifest = marchland_types::text::read(&game.join("Cargo.toml"));
     let manifest = manifest.context("cannot read Cargo.toml: run this command in a game's folder")?;
+    let manifest: toml::Table = manifest.parse().context("cannot parse Cargo.toml")?;
+    let sections = [manifest.get("dependencies"), manifest.get("workspace").and_then(|it| it.get("dependencies"))];
+    let dependencies = sections.into_iter().flatten().filter_map(toml::Value::as_table).flatten();
+    let engine = dependencies.filter(|(name, _)| name.starts_with("marchland")).map(|(_, it)| it);
+    // The copy belongs next to the manifest that has the path, not to one that inherits it.
+    let engine = Vec::from_iter(engine.filter(|it| it.get("workspace").is_none()));
+    let name = manifest.get("package").and_then(|it| it.get("name")?.as_str()).unwrap_or_default();
+    let is_engine = are_sources(game) || name.starts_with("marchland");
+    ensure!(!engine.is_empty() && !is_engine, "this is not the top folder of a game that depends on Marchland");
     ensure!(
-        !game.join(FOLDER).exists(),
+        !game.join(FOLDER).read_dir().is_ok_and(|mut files| files.next().is_some()),
         "the folder {FOLDER} exists: delete it first, unless you have changed something in it"
     );
     unpack(files, game)?;
@@ -34,7 +43,8 @@ pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
         copy_addon(&game.join(FOLDER), game)?;
         println!("Updated {}.", super::ADDON);
     }
-    if !manifest.contains(&format!("\"{FOLDER}/")) {
+    let is_in_copy = |path: &str| game.join(path).starts_with(game.join(FOLDER));
+    if !engine.iter().all(|it| it.get("path").and_then(toml::Value::as_str).is_some_and(is_in_copy)) {
         println!(
             "To use the copy, change Cargo.toml:\n\n  [workspace]\n  exclude = [\"{FOLDER}\"]\n\n  [dependencies]\n  \
              marchland = {{ path = \"{FOLDER}/sdk\" }}"

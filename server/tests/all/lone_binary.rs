@@ -37,8 +37,19 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     assert!(String::from_utf8_lossy(&run(home, moved, &["vendor"]).stderr).contains("delete it first"));
     assert_eq!(read(), ["mine"; 2]);
     std::fs::remove_dir_all(&sources).unwrap();
-    assert!(run(home, moved, &["vendor"]).status.success());
+    let vendor = || String::from_utf8(run(home, moved, &["vendor"]).stdout).unwrap();
+    assert!(!vendor().contains("change Cargo.toml"));
     assert_eq!(read(), original);
+
+    for inner in ["marchland", "marchland/sdk"] {
+        let refusal = run(home, &format!("{moved}/{inner}"), &["vendor"]).stderr;
+        assert!(String::from_utf8_lossy(&refusal).contains("not the top folder"), "{inner}");
+    }
+    let manifest = home.join(moved).join("Cargo.toml");
+    std::fs::write(&manifest, std::fs::read_to_string(&manifest).unwrap().replace("marchland/sdk", "/old/sdk"))
+        .unwrap();
+    std::fs::remove_dir_all(&sources).unwrap();
+    assert!(vendor().contains("change Cargo.toml"));
 }
 
 #[test]
