@@ -37,7 +37,11 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     assert!(String::from_utf8_lossy(&run(home, moved, &["vendor"]).stderr).contains("delete it first"));
     assert_eq!(read(), ["mine"; 2]);
     std::fs::remove_dir_all(&sources).unwrap();
-    let vendor = || String::from_utf8(run(home, moved, &["vendor"]).stdout).unwrap();
+    let vendor = || {
+        let output = run(home, moved, &["vendor"]);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
     assert!(!vendor().contains("change Cargo.toml"));
     assert_eq!(read(), original);
 
