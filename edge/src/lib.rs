@@ -3,6 +3,7 @@
 mod admission;
 mod auth;
 mod beat;
+mod calls;
 pub mod client;
 mod connection;
 mod directory;
@@ -26,8 +27,10 @@ mod worker;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
+use marchland_proto::cluster::CallCounts;
 use marchland_proto::net::{ClusterSecurity, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use tokio::sync::{Semaphore, mpsc, watch};
@@ -63,6 +66,7 @@ pub(crate) struct Shared {
     /// Every socket of a player has one, from before it is accepted until it is closed.
     pub(crate) sockets: Arc<Semaphore>,
     pub(crate) served: served::Served,
+    pub(crate) calls: calls::RecentCalls,
     pub(crate) peers: watch::Sender<EdgePeers>,
     pub(crate) stop: watch::Sender<bool>,
     pub(crate) sign_in_pause_ms: AtomicU64,
@@ -99,8 +103,18 @@ impl Edge {
         let peers = watch::Sender::new(EdgePeers { nodes, other_edges, edges, drains: false });
         let (probes, probed): (_, Vec<_>) = (0..workers).map(|_| mpsc::channel(1)).unzip();
         let sign_in_pause_ms = AtomicU64::new(0);
-        let shared =
-            Arc::new(Shared { options, counters, admission, sockets, served, peers, stop, sign_in_pause_ms, probes });
+        let shared = Arc::new(Shared {
+            options,
+            counters,
+            admission,
+            sockets,
+            served,
+            calls: calls::RecentCalls::default(),
+            peers,
+            stop,
+            sign_in_pause_ms,
+            probes,
+        });
         let workers = (0..workers)
             .zip(probed)
             .map(|(number, probes)| EdgeWorker {
@@ -133,6 +147,12 @@ impl Edge {
     #[must_use]
     pub fn reach(&self) -> EdgeReach {
         self.shared.served.reach()
+    }
+
+    /// What became of its players' calls in the last 10 s. `now` is the time of its monotonic clock.
+    #[must_use]
+    pub fn calls(&self, now: Duration) -> CallCounts {
+        self.shared.calls.counts(now)
     }
 
     /// The world has other nodes, or these have other addresses. Without any node, the edge keeps those that it has.

@@ -20,6 +20,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use futures::future::BoxFuture;
 use marchland_edge_core::{Effect, FrameWriter, RegionMap, SessionConfig, Views};
+use marchland_proto::cluster::CallCounts;
 use marchland_proto::net::{AcceptBackoff, ClusterSecurity, LeaderFinder, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{GroupId, NodeId};
@@ -225,11 +226,14 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             if round % SESSIONS_EVERY == 0 {
                 let all: Vec<_> = self.state.borrow().connections.values().cloned().collect();
                 let now = self.clock.monotonic();
+                let mut calls = CallCounts::default();
                 for conn in all {
+                    calls = crate::calls::add(calls, conn.borrow_mut().session.take_call_counts(now));
                     let mut effects = Vec::new();
                     conn.borrow_mut().session.handle_time(now, &self.session.borrow(), &mut effects);
                     self.perform(&conn, effects);
                 }
+                self.shared.calls.record(self.number, now, calls);
             }
         }
     }

@@ -1,5 +1,9 @@
 //! Stable error codes of the wire protocols. Numbers are never reused, and each code documents its remedy.
 
+/// The body of a [`Code::Refused`] reply that a full queue has caused. Replies are part of a region's state, so neither
+/// the text nor the code can change without a new behaviour.
+pub const CONGESTED_REASON: &str = "the receiver has too many unacknowledged messages";
+
 /// The reason for a refusal. Clients, peers and scripts can rely on the numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u32)]

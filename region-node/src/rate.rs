@@ -1,5 +1,7 @@
 //! How fast time passes: ticks that came, over ticks that were due, in the last second.
 
+pub(crate) mod window;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 

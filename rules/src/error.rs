@@ -38,7 +38,7 @@ pub enum Error {
     Limit { what: Cow<'static, str>, found: usize, limit: usize },
     #[error("position {0} is in a wall or outside the map")]
     Blocked(Vec2),
-    #[error("the receiver has too many unacknowledged messages")]
+    #[error("{}", marchland_proto::codes::CONGESTED_REASON)]
     Congested,
     #[error(transparent)]
     Item(#[from] InventoryError),

@@ -161,6 +161,20 @@ pub enum Fact {
         /// Why not, in its own words.
         because: String,
     },
+    /// The statuses of all nodes were judged, as `admin health` does.
+    Health {
+        /// Whether there was no finding.
+        well: bool,
+        /// The summary.
+        line: String,
+    },
+    /// A client sent a command that has a reply.
+    Called {
+        /// The player, and which of its connections.
+        client: ClientId,
+        /// Which command.
+        command: CommandSeq,
+    },
     /// A client was told which character its name stands for.
     Claimed {
         /// Who asked.
@@ -326,6 +340,8 @@ impl fmt::Display for Fact {
             Self::Ready { node, ready: false, because } => {
                 write!(f, "node {node} says that it is not ready: {because}")
             }
+            Self::Health { line, .. } => write!(f, "health says: {line}"),
+            Self::Called { client, command } => write!(f, "{client} sends call {command}"),
             Self::Disconnected { client, reason } => write!(f, "{client} lost its connection: {reason}"),
             Self::CutTaken { group, cut, at } => write!(f, "cut {cut} of {group} taken at {at}"),
             Self::Acknowledged { client, seq } => write!(f, "{client} was told that {seq} is done"),
@@ -371,13 +387,13 @@ impl Fact {
             | Self::Connected { .. }
             | Self::KeptOut { .. }
             | Self::Disconnected { .. } => "client",
-            Self::Ready { .. } => "health",
+            Self::Ready { .. } | Self::Health { .. } => "health",
             Self::Stands { .. } => "level",
             Self::CutTaken { .. } => "cut",
             Self::Acknowledged { .. } => "ack",
             Self::Read { .. } => "read",
             Self::Shown { .. } => "frame",
-            Self::Replied { .. } | Self::Answered { .. } => "reply",
+            Self::Called { .. } | Self::Replied { .. } | Self::Answered { .. } => "reply",
             Self::Given { .. } => "item",
             Self::Quiet | Self::Final(_) | Self::Served { .. } => "end",
         }

@@ -44,7 +44,7 @@ pub(crate) fn well(node: u32) -> NodeFacts {
         node: NodeId(node),
         groups: vec![group(GroupId::realm()), group(DIRECTORY), group(REGION)],
         is_registered: Some(true),
-        edge: Some(EdgeFacts { clients: 3, unserved: None, reached: Seen::Unknown }),
+        edge: Some(EdgeFacts { clients: 3, ..EdgeFacts::default() }),
         clock_ahead_ms: Some(-20),
         peers: [1, 2, 3].into_iter().filter(|peer| *peer != node).map(|peer| answered(peer, 2)).collect(),
         certificates: vec![certificate(Certificate::Node), certificate(Certificate::Authority)],
@@ -366,7 +366,7 @@ fn facts_cross_the_wire_whole_and_an_old_build_is_believed() {
     let told = StatusReply {
         wall_ms: NOW_MS,
         groups: vec![GroupStatus { majority_ms_ago: Some(10), tick_ms_ago: Some(20), lag: Some(3), ..group.clone() }],
-        edge: Some(EdgeStatus { unserved_ms: None, reached_ms_ago: Some(5), asks: true }),
+        edge: Some(EdgeStatus { unserved_ms: None, reached_ms_ago: Some(5), asks: true, calls: None }),
         disk: Some(DiskStatus { free_bytes: 2, reserve_bytes: 1, short: false }),
         descriptors: Some(DescriptorStatus { open: 1, limit: 9 }),
         certificates: vec![CertificateStatus { of: 1, begins_ms: 1, ends_ms: u64::MAX }],

@@ -9,6 +9,7 @@ mod map;
 mod margins;
 mod pages;
 mod relocate;
+mod results;
 mod roles;
 mod seed;
 mod skip;

@@ -12,6 +12,7 @@
 //! goes again to whoever owns the region next, or to the region that the character moved to, once that has shown that
 //! it has the session.
 
+mod calls;
 mod close;
 mod commands;
 mod effect;
@@ -39,6 +40,7 @@ use prost::Message;
 
 use crate::rate::TokenBucket;
 use crate::replies::Replies;
+use calls::OpenCalls;
 use commands::Unacked;
 pub use effect::{Effect, Refusal};
 use join::Joining;
@@ -110,6 +112,7 @@ struct Playing {
     transit: Option<Transit>,
     secret_hash: [u8; 32],
     unacked: Unacked,
+    calls: OpenCalls,
     pace: Pace,
     replies: Replies,
     acked_reply_seq: u64,

@@ -4,6 +4,7 @@ pub mod chaos;
 pub(crate) mod players;
 mod rounds;
 mod selftest;
+mod unserved;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

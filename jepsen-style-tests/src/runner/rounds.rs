@@ -15,6 +15,7 @@ use marchland_server::drill::verdict::Verdict;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::players::Players;
+use super::unserved::WellPeriods;
 use crate::nemesis::{Deck, Nemesis, Round};
 use crate::testbed::sandbox::{self, Place};
 use crate::testbed::{Setup, Testbed};
@@ -85,11 +86,16 @@ pub async fn run(mut schedule: Schedule, mut setup: Setup) -> anyhow::Result<Exi
         };
         let recorder = Recorder::create(&setup.out, plan)?;
         let bed = Testbed::start(&place.folder, setup).await?;
+        let mut well = WellPeriods::default();
         let result = tokio::select! {
             result = exercise(&schedule, &bed, &recorder) => result,
             error = bed.supervise(&recorder) => Err(error),
+            never = well.watch(&bed, &recorder), if schedule.is_chaos() => match never {},
             _ = place.interrupted.wait_for(|it| *it) => Err(anyhow!("the run was interrupted")),
         };
+        if let Some(what) = recorder.look(|history| well.missed(&history.ops)) {
+            recorder.alarm(Kind::Unhealthy, what);
+        }
         bed.stop(result.is_ok(), &recorder).await;
         let history = recorder.finish(result)?;
         if schedule.is_chaos() {

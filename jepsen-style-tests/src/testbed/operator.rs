@@ -18,7 +18,7 @@ const ASK_EVERY: Duration = Duration::from_millis(500);
 /// What `admin health --json` prints.
 #[derive(Debug, Default, Deserialize)]
 pub struct Health {
-    well: bool,
+    pub well: bool,
     line: String,
     findings: Vec<Finding>,
 }

@@ -34,6 +34,10 @@ impl Outbox for RegionOutbox {
         Ok(self.region.clone().pending(to, limit).await)
     }
 
+    async fn last_posted(&self, to: GroupId) -> Option<u64> {
+        self.region.clone().last_posted(to).await
+    }
+
     async fn acked(&self, ack: ChannelAck) -> Result<(), OutboxError> {
         // Goes into the next tick. Should that be lost, the pump is told again.
         self.region.clone().acked(ack);

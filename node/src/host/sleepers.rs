@@ -142,6 +142,10 @@ impl<O: Outbox> Outbox for Sparing<O> {
         Ok(messages)
     }
 
+    async fn last_posted(&self, to: GroupId) -> Option<u64> {
+        self.outbox.last_posted(to).await
+    }
+
     async fn acked(&self, ack: ChannelAck) -> Result<(), OutboxError> {
         self.outbox.acked(ack).await
     }

@@ -27,7 +27,7 @@ use tokio::time::{Instant, timeout};
 use super::batch::Batch;
 use super::listeners::Listeners;
 use super::metrics::LeaderGauge;
-use super::{ServiceHub, Work};
+use super::{Queued, ServiceHub, Work};
 use crate::clocks::NodeClock;
 use crate::game::served::WithServices;
 use crate::seams::Seams;
@@ -67,6 +67,8 @@ pub(crate) struct Leader<S: Seams> {
     pub(crate) hub: ServiceHub,
     /// As of the last batch that this replica has led.
     pub(crate) kept: watch::Sender<KeptStatus>,
+    /// Since when the oldest work of the running batch has waited.
+    pub(crate) oldest_work: watch::Sender<Option<Instant>>,
     pub(crate) executor: S::Executor,
     pub(crate) clock: NodeClock<S::Clock>,
     pub(crate) directory: DirectoryView<S::Keyed>,
@@ -102,9 +104,34 @@ impl Drop for RunsTasks<'_> {
     }
 }
 
+/// Shows health checks how long the oldest work has waited, until it is dropped.
+struct OldestWork<'a>(&'a watch::Sender<Option<Instant>>);
+
+impl<'a> OldestWork<'a> {
+    fn show(oldest: &'a watch::Sender<Option<Instant>>, since: Option<Instant>) -> Self {
+        oldest.send_replace(since);
+        Self(oldest)
+    }
+}
+
+impl Drop for OldestWork<'_> {
+    fn drop(&mut self) {
+        self.0.send_replace(None);
+    }
+}
+
+impl Term {
+    /// When the earliest timer became due, if it has. It is never before `none_due_at`, so an outage, a jump of the
+    /// clock or a timer that was set in the past does not count.
+    fn timers_due_since(&self, none_due_at: Instant) -> Option<Instant> {
+        let late = Duration::from_millis(self.conditions.now_ms.checked_sub(self.due_ms)?);
+        Some(none_due_at + none_due_at.elapsed().saturating_sub(late))
+    }
+}
+
 impl<S: Seams> Leader<S> {
     /// Runs until the group stops.
-    pub(crate) async fn run(self, mut inbox: Receiver<Work>) {
+    pub(crate) async fn run(self, mut inbox: Receiver<Queued>) {
         let (mut roles, mut setups) = (self.group.machine().roles(), self.hub.setup.subscribe());
         loop {
             let (role, setup) = (*roles.borrow_and_update(), *setups.borrow_and_update());
@@ -129,7 +156,7 @@ impl<S: Seams> Leader<S> {
         }
     }
 
-    async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Work>) -> Result<Infallible, Interrupted> {
+    async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Queued>) -> Result<Infallible, Interrupted> {
         let (raft, records) = (self.group.group(), self.group.records());
         if (setup.rules_version, setup.content_hash) != (self.rules.rules_version, self.rules.content_hash) {
             return Err(Interrupted::OtherRules);
@@ -150,6 +177,7 @@ impl<S: Seams> Leader<S> {
         let _tasks = (raft.id().serial() == 1).then(|| RunsTasks::start(&self.hub.runs_tasks));
         let (mut heartbeat_at, mut congestion_until) = (Instant::now() + HEARTBEAT_EVERY, Instant::now());
         let backlog = LeaderGauge(gauge!("marchland_service_backlog", "group" => raft.id().to_string()));
+        let mut none_due_at = Instant::now();
         loop {
             let until_due = Duration::from_millis(term.due_ms.saturating_sub(self.clock.wall_ms()));
             let wait = until_due.min(heartbeat_at.saturating_duration_since(Instant::now()));
@@ -162,16 +190,22 @@ impl<S: Seams> Leader<S> {
                 heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
             }
             term.conditions.now_ms = term.conditions.now_ms.max(self.clock.wall_ms());
-            if first.is_none() && term.conditions.now_ms < term.due_ms {
-                continue;
+            if term.conditions.now_ms < term.due_ms {
+                none_due_at = Instant::now();
+                if first.is_none() {
+                    continue;
+                }
             }
+            let since = first.iter().map(|queued| queued.since).chain(term.timers_due_since(none_due_at)).min();
+            let _oldest = OldestWork::show(&self.oldest_work, since);
             if Instant::now() >= congestion_until {
                 let outboxes = self.outboxes(setup.groups).await?.into_iter();
                 term.conditions.congested =
                     outboxes.filter(|(_, count)| *count >= CONGESTED_AT).map(|(to, _)| to).collect();
                 congestion_until = Instant::now() + CONGESTION_VALID_FOR;
             }
-            self.run_batch(&mut term, first.into_iter().chain(std::iter::from_fn(|| inbox.try_recv().ok()))).await?;
+            let queued = first.into_iter().chain(std::iter::from_fn(|| inbox.try_recv().ok()));
+            self.run_batch(&mut term, queued.map(|queued| queued.work)).await?;
         }
     }
 

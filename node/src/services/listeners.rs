@@ -110,7 +110,7 @@ impl Topics for Server {
         let ((out, notices), work) = (mpsc::channel(WAITING_MAX), inbox.work.clone());
         let read = async move {
             let mut next = Work::Listen(number, Some(out), first);
-            while work.send(next).await.is_ok()
+            while work.send(next.into()).await.is_ok()
                 && let Ok(Some(request)) = requests.message().await
             {
                 next = Work::Listen(number, None, request);

@@ -25,6 +25,7 @@ use marchland_proto::storage::ServiceSetup;
 use marchland_raft::Group;
 use marchland_types::{GroupId, GroupKind};
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
 
 pub(crate) use self::leader::Leader;
 pub(crate) use self::listeners::server;
@@ -40,18 +41,30 @@ pub(crate) enum Work {
     Listen(u64, Option<mpsc::Sender<Notices>>, ListenRequest),
 }
 
+/// Work in an inbox.
+pub(crate) struct Queued {
+    work: Work,
+    since: Instant,
+}
+
+impl From<Work> for Queued {
+    fn from(work: Work) -> Self {
+        Self { work, since: Instant::now() }
+    }
+}
+
 /// The way to one replica's [`Leader`].
 #[derive(Clone)]
 pub(crate) struct Inbox {
     group: Group,
-    work: mpsc::Sender<Work>,
+    work: mpsc::Sender<Queued>,
 }
 
 impl Inbox {
     /// `None` if this replica does not lead, or has lost its leadership before the work was committed.
     async fn ask<T>(&self, work: impl FnOnce(oneshot::Sender<T>) -> Work) -> Option<T> {
         let (done, answer) = oneshot::channel();
-        self.work.send(work(done)).await.ok()?;
+        self.work.send(work(done).into()).await.ok()?;
         answer.await.ok()
     }
 
@@ -111,7 +124,7 @@ impl ServiceHub {
         self.setup.send_if_modified(|known| std::mem::replace(known, new) != new);
     }
 
-    pub(crate) fn open(&self, group: &Group) -> (Inbox, mpsc::Receiver<Work>) {
+    pub(crate) fn open(&self, group: &Group) -> (Inbox, mpsc::Receiver<Queued>) {
         let (work, waiting) = mpsc::channel(INBOX_MAX);
         let inbox = Inbox { group: group.clone(), work };
         self.tables().inboxes.insert(group.id(), inbox.clone());

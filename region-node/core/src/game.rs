@@ -192,6 +192,11 @@ pub trait Game: Send + Sync + Sized + 'static {
         crate::service::KeptCounts::default()
     }
 
+    /// The region time of the oldest line that has not been sent to the ledger, for health checks.
+    fn unsent_since_ms(&self, _world: &World) -> Option<u64> {
+        None
+    }
+
     /// What the page `/play` shows of the game, for whoever tries it before it has a client of its own. `None` is for the demo world, whose
     /// messages the page knows by itself.
     fn guide(&self) -> Option<Guide> {

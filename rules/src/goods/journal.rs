@@ -36,6 +36,10 @@ impl Journal {
         Self::of(world).into_iter().flat_map(|journal| &journal.unsent).map(Packed::mail)
     }
 
+    pub(crate) fn unsent_since_ms(world: &World) -> Option<u64> {
+        Self::of(world)?.unsent.first()?.first_written_ms()
+    }
+
     pub(crate) fn check_room(world: &World) -> Result {
         if Self::of(world).is_some_and(|it| it.unsent.len() >= UNSENT_MAX) { Err(Error::Congested) } else { Ok(()) }
     }

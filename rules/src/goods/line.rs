@@ -206,4 +206,9 @@ impl Packed {
     pub(super) fn mail(&self) -> Mail {
         Mail::encoded(Address::of::<Ledger>(""), Append::CODE, self.body.clone())
     }
+
+    /// The region time of its first line, or a later time if that line's order was raised.
+    pub(super) fn first_written_ms(&self) -> Option<u64> {
+        Some(Append::decode(&self.body).ok()?.lines.first()?.order / 1000)
+    }
 }

@@ -63,6 +63,10 @@ impl Game for Rules {
         Store::of(world).map(|store| store.index.counts()).unwrap_or_default()
     }
 
+    fn unsent_since_ms(&self, world: &World) -> Option<u64> {
+        Journal::unsent_since_ms(world)
+    }
+
     fn components(&self, registry: &mut Registry) {
         self.wrapped().inspect(|game| game.components(registry));
         self.app.components.values().for_each(|component| (component.register)(registry));

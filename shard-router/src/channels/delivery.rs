@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest};
@@ -30,6 +31,9 @@ pub struct DeliverError {
 pub trait Deliver: Send + Sync + 'static {
     /// Delivers, and returns the owner's answer.
     fn deliver(&self, request: DeliverRequest) -> impl Future<Output = Result<DeliverAnswer, DeliverError>> + Send;
+
+    /// Receives the numbers of all messages that wait in a channel, for health checks.
+    fn note_untaken(&self, _from: GroupId, _to: GroupId, _untaken: Range<u64>) {}
 }
 
 /// Knows which nodes host a group, and their addresses.
@@ -119,6 +123,10 @@ impl<T, R> Drop for Asking<'_, T, R> {
 }
 
 impl<T: Transport, R: Routes> Deliver for PeerDelivery<T, R> {
+    fn note_untaken(&self, from: GroupId, to: GroupId, untaken: Range<u64>) {
+        self.stalls.note_untaken((from, to), untaken);
+    }
+
     /// Asks each member once at most, leaders, owners and hinted ones first.
     async fn deliver(&self, request: DeliverRequest) -> Result<DeliverAnswer, DeliverError> {
         let to = GroupId(request.to_group);

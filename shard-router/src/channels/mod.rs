@@ -1,5 +1,6 @@
 //! Channels: ordered messages from one group to another, each taken once.
 
+mod ages;
 pub(crate) mod cadence;
 pub(crate) mod delivery;
 pub(crate) mod due;

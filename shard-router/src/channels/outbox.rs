@@ -99,6 +99,10 @@ impl<S: KeyedService> Outbox for KeyedOutbox<S> {
         Ok(messages)
     }
 
+    async fn last_posted(&self, to: GroupId) -> Option<u64> {
+        self.due.untaken(to).next_back()
+    }
+
     async fn acked(&self, ack: ChannelAck) -> Result<(), OutboxError> {
         if !self.due.defer(ack) {
             return self.commit(ack).await;

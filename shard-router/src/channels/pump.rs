@@ -69,6 +69,11 @@ pub trait Outbox: Send + Sync + 'static {
         limit: usize,
     ) -> impl Future<Output = Result<Vec<ChannelMessage>, OutboxError>> + Send;
 
+    /// The number of the newest message to a group. Without it, a message's age counts from when it is first read.
+    fn last_posted(&self, _to: GroupId) -> impl Future<Output = Option<u64>> + Send {
+        std::future::ready(None)
+    }
+
     /// A receiver has taken messages: record it in the group's log. May return before that has happened; it is told again for
     /// as long as the messages are pending.
     fn acked(&self, ack: ChannelAck) -> impl Future<Output = Result<(), OutboxError>> + Send;
@@ -222,6 +227,7 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                 Ok(pending) => {
                     let first = pending.first().map(|m| m.seq);
                     let is_all = pending.len() < self.options.batch_messages;
+                    self.note_untaken(to, &pending, ack.seq).await;
                     let messages = self.batch(pending, ack.seq);
                     let is_urgent = !is_all || !may_wait(&messages[messages.partition_point(|m| m.seq <= sent)..]);
                     if !is_urgent && calls.is_empty() && messages.first().is_some_and(|m| m.seq > sent) {
@@ -284,6 +290,16 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                 }
             }
         }
+    }
+
+    /// Reports which messages wait, including those beyond a full batch of `pending` ones.
+    async fn note_untaken(&self, to: GroupId, pending: &[ChannelMessage], taken: u64) {
+        let first = pending.first().map_or(0, |m| m.seq).max(taken + 1);
+        let mut last = pending.last().map_or(0, |m| m.seq);
+        if pending.len() >= self.options.batch_messages {
+            last = self.outbox.last_posted(to).await.unwrap_or(last);
+        }
+        self.delivery.note_untaken(self.group, to, first..last + 1);
     }
 
     /// What one delivery carries of the messages that follow `taken`.

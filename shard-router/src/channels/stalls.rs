@@ -1,11 +1,14 @@
-//! Finds the channels whose oldest message is delivered again and again, and never taken.
+//! Finds the channels whose oldest message is delivered again and again, and never taken, and those that are behind.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_types::GroupId;
 use tokio::time::Instant;
+
+use super::ages::Ages;
 
 /// Longer than a failover or an upgrade of the receiver.
 const STUCK_AFTER: Duration = Duration::from_secs(30);
@@ -24,11 +27,37 @@ struct Waiting {
 
 /// The oldest untaken message of each channel that this node delivers. Clones share them.
 #[derive(Clone, Default)]
-pub struct Stalls(Arc<Mutex<BTreeMap<Channel, Waiting>>>);
+pub struct Stalls {
+    waiting: Arc<Mutex<BTreeMap<Channel, Waiting>>>,
+    ages: Arc<Mutex<BTreeMap<Channel, Ages>>>,
+}
 
 impl Stalls {
     fn waiting(&self) -> MutexGuard<'_, BTreeMap<Channel, Waiting>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn ages(&self) -> MutexGuard<'_, BTreeMap<Channel, Ages>> {
+        self.ages.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// These are the numbers of all messages that wait in the channel.
+    pub(super) fn note_untaken(&self, channel: Channel, untaken: Range<u64>) {
+        let now = Instant::now();
+        if untaken.is_empty() {
+            self.ages().remove(&channel);
+        } else {
+            self.ages().entry(channel).or_insert_with(|| Ages::new(now)).note(now, untaken);
+        }
+    }
+
+    /// The sender, the receiver and the age of the oldest message of each channel in which messages wait.
+    #[must_use]
+    pub fn oldest(&self) -> Vec<(GroupId, GroupId, Duration)> {
+        let now = Instant::now();
+        let mut ages = self.ages();
+        ages.retain(|_, it| now - it.noted_at < ABANDONED_AFTER);
+        ages.iter().map(|((from, to), it)| (*from, *to, it.oldest(now))).collect()
     }
 
     /// A delivery begins with the message `seq`.
@@ -75,5 +104,18 @@ mod tests {
         assert_eq!(stalls.stuck(), [abandoned]);
         tokio::time::advance(ABANDONED_AFTER).await;
         assert_eq!(stalls.stuck(), []);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_channel_has_an_age_until_it_is_empty_or_abandoned() {
+        let stalls = Stalls::default();
+        let [from, drained, abandoned] = [1, 2, 3].map(GroupId);
+        stalls.note_untaken((from, drained), 1..5);
+        stalls.note_untaken((from, abandoned), 1..5);
+        tokio::time::advance(Duration::from_secs(2)).await;
+        stalls.note_untaken((from, drained), 5..5);
+        assert_eq!(stalls.oldest(), [(from, abandoned, Duration::from_secs(2))]);
+        tokio::time::advance(ABANDONED_AFTER).await;
+        assert_eq!(stalls.oldest(), []);
     }
 }

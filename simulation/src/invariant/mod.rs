@@ -22,6 +22,7 @@ mod same_entry;
 mod served_again;
 mod served_at_end;
 mod voters_kept;
+mod well_is_true;
 mod within_bounds;
 
 use crate::fact::Fact;
@@ -66,6 +67,7 @@ pub fn all() -> Vec<Box<dyn Invariant>> {
         Box::<served_again::ServedAgain>::default(),
         Box::<served_at_end::ServedAtEnd>::default(),
         Box::<ready_is_true::ReadyIsTrue>::default(),
+        Box::<well_is_true::WellIsTrue>::default(),
     ]
 }
 

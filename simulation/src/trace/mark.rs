@@ -120,7 +120,8 @@ impl Mark {
     pub fn is_flood(&self) -> bool {
         let fact = |fact: &Fact| {
             let of_frames = matches!(fact, Fact::Shown { .. } | Fact::Acknowledged { .. } | Fact::Ready { .. });
-            of_frames || matches!(fact, Fact::StateHash { .. } | Fact::Applied { .. } | Fact::Stands { .. })
+            let is_regular = of_frames || matches!(fact, Fact::Health { .. } | Fact::Called { .. });
+            is_regular || matches!(fact, Fact::StateHash { .. } | Fact::Applied { .. } | Fact::Stands { .. })
         };
         matches!(self, Self::Fact(told) if fact(told)) || *self == Self::Library
     }

@@ -83,6 +83,7 @@ impl Playing {
             self.given_at = now;
         }
         let inputs = self.unacked.release(now, actions);
+        self.calls.handle_released(now, &inputs);
         // On their way to another region, they wait here until it has the session.
         if self.transit.is_none() && (!inputs.is_empty() || acks) {
             out.push(Effect::Inputs { group: self.group, inputs: self.inputs(inputs) });

@@ -416,6 +416,7 @@ impl Session {
             transit: None,
             secret_hash,
             unacked: Unacked::from_next(answer.next_seq),
+            calls: super::OpenCalls::default(),
             pace: Pace::default(),
             acked_reply_seq: last_reply_seq,
             replies,

@@ -26,6 +26,7 @@ impl Session {
                     playing.asked_again = None;
                     playing.unacked.applied(answer.next_seq.saturating_sub(1));
                     playing.replies.offer_kept(&answer.replies);
+                    playing.calls.handle_replies(&answer.replies);
                     self.walls.update(answer.content_hash, config, out);
                 } else if answer.code == Code::Moved as u32 {
                     if let Some(moved) = answer.moved {
@@ -94,6 +95,7 @@ impl Session {
             playing.asked_again = None;
             out.push(Effect::Arrived { group });
         }
+        playing.calls.handle_replies(&batch.replies);
         let gap = batch.replies.iter().any(|reply| playing.replies.offer(reply) == Offered::Gap);
         if gap && playing.asked_again.is_none() {
             playing.asked_again = Some(now);

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use marchland_admin::Pieces;
 use marchland_admin::health::facts::ReplicaFacts;
-use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, GroupStatus, KeptStatus};
+use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, GroupStatus, KeptStatus, QueueAge, QueueKind};
 use marchland_proto::net::PeerIdentity;
 use marchland_raft::OpenError;
 use marchland_router::{AtCut, Audited, DirectoryView, OpenDirectoryError, ServiceGroup};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CutNumber, GroupId};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
@@ -29,6 +30,7 @@ struct Replica<S: Seams> {
     inbox: Inbox,
     hub: ServiceHub,
     kept: watch::Receiver<KeptStatus>,
+    oldest_work: watch::Receiver<Option<Instant>>,
 }
 
 #[tonic::async_trait]
@@ -53,6 +55,7 @@ impl<S: Seams> Kind for Services<S> {
             era: members.era(),
             hub: services.clone(),
             kept: watch::Sender::default(),
+            oldest_work: watch::Sender::default(),
             executor: seams.executor(),
             clock: clock.clone(),
             directory: DirectoryView::new(keyed.namespace(directory)),
@@ -68,8 +71,9 @@ impl<S: Seams> Kind for Services<S> {
         let founding = found_later(group.group().clone(), self.0.founders(id).await?, raft.replica(), None, None);
         let (inbox, work) = services.open(group.group());
         let kept = leader.kept.subscribe();
+        let oldest_work = leader.oldest_work.subscribe();
         let (run, pump) = (self.0.until_stop(leader.run(work)), group.clone().pump(delivery.clone()));
-        Ok(Some(Opened::new(Replica::<S> { group, inbox, hub: services.clone(), kept }, |tasks| {
+        Ok(Some(Opened::new(Replica::<S> { group, inbox, hub: services.clone(), kept, oldest_work }, |tasks| {
             tasks.spawn(founding);
             tasks.spawn(run);
             tasks.spawn(pump);
@@ -93,7 +97,12 @@ impl<S: Seams> Hosted for Replica<S> {
     }
 
     fn facts(&self, facts: ReplicaFacts, _: Duration) -> ReplicaFacts {
-        ReplicaFacts { kept: *self.kept.borrow(), ..facts }
+        let queue = self.oldest_work.borrow().map(|since| QueueAge {
+            kind: QueueKind::Service.into(),
+            age_ms: since.elapsed().as_millis() as u64,
+            ..QueueAge::default()
+        });
+        ReplicaFacts { kept: *self.kept.borrow(), queue, ..facts }
     }
 
     fn read_cut(&self, cut: CutNumber, since: Option<u64>) -> Option<Pieces> {

@@ -459,6 +459,9 @@ impl<P: Mind> Player<P> {
             let code = action.code;
             let seq = client.input(What::Action(action), 0).ok()?;
             self.sent.borrow_mut().insert(seq, code);
+            if let Some(client) = self.notes.client.get() {
+                tell(&Fact::Called { client, command: CommandSeq(seq) });
+            }
             Some(seq)
         };
         for action in deeds.actions {

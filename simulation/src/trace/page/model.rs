@@ -235,6 +235,8 @@ impl Reading {
             | Fact::KeptOut { .. }
             | Fact::Leaderless { .. }
             | Fact::Ready { .. }
+            | Fact::Health { .. }
+            | Fact::Called { .. }
             | Fact::Claimed { .. }
             | Fact::GoesOn { .. }
             | Fact::Quiet
