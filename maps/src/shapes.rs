@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use marchland_region_core::Exact;
 use roxmltree::Node;
 
 use crate::fault::Lack;
@@ -176,7 +177,7 @@ impl Raster {
         for (along, across) in [(0, 1), (1, 0)] {
             let mut crossings = Vec::new();
             for [from, to] in shape.edges() {
-                let all = centres(from[across].min(to[across]), from[across].max(to[across]));
+                let all = centres(from[across].exact_min(to[across]), from[across].exact_max(to[across]));
                 is_small &= all[0] == all[1];
                 let lines = wanted(across, all);
                 self.spend(POINT_WORK * (lines.end - lines.start).max(0) as u64)?;

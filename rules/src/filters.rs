@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use marchland_types::exact::Exact;
+
 use crate::{App, Component, OrRefuse, Plugin, Time};
 
 /// For each limit, when the character's allowance is full again. This is the generic cell rate algorithm.
@@ -34,7 +36,7 @@ pub fn rate_limit(pattern: &'static str, calls: u32, period: Duration) -> impl P
             let at = full_at.entry(key.clone()).or_insert(now);
             *at = *at + cost;
             let wait = *at - (now + period);
-            wait.is_zero().or_refuse(format!("wait {:.1} s", wait.as_secs_f32().max(0.1)))
+            wait.is_zero().or_refuse(format!("wait {:.1} s", wait.as_secs_f32().exact_max(0.1)))
         });
     }
 }

@@ -51,6 +51,7 @@ pub use marchland_maps::{LevelFile, LevelObject, Reader as MapReader};
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
 pub use marchland_region_core::{Audience, Item, Pcg, Walk};
+pub use marchland_types::exact::Exact;
 pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
 pub use tracing;
@@ -88,7 +89,7 @@ pub mod prelude {
     pub use crate::instances::{self, Template};
     pub use crate::testing::TestWorld;
     pub use crate::{
-        App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Forward, ItemId, MapObject, Message,
+        App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Exact, Forward, ItemId, MapObject, Message,
         OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, content,
         content_folder, forward, forward_event, refuse,
     };

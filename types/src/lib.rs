@@ -6,6 +6,7 @@
 
 pub mod areas;
 pub mod era;
+pub mod exact;
 pub mod ids;
 pub mod limits;
 pub mod names;

@@ -12,6 +12,7 @@
 //! tick. So they are as fast in a region that ticks four times a second, and do not all have something to decide after
 //! it slept.
 
+use marchland_region_core::Exact;
 use marchland_region_core::{Body, Context, EntityId, Ground, Spawn, World};
 use prost::Message;
 
@@ -73,7 +74,10 @@ fn inner([low, high]: [[f32; 2]; 2]) -> [[f32; 2]; 2] {
 /// The part of it that an animal with this home goes to.
 fn pasture(home: [f32; 2], land: [[f32; 2]; 2]) -> [[f32; 2]; 2] {
     let far = LEASH_M - MARGIN_M;
-    [[0, 1].map(|axis| land[0][axis].max(home[axis] - far)), [0, 1].map(|axis| land[1][axis].min(home[axis] + far))]
+    [
+        [0, 1].map(|axis| land[0][axis].exact_max(home[axis] - far)),
+        [0, 1].map(|axis| land[1][axis].exact_min(home[axis] + far)),
+    ]
 }
 
 fn free_place(ctx: &mut Context<'_, Frontier>, [low, high]: [[f32; 2]; 2]) -> Option<[f32; 2]> {
@@ -121,7 +125,7 @@ pub(crate) fn move_all(ctx: &mut Context<'_, Frontier>) {
             let seconds = animal.until_ms.min(time_ms).saturating_sub(before_ms) as f32 / 1000.0;
             let by = [0, 1].map(|axis| {
                 let to = at[axis] + animal.velocity[axis] * seconds;
-                to.max(pasture[0][axis]).min(pasture[1][axis]) - at[axis]
+                to.exact_max(pasture[0][axis]).exact_min(pasture[1][axis]) - at[axis]
             });
             ctx.amble(entity, by);
         }

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use marchland_region_core::Exact;
 use marchland_region_core::{BadParameters, Ground, OpenGround, TileGround};
 use prost::Message;
 
@@ -137,7 +138,7 @@ fn copied(places: &[[f32; 2]], tiles: &TileGround, own: [[f32; 2]; 2]) -> Vec<[f
     let side_m = tiles.size().map(|n| n as f32 * tiles.tile_m());
     // Only copies that reach into it: a world has thousands.
     let reached = |axis: usize| {
-        let [low, high] = [own[0][axis], own[1][axis]].map(|v| (v / side_m[axis]).max(0.0) as u32);
+        let [low, high] = [own[0][axis], own[1][axis]].map(|v| (v / side_m[axis]).exact_max(0.0) as u32);
         low..=high.min(tiles.copies()[axis] - 1)
     };
     let copies = reached(1).flat_map(|row| reached(0).map(move |column| [column, row]));

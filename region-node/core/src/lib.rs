@@ -52,6 +52,7 @@ mod wall;
 mod world;
 
 pub use marchland_proto::codes::Code;
+pub use marchland_types::exact::Exact;
 pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, RegionId, Tick};
 
 pub use crate::audience::GROUPS_MAX;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use glam::Vec2;
 use marchland_region_core::Game;
+use marchland_types::exact::Exact;
 use marchland_types::limits::TICK_MS;
 
 use super::Ctx;
@@ -35,13 +36,13 @@ impl Speed {
     /// `full` and `most` are the speed and the limit of a wrapped game, or else both the normal speed.
     pub(crate) fn of(speed: Option<&Self>, full: f32, most: f32) -> f32 {
         let Some(Self { share, factors }) = speed else { return full.clamp(0.0, most) };
-        let factor = factors.values().fold(share.max(1.0), |product, factor| product * factor.by);
-        ((full * share.min(1.0)).clamp(0.0, most) * factor).clamp(0.0, most.max(SPEED_MAX))
+        let factor = factors.values().fold(share.exact_max(1.0), |product, factor| product * factor.by);
+        ((full * share.exact_min(1.0)).clamp(0.0, most) * factor).clamp(0.0, most.exact_max(SPEED_MAX))
     }
 }
 
 fn within(factor: f32, most: f32) -> f32 {
-    if factor > 0.0 { factor.min(most) } else { 0.0 }
+    if factor > 0.0 { factor.exact_min(most) } else { 0.0 }
 }
 
 impl Ctx<'_> {

@@ -6,6 +6,7 @@ use std::f32::consts::TAU;
 
 use glam::Vec2;
 use marchland_region_core::Ground;
+use marchland_types::exact::Exact;
 
 use super::Ctx;
 use crate::data::Stored;
@@ -116,7 +117,7 @@ impl<'a> Ctx<'a> {
             return Vec::new();
         }
         let [low, high] = self.raw.ground().bounds().map(Vec2::from);
-        let (start, length) = ([from.x, 0.0, from.y], from.distance(to).min(low.distance(high)));
+        let (start, length) = ([from.x, 0.0, from.y], from.distance(to).exact_min(low.distance(high)));
         let hits = self.raw.along_ray(self.raw.ground(), start, (to - from).into(), length, radius);
         hits.into_iter().map(|hit| hit.entity).collect()
     }

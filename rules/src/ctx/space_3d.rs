@@ -5,6 +5,7 @@
 use glam::{Vec2, Vec3, Vec3Swizzles};
 use marchland_region_core::Ground;
 use marchland_region_core::level::Level;
+use marchland_types::exact::Exact;
 
 use super::Ctx;
 use crate::app::{EntityHook, Named};
@@ -129,13 +130,13 @@ impl Ctx<'_> {
         }
         let [low, high] = self.raw.ground().bounds().map(Vec2::from);
         let inside = (to.xz().clamp(low, high) - from.xz()) / (to - from).xz();
-        let inside = 1.0_f32.min(inside.x).min(inside.y);
+        let inside = 1.0_f32.exact_min(inside.x).exact_min(inside.y);
         let (end, [a, b]) = (from.lerp(to, inside), [from, from.lerp(to, inside)].map(|at| at.xz().into()));
         let share = match self.raw.level() {
             Some(_) => self.raw.sight_3d(from.into(), end.into()),
-            None => self.raw.ground().sight(a, b).min(self.raw.obstacles().sight(a, b)),
+            None => self.raw.ground().sight(a, b).exact_min(self.raw.obstacles().sight(a, b)),
         };
-        (share.min(inside) < 1.0).then(|| from.lerp(end, share).move_towards(from, SHORT_M))
+        (share.exact_min(inside) < 1.0).then(|| from.lerp(end, share).move_towards(from, SHORT_M))
     }
 
     /// Whether nothing is between two points. Any bump hides a foot, so use [`Ctx::has_sight_of`] for entities.
@@ -181,7 +182,7 @@ impl Ctx<'_> {
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.
     pub fn walk_towards_3d(&mut self, entity: Entity, target: Vec3, speed: f32) -> Result<Walk> {
-        let (from, reach) = (self.position(entity)?, (speed * self.delta().as_secs_f32()).max(0.0));
+        let (from, reach) = (self.position(entity)?, 0.0_f32.exact_max(speed * self.delta().as_secs_f32()));
         if self.raw.get::<Stored<crate::Wall>>(entity).is_some_and(|wall| !wall.0.is_open) {
             return Err(Error::Misused("a closed Wall blocks its own path; move it with `walk` or `dash`"));
         }

@@ -10,6 +10,7 @@ use glam::{Vec2, Vec3, Vec3Swizzles};
 use marchland_region_core::WALKER_RADIUS_M;
 use marchland_region_core::boxes::{Boxes, around};
 use marchland_region_core::level::Level;
+use marchland_types::exact::Exact;
 
 use crate::app::Named;
 use crate::data::Stored;
@@ -77,7 +78,7 @@ impl Areas {
         // Feet on top of a pressure plate touch it. On top of a room, they are on the next storey.
         let is_level = |[bottom, top]: [f32; 2]| {
             let margin = if top - bottom < height { MARGIN_M } else { -MARGIN_M };
-            from.y.min(to.y) <= top + margin && from.y.max(to.y) + height >= bottom
+            from.y.exact_min(to.y) <= top + margin && from.y.exact_max(to.y) + height >= bottom
         };
         // In a side view, the head and the feet touch it too.
         let half = Vec2::Y * (height / 2.0 + MARGIN_M - radius);
@@ -89,7 +90,7 @@ impl Areas {
 
 fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2], radius: f32) -> bool {
     let is_near = |point: Vec2, [a, b]: [Vec2; 2]| {
-        let share = (point - a).dot(b - a) / (b - a).length_squared().max(f32::MIN_POSITIVE);
+        let share = (point - a).dot(b - a) / (b - a).length_squared().exact_max(f32::MIN_POSITIVE);
         point.distance_squared(a + (b - a) * share.clamp(0.0, 1.0)) < radius * radius
     };
     let divides = |[a, b]: [Vec2; 2], [c, d]: [Vec2; 2]| (b - a).perp_dot(c - a) * (b - a).perp_dot(d - a) < 0.0;

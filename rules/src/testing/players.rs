@@ -6,6 +6,7 @@ use glam::Vec2;
 use marchland_proto::storage::{DetachOrder, StoredAction, StoredMove, stored_input::What};
 use marchland_region_core::{Code, Dossier, Game, Refusal};
 use marchland_types::SecretTag;
+use marchland_types::exact::Exact;
 use marchland_types::limits::{JUMP, TICK_MS};
 use serde_json::Value as Json;
 
@@ -180,7 +181,7 @@ impl TestWorld {
             let is_side_view = self.world_of(who).level().is_some_and(|level| level.is_side_view());
             let way = (target - self.position(who)) * if is_side_view { Vec2::X } else { Vec2::ONE };
             let step_m =
-                self.rules.max_speed().max(self.rules.speed(self.world_of(who), who)) * TICK_MS as f32 / 1000.0;
+                self.rules.max_speed().exact_max(self.rules.speed(self.world_of(who), who)) * TICK_MS as f32 / 1000.0;
             if way.length() < 0.01 || self.world_of(who).instance() != instance.as_ref() {
                 return self.release_keys(who);
             }

@@ -7,7 +7,7 @@ use crate::replay::marchland;
 
 const RULES: &str = "pub fn rule(x: f32) -> String {
     let seen = std::collections::HashSet::<u32>::new();
-    format!(\"{seen:?} {:?} {:?} {}\", std::time::SystemTime::now(), std::time::Instant::now(), x.sin())
+    format!(\"{seen:?} {:?} {:?} {}\", std::time::SystemTime::now(), std::time::Instant::now(), x.sin().max(x))
 }";
 
 #[test]
@@ -24,9 +24,13 @@ fn clippy_rejects_hash_order_clocks_and_platform_math() {
     let mut clippy = Command::new(env!("CARGO"));
     clippy.args(["clippy", "--offline", "--lib"]).current_dir(&game).env_remove("CARGO_TARGET_DIR");
     let printed = String::from_utf8(clippy.output().unwrap().stderr).unwrap();
-    for (name, remedy) in
-        [("HashSet", "BTreeSet"), ("SystemTime", "ctx.now()"), ("Instant", "ctx.now()"), ("f32::sin", "libm::sinf")]
-    {
+    for (name, remedy) in [
+        ("HashSet", "BTreeSet"),
+        ("SystemTime", "ctx.now()"),
+        ("Instant", "ctx.now()"),
+        ("f32::sin", "libm::sinf"),
+        ("f32::max", "exact_max"),
+    ] {
         let mut errors = printed.split("\nerror: use of a disallowed").skip(1);
         let is_rejected = |error: &str| error.lines().next().unwrap().contains(name) && error.contains(remedy);
         assert!(errors.any(is_rejected), "{name}:\n{printed}");

@@ -10,6 +10,7 @@ mod cover;
 mod overlap;
 
 use marchland_proto::storage::Neighbour;
+use marchland_types::exact::{Exact, hypot};
 pub use marchland_types::limits::NEIGHBOURS_WITHIN_M;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId};
 
@@ -202,10 +203,10 @@ impl RegionMap {
         let low = own.min_m.map(|v| v - within_m);
         let high = own.max_m.map(|v| v + within_m);
         let gap = |other: &MapRegion, axis: usize| {
-            let apart = (other.min_m[axis] - own.max_m[axis]).max(own.min_m[axis] - other.max_m[axis]);
-            f64::from(apart.max(0.0))
+            let apart = (other.min_m[axis] - own.max_m[axis]).exact_max(own.min_m[axis] - other.max_m[axis]);
+            apart.exact_max(0.0)
         };
-        let near = |other: &&MapRegion| gap(other, 0).hypot(gap(other, 1)) <= f64::from(within_m);
+        let near = |other: &&MapRegion| hypot(gap(other, 0), gap(other, 1)) <= f64::from(within_m);
         let mut found: Vec<u32> = self.buckets.between(low, high).collect();
         found.sort_unstable();
         found.dedup();

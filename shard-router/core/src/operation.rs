@@ -8,6 +8,7 @@ use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     DirectChange, DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge, ReplicaMove,
 };
+use marchland_types::exact::Exact;
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
 use marchland_types::{GroupId, RegionId};
 
@@ -260,8 +261,8 @@ pub fn joined(kept: &MapRegion, gone: &MapRegion) -> Option<MapRegion> {
     let touch = |axis: usize| kept.max_m[axis] == gone.min_m[axis] || gone.max_m[axis] == kept.min_m[axis];
     let align = |axis: usize| (kept.min_m[axis], kept.max_m[axis]) == (gone.min_m[axis], gone.max_m[axis]);
     (0..2).any(|axis| touch(axis) && align(1 - axis)).then(|| MapRegion {
-        min_m: [0, 1].map(|axis| kept.min_m[axis].min(gone.min_m[axis])),
-        max_m: [0, 1].map(|axis| kept.max_m[axis].max(gone.max_m[axis])),
+        min_m: [0, 1].map(|axis| kept.min_m[axis].exact_min(gone.min_m[axis])),
+        max_m: [0, 1].map(|axis| kept.max_m[axis].exact_max(gone.max_m[axis])),
         ..*kept
     })
 }

@@ -5,6 +5,7 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use marchland_types::exact::Exact;
 use marchland_types::{CharacterId, EntityId, MoveNumber};
 
 use super::details::Details;
@@ -79,8 +80,8 @@ impl Shown {
             shown.count += 1;
             shown.is_lively |= super::is_lively(character, &body);
             for (axis, at) in [body.position[0], body.position[2]].into_iter().enumerate() {
-                shown.low[axis] = shown.low[axis].min(at);
-                shown.high[axis] = shown.high[axis].max(at);
+                shown.low[axis] = shown.low[axis].exact_min(at);
+                shown.high[axis] = shown.high[axis].exact_max(at);
             }
         }
         Ok(shown)

@@ -1,12 +1,14 @@
 //! Rectangles on the ground, and an index of them.
 
+use marchland_types::exact::Exact;
+
 /// The north-west and south-east corners, as (east, south) in metres.
 pub type Rect = [[f32; 2]; 2];
 
 /// The rectangle around two points, with a margin on all sides.
 #[must_use]
 pub fn around([a, b]: [[f32; 2]; 2], margin_m: f32) -> Rect {
-    [[0, 1].map(|axis| a[axis].min(b[axis]) - margin_m), [0, 1].map(|axis| a[axis].max(b[axis]) + margin_m)]
+    [[0, 1].map(|axis| a[axis].exact_min(b[axis]) - margin_m), [0, 1].map(|axis| a[axis].exact_max(b[axis]) + margin_m)]
 }
 
 /// Whether two rectangles share more than an edge.
@@ -26,7 +28,7 @@ impl<T> FromIterator<(Rect, T)> for Boxes<T> {
         let mut sorted = Vec::from_iter(boxes);
         sorted.sort_by(|([a, _], _), ([b, _], _)| a[0].total_cmp(&b[0]));
         // The extra metre covers rounding.
-        let widest_m = sorted.iter().map(|([low, high], _)| high[0] - low[0]).fold(0.0, f32::max) + 1.0;
+        let widest_m = sorted.iter().map(|([low, high], _)| high[0] - low[0]).fold(0.0, f32::exact_max) + 1.0;
         Self { sorted, widest_m }
     }
 }

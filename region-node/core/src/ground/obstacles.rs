@@ -1,5 +1,7 @@
 //! Walking, sight and paths among rectangles that stand on any ground. The clients repeat [`Obstacles::walk`].
 
+use marchland_types::exact::Exact;
+
 use super::boxes::{Boxes, Rect, around};
 use super::tiles::GAP_M;
 use super::{Ground, WALKER_RADIUS_M};
@@ -57,9 +59,9 @@ impl Obstacles {
         let is_in_lane = |[low, high]: &Rect| low[other] < from[other] && from[other] < high[other];
         for [low, high] in self.grown([from, to]).filter(is_in_lane) {
             if from[axis] <= low[axis] && to[axis] > low[axis] {
-                to[axis] = from[axis].max(low[axis] - GAP_M);
+                to[axis] = from[axis].exact_max(low[axis] - GAP_M);
             } else if from[axis] >= high[axis] && to[axis] < high[axis] {
-                to[axis] = from[axis].min(high[axis] + GAP_M);
+                to[axis] = from[axis].exact_min(high[axis] + GAP_M);
             }
         }
         to
@@ -77,7 +79,7 @@ impl Obstacles {
     /// Like [`Ground::sight`], for the obstacles alone.
     #[must_use]
     pub fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32 {
-        self.within(around([from, to], GAP_M)).filter_map(|rect| entry(rect, from, to)).fold(1.0, f32::min)
+        self.within(around([from, to], GAP_M)).filter_map(|rect| entry(rect, from, to)).fold(1.0, f32::exact_min)
     }
 
     /// Whether a walker on a straight line touches none of them.
@@ -106,7 +108,7 @@ fn entry([low, high]: Rect, from: [f32; 2], to: [f32; 2]) -> Option<f32> {
         let by = to[axis] - from[axis];
         if by != 0.0 {
             let [a, b] = [low, high].map(|side| (side[axis] - from[axis]) / by);
-            (enters, leaves) = (enters.max(a.min(b)), leaves.min(a.max(b)));
+            (enters, leaves) = (enters.exact_max(a.exact_min(b)), leaves.exact_min(a.exact_max(b)));
         } else if from[axis] < low[axis] || from[axis] > high[axis] {
             return None;
         }

@@ -8,6 +8,8 @@
 
 use std::sync::Arc;
 
+use marchland_types::exact::Exact;
+
 use super::{Ground, WALKER_RADIUS_M};
 
 /// Kept between a walker and a wall, so that rounding never puts it inside: 2⁻¹⁰ m.
@@ -50,7 +52,7 @@ impl TileGround {
     #[must_use]
     pub fn repeated(&self, columns: u32, rows: u32) -> Option<Self> {
         let side_m = |tiles: u32, copies: u32| f64::from(tiles) * f64::from(copies) * f64::from(self.tile_m);
-        let longest = side_m(self.width, columns).max(side_m(self.depth, rows));
+        let longest = side_m(self.width, columns).exact_max(side_m(self.depth, rows));
         let fits = (columns, rows) == (1, 1) || longest <= f64::from(REPEATED_SIDE_MAX_M);
         (columns > 0 && rows > 0 && fits).then(|| Self { copies: [columns, rows], ..self.clone() })
     }
@@ -120,13 +122,13 @@ impl TileGround {
         if by > 0.0 {
             for along in self.tile(from + WALKER_RADIUS_M) + 1..=self.tile(to + WALKER_RADIUS_M) {
                 if self.line_is_solid(along, lanes, swap) {
-                    return from.max(along as f32 * self.tile_m - WALKER_RADIUS_M - GAP_M);
+                    return from.exact_max(along as f32 * self.tile_m - WALKER_RADIUS_M - GAP_M);
                 }
             }
         } else if by < 0.0 {
             for along in (self.tile(to - WALKER_RADIUS_M)..self.tile(from - WALKER_RADIUS_M)).rev() {
                 if self.line_is_solid(along, lanes, swap) {
-                    return from.min((along + 1) as f32 * self.tile_m + WALKER_RADIUS_M + GAP_M);
+                    return from.exact_min((along + 1) as f32 * self.tile_m + WALKER_RADIUS_M + GAP_M);
                 }
             }
         }

@@ -5,6 +5,8 @@
 
 use std::collections::VecDeque;
 
+use marchland_types::exact::Exact;
+
 use super::boxes::around;
 use super::tiles::GAP_M;
 use super::{Ground, Obstacles, TileGround};
@@ -80,7 +82,7 @@ pub(super) fn next(
 /// Whether a walker gets from one place to the other in a straight line.
 fn is_straight(ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
     let by = [to[0] - from[0], to[1] - from[1]];
-    let farther = by[0].abs().max(by[1].abs());
+    let farther = by[0].abs().exact_max(by[1].abs());
     let tries = (farther / TRY_EVERY_M) as u32 + 1;
     tries <= TRIES_MAX
         && (1..=tries).all(|at| {
@@ -103,12 +105,12 @@ mod tests {
     fn follow(ground: &TileGround, mut at: [f32; 2], to: [f32; 2]) -> Option<f32> {
         for steps in 0..2000u16 {
             let by = [to[0] - at[0], to[1] - at[1]];
-            if by[0].abs().max(by[1].abs()) < 0.25 {
+            if by[0].abs().exact_max(by[1].abs()) < 0.25 {
                 return Some(f32::from(steps) * 0.2);
             }
             let next = ground.way(at, to, 60.0)?;
             let by = [next[0] - at[0], next[1] - at[1]];
-            let far = (by[0] * by[0] + by[1] * by[1]).sqrt().max(0.2);
+            let far = (by[0] * by[0] + by[1] * by[1]).sqrt().exact_max(0.2);
             at = ground.walk(at, [by[0] / far * 0.2, by[1] / far * 0.2]);
         }
         panic!("it stands still at {at:?} on its way to {to:?}");

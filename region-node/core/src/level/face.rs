@@ -1,5 +1,7 @@
 //! One triangle, as the step and the rays see it.
 
+use marchland_types::exact::Exact;
+
 use super::Kind;
 
 pub(super) type Point = [f64; 3];
@@ -32,8 +34,16 @@ impl Face {
     pub(super) fn new([a, b, c]: [Point; 3], kind: Kind) -> Option<Self> {
         let normal @ [x, y, z] = cross(minus(b, a), minus(c, a));
         let slope = (x * x + z * z).sqrt() / y.abs();
-        let low = [a[0].min(b[0]).min(c[0]), a[1].min(b[1]).min(c[1]), a[2].min(b[2]).min(c[2])];
-        let high = [a[0].max(b[0]).max(c[0]), a[1].max(b[1]).max(c[1]), a[2].max(b[2]).max(c[2])];
+        let low = [
+            a[0].exact_min(b[0]).exact_min(c[0]),
+            a[1].exact_min(b[1]).exact_min(c[1]),
+            a[2].exact_min(b[2]).exact_min(c[2]),
+        ];
+        let high = [
+            a[0].exact_max(b[0]).exact_max(c[0]),
+            a[1].exact_max(b[1]).exact_max(c[1]),
+            a[2].exact_max(b[2]).exact_max(c[2]),
+        ];
         (!slope.is_nan()).then_some(Self { corners: [a, b, c], kind, low, high, normal, slope })
     }
 
@@ -51,7 +61,7 @@ impl Face {
                 continue;
             }
             for end in [a, b] {
-                let y = end[1].max(bottom).min(top);
+                let y = end[1].exact_max(bottom).exact_min(top);
                 let share = if y == end[1] { 0.0 } else { (y - end[1]) / (b[1] - a[1]) };
                 outline[count] = [end[0] + (b[0] - a[0]) * share, y, end[2] + (b[2] - a[2]) * share];
                 count += 1;
@@ -89,7 +99,7 @@ fn offset_to(outline: &[Point], x: f64, z: f64) -> [f64; 2] {
         let (ex, ez, turn) = (bx - ax, bz - az, ax * bz - az * bx);
         *if turn > 0.0 { &mut left } else { &mut right } += turn.abs();
         let along = -(ax * ex + az * ez);
-        let share = if along > 0.0 { (along / (ex * ex + ez * ez)).min(1.0) } else { 0.0 };
+        let share = if along > 0.0 { (along / (ex * ex + ez * ez)).exact_min(1.0) } else { 0.0 };
         let (px, pz) = (ax + ex * share, az + ez * share);
         if px * px + pz * pz < nearest_sq {
             (nearest, nearest_sq) = ([px, pz], px * px + pz * pz);

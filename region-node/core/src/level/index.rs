@@ -1,5 +1,7 @@
 //! Finds the faces in a box: a tree of bounding boxes over triangles and height maps.
 
+use marchland_types::exact::Exact;
+
 use super::face::Face;
 use super::{Block, HeightMap, Kind, Triangle};
 
@@ -21,7 +23,10 @@ pub(super) struct Index {
 
 fn union(boxes: impl Iterator<Item = Bounds>) -> Bounds {
     boxes.fold([[f32::MAX; 3], [f32::MIN; 3]], |[a, b], [c, d]| {
-        [[a[0].min(c[0]), a[1].min(c[1]), a[2].min(c[2])], [b[0].max(d[0]), b[1].max(d[1]), b[2].max(d[2])]]
+        [
+            [a[0].exact_min(c[0]), a[1].exact_min(c[1]), a[2].exact_min(c[2])],
+            [b[0].exact_max(d[0]), b[1].exact_max(d[1]), b[2].exact_max(d[2])],
+        ]
     })
 }
 
@@ -89,9 +94,13 @@ impl HeightMap {
     }
 
     pub(super) fn bounds(&self) -> Bounds {
-        let [low, high] = self.heights.iter().fold([f32::MAX, f32::MIN], |[a, b], y| [a.min(*y), b.max(*y)]);
+        let [low, high] =
+            self.heights.iter().fold([f32::MAX, f32::MIN], |[a, b], y| [a.exact_min(*y), b.exact_max(*y)]);
         let [east, south] = [0, 1].map(|axis| self.along(axis, self.size[axis] as usize - 1) as f32);
-        [[self.origin[0], low.min(high.max(0.0)), self.origin[1]], [east, high.max(low.min(0.0)), south]]
+        [
+            [self.origin[0], low.exact_min(0.0.exact_max(high)), self.origin[1]],
+            [east, high.exact_max(0.0.exact_min(low)), south],
+        ]
     }
 
     fn each_face(&self, [low, high]: Block, each: &mut impl FnMut(Face)) {

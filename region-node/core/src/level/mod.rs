@@ -12,6 +12,7 @@ mod step;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use marchland_types::exact::Exact;
 
 use self::index::Index;
 pub use self::parts::{BadLevel, HEIGHTS_MAX, HeightMap, Kind, Parts, Physique, TRIANGLES_MAX, Triangle};
@@ -125,7 +126,7 @@ impl Ground for Level {
 
     fn bounds(&self) -> [[f32; 2]; 2] {
         let [a, b] = self.bounds.map(|corner| self.position(corner));
-        [[a[0], a[2].min(b[2])], [b[0], a[2].max(b[2])]]
+        [[a[0], a[2].exact_min(b[2])], [b[0], a[2].exact_max(b[2])]]
     }
 
     fn level(&self) -> Option<&Level> {

@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use marchland_types::exact::Exact;
+
 use super::face::{Point, dot, minus};
 use super::step::{Cylinder, Phase, STRIDE};
 use super::{Block, Level};
@@ -125,7 +127,7 @@ impl Level {
 
     fn shift_towards(&self, body: &mut Cylinder<'_>, to: Point, stride: f64) -> Option<bool> {
         let (from, left) = (body.feet, beside(body.feet, to));
-        let share = (stride * self.radius / left).min(1.0);
+        let share = (stride * self.radius / left).exact_min(1.0);
         let by = [(to[0] - from[0]) * share, 0.0, (to[2] - from[2]) * share];
         body.phase = Phase::Standing;
         let stands = body.shift(by) && body.phase == Phase::Standing;

@@ -1,5 +1,7 @@
 //! Rays, distances and free places in a level.
 
+use marchland_types::exact::Exact;
+
 use super::face::{Face, Point, dot, minus};
 use super::step::{Cylinder, Phase, rounded};
 use super::{Block, Kind, Level, Pose, STEP_MS};
@@ -22,7 +24,7 @@ pub(crate) fn distance(a: [f32; 3], b: [f32; 3]) -> f32 {
 fn crossing([low, high]: &Block, from: Point, by: Point) -> Option<[f64; 2]> {
     let [enters, leaves] = (0..3).fold([0.0_f64, 1.0], |[enters, leaves], axis| {
         let [a, b] = [low[axis] - 1e-9, high[axis] + 1e-9].map(|side| (side - from[axis]) / by[axis]);
-        [enters.max(a.min(b)), leaves.min(a.max(b))]
+        [enters.exact_max(a.exact_min(b)), leaves.exact_min(a.exact_max(b))]
     });
     (enters <= leaves).then_some([enters, leaves])
 }
@@ -51,7 +53,7 @@ impl Level {
     pub fn ray(&self, from: [f32; 3], to: [f32; 3], blocks: &[Block]) -> f32 {
         let (from, to) = (self.point(from), self.point(to));
         let blocked = blocks.iter().filter_map(|block| Some(crossing(block, from, minus(to, from))?[0]));
-        blocked.fold(self.first_hit(from, to, f64::INFINITY), f64::min) as f32
+        blocked.fold(self.first_hit(from, to, f64::INFINITY), f64::exact_min) as f32
     }
 
     fn first_hit(&self, from: Point, to: Point, slope_max: f64) -> f64 {
@@ -66,11 +68,11 @@ impl Level {
                 break;
             }
             let [a, b] = shares.map(|share| [0, 1, 2].map(|axis| from[axis] + by[axis] * share));
-            let low = [0, 1, 2].map(|axis| a[axis].min(b[axis]) - END_M);
-            self.index.each_face([low, [0, 1, 2].map(|axis| a[axis].max(b[axis]) + END_M)], &mut |face| {
-                let hit = face.hit(from, by).filter(|share| share.min(1.0 - share) * length > END_M);
+            let low = [0, 1, 2].map(|axis| a[axis].exact_min(b[axis]) - END_M);
+            self.index.each_face([low, [0, 1, 2].map(|axis| a[axis].exact_max(b[axis]) + END_M)], &mut |face| {
+                let hit = face.hit(from, by).filter(|share| share.exact_min(1.0 - share) * length > END_M);
                 if let Some(share) = hit.filter(|_| face.kind != Kind::OneWay && face.slope <= slope_max) {
-                    nearest = nearest.min(share);
+                    nearest = nearest.exact_min(share);
                 }
             });
         }
@@ -79,7 +81,7 @@ impl Level {
 
     /// A point above another, or just below the ceiling.
     fn raised(&self, at @ [x, y, z]: Point, by: f64) -> Point {
-        [x, y + (by * self.first_hit(at, [x, y + by, z], f64::INFINITY) - 2.0 * END_M).max(0.0), z]
+        [x, y + 0.0.exact_max(by * self.first_hit(at, [x, y + by, z], f64::INFINITY) - 2.0 * END_M), z]
     }
 
     /// The point from which a body sees, and at which it is seen.
@@ -174,7 +176,7 @@ impl Level {
     /// Whether a character fits at a position without being pushed aside. It may be in the air.
     #[must_use]
     pub fn has_room(&self, at: [f32; 3], blocks: &[Block]) -> bool {
-        let is_near = |[x, _, z]: Point| (x - self.feet(at)[0]).abs().max((z - self.feet(at)[2]).abs()) < END_M;
+        let is_near = |[x, _, z]: Point| (x - self.feet(at)[0]).abs().exact_max((z - self.feet(at)[2]).abs()) < END_M;
         self.fit(at, blocks).is_some_and(|pose| is_near(self.feet(pose.position)))
     }
 

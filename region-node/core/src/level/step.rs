@@ -5,6 +5,8 @@
 //!
 //! The arithmetic is `+ − × ÷` and `sqrt` in 64 bits, and no result depends on the order of the faces.
 
+use marchland_types::exact::Exact;
+
 use super::face::{Face, Point};
 use super::{Block, Kind, Level};
 
@@ -91,13 +93,13 @@ impl Level {
                 before = self.jump_speed;
             }
         }
-        let mut rise = (before - self.gravity * seconds).max(-f64::from(FALL_SPEED_MAX));
+        let mut rise = (before - self.gravity * seconds).exact_max(-f64::from(FALL_SPEED_MAX));
         let mut dy = (before + rise) / 2.0 * seconds;
         if jumps || pose.rise.is_some() {
             body.phase = if dy > 0.0 { Phase::Rising } else { Phase::Falling };
         }
         // A steep face turns a fall into a push, which must also stay within the stride.
-        let longest = (dx * dx + dz * dz).sqrt().max(dy.abs() / self.slope.min(1.0));
+        let longest = (dx * dx + dz * dz).sqrt().exact_max(dy.abs() / self.slope.exact_min(1.0));
         let parts = (longest / (STRIDE * self.radius)).floor() + 1.0;
         for _ in 0..parts as u32 {
             if dx != 0.0 || dz != 0.0 || body.phase == Phase::Standing {
@@ -129,7 +131,7 @@ impl Level {
 }
 
 fn offset_to([low, high]: &Block, x: f64, z: f64) -> [f64; 2] {
-    [x.max(low[0]).min(high[0]) - x, z.max(low[2]).min(high[2]) - z]
+    [x.exact_max(low[0]).exact_min(high[0]) - x, z.exact_max(low[2]).exact_min(high[2]) - z]
 }
 
 impl<'a> Cylinder<'a> {
@@ -142,7 +144,7 @@ impl<'a> Cylinder<'a> {
     pub(super) fn shift(&mut self, [dx, dy, dz]: Point) -> bool {
         let (level, [x0, y0, z0]) = (self.level, self.feet);
         let (radius, [low, high]) = (level.radius, level.bounds);
-        let wanted = rounded((y0 + dy).max(low[1]));
+        let wanted = rounded((y0 + dy).exact_max(low[1]));
         if dy > 0.0 && wanted > high[1] {
             return false;
         }
@@ -150,8 +152,12 @@ impl<'a> Cylinder<'a> {
         let lowest = if self.phase == Phase::Standing { y0 - self.knee } else { wanted };
         let (mut x, mut y, mut z) = (x0 + dx, y0, z0 + dz);
         for _ in 0..PUSHES_MAX {
-            x = rounded(x.max(low[0] + radius).min(high[0] - radius));
-            z = if level.is_side_view { 0.0 } else { rounded(z.max(low[2] + radius).min(high[2] - radius)) };
+            x = rounded(x.exact_max(low[0] + radius).exact_min(high[0] - radius));
+            z = if level.is_side_view {
+                0.0
+            } else {
+                rounded(z.exact_max(low[2] + radius).exact_min(high[2] - radius))
+            };
             if (x - x0) * (x - x0) + (z - z0) * (z - z0) > radius * radius {
                 return false;
             }
@@ -183,12 +189,12 @@ impl<'a> Cylinder<'a> {
     /// Collects the faces that a shift to this place can touch, and those for one more shift `ahead`.
     fn gather(&mut self, x: f64, z: f64, ahead: [f64; 2]) {
         let (level, y, Nearby { area, faces }) = (self.level, self.feet[1], &mut self.nearby);
-        let (wide, tall) = (level.radius + GAP_M, self.knee.max(level.radius) + GAP_M);
+        let (wide, tall) = (level.radius + GAP_M, self.knee.exact_max(level.radius) + GAP_M);
         let [low, high] = [[x - wide, y - tall, z - wide], [x + wide, y + level.height + tall, z + wide]];
         if (0..3).any(|axis| low[axis] < area[0][axis] || area[1][axis] < high[axis]) {
             let [dx, dz] = ahead.map(|by| 1.1 * by);
-            area[0] = [low[0] + dx.min(0.0), low[1] - wide, low[2] + dz.min(0.0)];
-            area[1] = [high[0] + dx.max(0.0), high[1] + wide, high[2] + dz.max(0.0)];
+            area[0] = [low[0] + dx.exact_min(0.0), low[1] - wide, low[2] + dz.exact_min(0.0)];
+            area[1] = [high[0] + dx.exact_max(0.0), high[1] + wide, high[2] + dz.exact_max(0.0)];
             faces.clear();
             faces.reserve(16);
             level.index.each_face(*area, &mut |face| faces.push(face));
@@ -198,7 +204,8 @@ impl<'a> Cylinder<'a> {
     /// Finds the height of the knee, and the blocks that a shift can touch.
     fn look_around(&mut self) {
         let (level, [x, y, z]) = (self.level, self.feet);
-        let knee_on = |slope: f64| (1.5 * level.radius * slope).min(level.height - level.radius).max(level.step);
+        let knee_on =
+            |slope: f64| (1.5 * level.radius * slope).exact_min(level.height - level.radius).exact_max(level.step);
         // A slope must stay below the knee, even with a low step height.
         self.knee = level.step;
         if knee_on(level.slope) > level.step {
@@ -206,7 +213,7 @@ impl<'a> Cylinder<'a> {
             for face in self.nearby.faces.iter().filter(|face| face.slope <= level.slope) {
                 let (distance_sq, _, nearest) = face.heights(x, z);
                 if distance_sq < level.radius * level.radius && (nearest - y).abs() <= level.step {
-                    self.knee = self.knee.max(knee_on(face.slope));
+                    self.knee = self.knee.exact_max(knee_on(face.slope));
                 }
             }
         }
@@ -214,8 +221,8 @@ impl<'a> Cylinder<'a> {
         for block in self.all_blocks {
             let [dx, dz] = offset_to(block, x, z);
             // A door that has closed on the character does not hold it.
-            let is_inside = dx.abs().max(dz.abs()) < 2.0 * GAP_M && self.is_level_with(block, y);
-            if dx.abs().max(dz.abs()) < 2.0 * level.radius + GAP_M && !is_inside {
+            let is_inside = dx.abs().exact_max(dz.abs()) < 2.0 * GAP_M && self.is_level_with(block, y);
+            if dx.abs().exact_max(dz.abs()) < 2.0 * level.radius + GAP_M && !is_inside {
                 self.blocks.push(*block);
             }
         }
@@ -245,7 +252,7 @@ impl<'a> Cylinder<'a> {
         for face in &self.nearby.faces {
             // The feet must not sink into a steep hillside. The bevel of a stair is too small for that.
             let is_hillside = face.slope > self.level.slope && face.high[1] - face.low[1] > radius / 2.0;
-            let bottom = y + if is_hillside { self.knee.min(radius * face.slope) } else { self.knee };
+            let bottom = y + if is_hillside { self.knee.exact_min(radius * face.slope) } else { self.knee };
             let is_level = face.high[1] > bottom && face.low[1] < top;
             if is_level && face.kind != Kind::OneWay && face.is_within(x, z, radius + GAP_M) {
                 consider(face.offset_between(x, z, bottom, top));
@@ -263,14 +270,14 @@ impl<'a> Cylinder<'a> {
         let (mut highest, mut overhang_sq) = (f64::NEG_INFINITY, f64::INFINITY);
         let mut consider = |distance_sq: f64, height: f64| {
             if distance_sq < radius * radius && lowest <= height && height <= y + self.knee {
-                (highest, overhang_sq) = (highest.max(height), overhang_sq.min(distance_sq));
+                (highest, overhang_sq) = (highest.exact_max(height), overhang_sq.exact_min(distance_sq));
             }
         };
         for face in &self.nearby.faces {
             if face.slope <= self.level.slope && face.low[1] <= y + self.knee && face.is_within(x, z, radius + GAP_M) {
                 // The lower one keeps the feet on a slope, and still lifts them onto a stair that the rim touches.
                 let (distance_sq, plane, nearest) = face.heights(x, z);
-                let height = plane.min(nearest);
+                let height = plane.exact_min(nearest);
                 let comes_from_above = self.phase == Phase::Falling && height <= y + ONE_WAY_M + run * face.slope;
                 if face.kind != Kind::OneWay || self.phase == Phase::Standing || comes_from_above {
                     consider(distance_sq, height);

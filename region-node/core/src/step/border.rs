@@ -12,6 +12,7 @@
 //! they are. Until then they stay in place: the wall stops them from going farther but does not pull them back.
 
 use marchland_proto::storage::{GhostBatch, Neighbour};
+use marchland_types::exact::{Exact, hypot};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{EntityId, GroupId, planted};
 
@@ -145,8 +146,8 @@ impl<G: Game> Region<G> {
     /// The neighbour that is nearest to a place which no known region has, if it is nearer than this one: it knows the way on.
     fn way_to(&self, [x, _, z]: [f32; 3]) -> Option<Neighbour> {
         let away = |n: &Neighbour| {
-            let by = |low: f32, high: f32, at: f32| f64::from((low - at).max(at - high).max(0.0));
-            by(n.min_x, n.max_x, x).hypot(by(n.min_z, n.max_z, z))
+            let by = |low: f32, high: f32, at: f32| (low - at).exact_max(at - high).exact_max(0.0);
+            hypot(by(n.min_x, n.max_x, x), by(n.min_z, n.max_z, z))
         };
         let own = self.world.region().0;
         let others = self.world.state.map.iter().filter(|n| n.region != own);
@@ -180,7 +181,7 @@ impl<G: Game> Region<G> {
     #[must_use]
     pub fn ghosts_for(&self, neighbour: &Neighbour) -> Option<GhostBatch> {
         let near = |position: [f32; 3]| {
-            let by = |low: f32, high: f32, at: f32| (low - at).max(at - high).max(0.0);
+            let by = |low: f32, high: f32, at: f32| (low - at).exact_max(at - high).exact_max(0.0);
             let (x, z) =
                 (by(neighbour.min_x, neighbour.max_x, position[0]), by(neighbour.min_z, neighbour.max_z, position[2]));
             x * x + z * z <= GHOST_BAND_M * GHOST_BAND_M

@@ -6,6 +6,7 @@
 use std::convert::Infallible;
 
 use marchland_types::EntityId;
+use marchland_types::exact::Exact;
 use marchland_types::limits::TICK_MS;
 
 use super::movement::{BACKLOG_KEPT_MS, velocity};
@@ -170,7 +171,7 @@ impl Run<'_> {
         }
         if from.rise.is_some() != to.rise.is_some() {
             self.flight.late_ms = 0;
-            self.impact = from.rise.map(|rise| self.impact.unwrap_or(0.0).max(-rise)).or(self.impact);
+            self.impact = from.rise.map(|rise| self.impact.unwrap_or(0.0).exact_max(-rise)).or(self.impact);
         }
         (self.body.position, self.flight.rise) = (to.position, to.rise);
         self.used_ms += ms;
@@ -292,7 +293,7 @@ impl<G: Game> Region<G> {
         let (entity, was, is_character) = (view.identity.entity, *view.body, view.identity.character.is_some());
         let speed = if is_character { self.speed_of(entity) } else { 0.0 };
         // In a side view, jumps and falls also cross the map.
-        let fastest = if level.is_side_view() { speed.max(3.0 * FALL_SPEED_MAX) } else { speed };
+        let fastest = if level.is_side_view() { speed.exact_max(3.0 * FALL_SPEED_MAX) } else { speed };
         let dash_m = (dash[0].abs() + dash[1].abs()) * TICK as f32 / 1000.0;
         let within_m = fastest * longest_ms as f32 / 1000.0 + dash_m;
         let blocks = self.world.blocks(was.position, within_m);

@@ -13,6 +13,7 @@ use marchland_proto::storage::{
     SessionInputs, Sleep, StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry,
     stored_input,
 };
+use marchland_types::exact::Exact;
 use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
 use prost::Message as _;
@@ -80,8 +81,8 @@ fn cells(grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Vec<Neighbour> {
 
 /// Whether a server tells one region about the other.
 fn are_neighbours(a: &Neighbour, b: &Neighbour) -> bool {
-    let gap_x = (a.min_x - b.max_x).max(b.min_x - a.max_x).max(0.0);
-    let gap_z = (a.min_z - b.max_z).max(b.min_z - a.max_z).max(0.0);
+    let gap_x = (a.min_x - b.max_x).exact_max(b.min_x - a.max_x).exact_max(0.0);
+    let gap_z = (a.min_z - b.max_z).exact_max(b.min_z - a.max_z).exact_max(0.0);
     gap_x * gap_x + gap_z * gap_z <= NEIGHBOURS_WITHIN_M * NEIGHBOURS_WITHIN_M
 }
 

@@ -6,6 +6,7 @@ mod foreign;
 
 use marchland_proto::records::{metres, quantize};
 use marchland_types::EntityId;
+use marchland_types::exact::Exact;
 
 pub(crate) use self::foreign::{ForeignWalls, WALLS_CODE};
 use crate::codec::{CodecError, Reader, Writer};
@@ -115,10 +116,13 @@ impl<G: Game> Context<'_, G> {
     #[must_use]
     pub fn set_wall_3d(&mut self, entity: EntityId, size_m: Option<[f32; 2]>, height_m: Option<f32>) -> bool {
         let is_3d = self.level().is_some_and(|level| !level.is_side_view());
-        let height =
-            if is_3d { quantize(height_m.unwrap_or(WALL_HEIGHT_M).min(WALL_SIDE_MAX_M)).max(1) as u16 } else { 0 };
+        let height = if is_3d {
+            quantize(height_m.unwrap_or(WALL_HEIGHT_M).exact_min(WALL_SIDE_MAX_M)).max(1) as u16
+        } else {
+            0
+        };
         let Some(slot) = self.slot_of(entity) else { return false };
-        let half = |side_m: f32| quantize(side_m.min(WALL_SIDE_MAX_M) / 2.0).max(1) as u16;
+        let half = |side_m: f32| quantize(side_m.exact_min(WALL_SIDE_MAX_M) / 2.0).max(1) as u16;
         let (old, new) = (self.get_at::<Solid>(slot).copied(), size_m.map(|[x, z]| Solid([half(x), half(z), height])));
         if old == new {
             return true;

@@ -1,5 +1,6 @@
 //! Spatial queries. Their answers come in an order that is a function of the state alone.
 
+use marchland_types::exact::Exact;
 use marchland_types::{CellId, EntityId};
 
 use super::{GHOST_SLOT, World};
@@ -130,7 +131,7 @@ impl World {
             return self.along_ray_3d(chest, [end[0], chest[1], end[1]], radius_m);
         }
         let (sight, placed) = (ground.sight(start, end), self.obstacles().sight(start, end));
-        let length_m = length_m * if placed < 1.0 { placed.min(sight) } else { sight };
+        let length_m = length_m * if placed < 1.0 { placed.exact_min(sight) } else { sight };
         let half = length_m * 0.5;
         let middle = [start[0] + unit[0] * half, 0.0, start[1] + unit[1] * half];
         let mut hits = Vec::new();
@@ -170,8 +171,8 @@ impl World {
             let Some(mut at) = self.position(entity) else { return };
             let along = |at: [f32; 3]| (0..3).map(|axis| (at[axis] - from[axis]) * unit[axis]).sum::<f32>();
             // Where the ray passes nearest when seen from above decides the nearest point of the line.
-            let passes_m = (along(at) - (at[up] - from[up]) * unit[up]) / (1.0 - unit[up] * unit[up]).max(1e-6);
-            at[up] = on_ray(passes_m)[up].max(at[up] - below + 0.05).min(at[up] - below + height - 0.05);
+            let passes_m = (along(at) - (at[up] - from[up]) * unit[up]) / (1.0 - unit[up] * unit[up]).exact_max(1e-6);
+            at[up] = on_ray(passes_m)[up].exact_max(at[up] - below + 0.05).exact_min(at[up] - below + height - 0.05);
             let (distance_m, nearest) = (along(at), on_ray(along(at)));
             let is_near = (-0.001..=length_m).contains(&distance_m) && distance(nearest, at) <= radius_m;
             if is_near && self.sight_3d(nearest, at) >= 1.0 {

@@ -1,5 +1,7 @@
 //! The ground that is a region's own, and how far beyond it its authority reaches.
 
+use marchland_types::exact::Exact;
+
 use crate::entity::Body;
 use crate::ground::Ground;
 
@@ -24,8 +26,8 @@ impl Reach {
     /// How far outside a place is, along the axis on which it is farther; 0 within.
     pub(crate) fn outside_by(self, position: [f32; 3]) -> f32 {
         let Some([low, high]) = self.0 else { return 0.0 };
-        let by = |axis: usize, at: f32| (low[axis] - at).max(at - high[axis]).max(0.0);
-        by(0, position[0]).max(by(1, position[2]))
+        let by = |axis: usize, at: f32| (low[axis] - at).exact_max(at - high[axis]).exact_max(0.0);
+        by(0, position[0]).exact_max(by(1, position[2]))
     }
 
     /// How far out somebody may be who was at `from`: as far as authority reaches. Whoever is farther out already, because a border has

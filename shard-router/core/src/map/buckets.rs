@@ -1,6 +1,8 @@
 //! A spatial index of a map. The ground is divided into equal buckets, about as many as there are regions, and each
 //! lists the regions that overlap it. A query returns a superset, so the caller must compare bounds.
 
+use marchland_types::exact::Exact;
+
 use super::MapRegion;
 
 /// Buckets along one side, so that the largest map's index stays small.
@@ -26,9 +28,9 @@ impl Buckets {
             let better = |at: [f64; 2], r: &MapRegion| [best(at[0], pick(r)[0].into()), best(at[1], pick(r)[1].into())];
             regions.iter().fold([from; 2], better)
         };
-        let low = reduce(|r| r.min_m, f64::min, f64::INFINITY);
-        let high = reduce(|r| r.max_m, f64::max, f64::NEG_INFINITY);
-        let per_m = [0, 1].map(|axis| side as f64 / (high[axis] - low[axis]).max(f64::MIN_POSITIVE));
+        let low = reduce(|r| r.min_m, f64::exact_min, f64::INFINITY);
+        let high = reduce(|r| r.max_m, f64::exact_max, f64::NEG_INFINITY);
+        let per_m = [0, 1].map(|axis| side as f64 / (high[axis] - low[axis]).exact_max(f64::MIN_POSITIVE));
         let mut index = Self { side, low, per_m, begins: vec![0; side * side + 1], regions: Vec::new() };
         // Counted first, then filled from the ends, so that each bucket is in order and nothing is allocated for each.
         for region in regions {
