@@ -73,6 +73,7 @@ impl<C: Clock> NodeClock<C> {
         // Whoever leads must know a node that waits to be added.
         let mut others = if members.is_outside() { members.anybody() } else { members.inside() };
         self.agreement().count(others.len(), others.remove(&members.own()));
+        self.overload.set_peer_count(others.len());
         let mut answered_at = self.answered_at();
         *answered_at =
             others.iter().map(|node| (*node, answered_at.get(node).copied().unwrap_or(self.own.monotonic()))).collect();

@@ -85,6 +85,8 @@ pub(super) struct Signal {
     /// In force: `own`, or what most peers report if that is higher.
     pub(super) level: Level,
     pub(super) is_reported: bool,
+    /// How many other nodes the world has, including those that do not answer.
+    pub(super) peer_count: usize,
     raised_at: Option<Duration>,
     probes: u32,
     slow: u32,
@@ -112,6 +114,8 @@ impl Signal {
         }
         self.peers.retain(|_, (at, _)| now < *at + HEARD_FOR);
         let mut levels: Vec<_> = self.peers.values().map(|(_, level)| *level).collect();
+        // A silent peer counts as calm. Otherwise one slow peer would be the majority while another is down.
+        levels.resize(levels.len().max(self.peer_count), Level::default());
         levels.sort_unstable();
         // The lower median: one slow machine must not slow down the whole world.
         self.level = self.own.max(levels.get(levels.len().saturating_sub(1) / 2).copied().unwrap_or_default());
@@ -187,5 +191,15 @@ mod tests {
         assert_eq!(level_with(Duration::ZERO, &[7, 0, 3]), (0, 3));
         assert_eq!(level_with(Duration::ZERO, &[u32::MAX; 3]), (0, 9));
         assert_eq!(level_with(HEARD_FOR, &[]), (0, 0));
+    }
+
+    #[test]
+    fn one_slow_peer_is_followed_only_if_the_world_has_no_other() {
+        for (peer_count, level) in [(1, 7), (2, 0)] {
+            let mut signal = Signal { peer_count, ..Signal::default() };
+            signal.handle_peer(Duration::ZERO, NodeId(1), 7);
+            signal.handle_probe(Duration::ZERO, Duration::ZERO, 1_000);
+            assert_eq!(signal.level.number(), level, "{peer_count} peers");
+        }
     }
 }

@@ -48,6 +48,10 @@ impl Overload {
         self.signal().own.number()
     }
 
+    pub(crate) fn set_peer_count(&self, count: usize) {
+        self.signal().peer_count = count;
+    }
+
     pub(crate) fn hear(&self, now: Duration, node: NodeId, level: u32) {
         self.signal().handle_peer(now, node, level);
     }
