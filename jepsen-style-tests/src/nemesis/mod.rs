@@ -59,6 +59,7 @@ nemeses! {
     "ring" network::ring, [Network], [Need::Network], "lets each node reach only its neighbours";
     "bridge" network::bridge, [Network], [Need::Network], "splits the nodes into halves that one node connects";
     "delay" network::delay, [Network], [Need::Network], "delays the packets of some nodes by 20 to 400 ms";
+    "late-replies" network::late_replies, [Network], [Need::Network], "cuts off a node, then delivers old replies";
     "power-loss" disk::power_loss, [Process, Disk], [Disks], "kills some nodes, and discards what they have not synced";
     "power-cut" disk::power_cut, [Process, Disk], [Disks], "does that to all nodes at once";
     // A node refuses to start on a full disk, so no other nemesis may restart one meanwhile.

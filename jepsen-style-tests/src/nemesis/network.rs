@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use marchland_server::drill::name_nodes;
 use rand::RngExt;
+use tokio::time::sleep;
 
 use super::{SILENT, Stage, log_uniform};
 use crate::testbed::network::{CLIENTS, Rule};
@@ -107,6 +108,27 @@ pub async fn delay(stage: &mut Stage<'_>) -> anyhow::Result<()> {
     stage.fault.what = format!("delay the packets of {} by {delay_ms} ms", name_nodes(&slow));
     let links = both_ways(&slow, &Vec::from_iter(stage.bed.nodes()));
     disturb(stage, links, Rule::Delay(Duration::from_millis(delay_ms)), &[], &[]).await
+}
+
+/// Cuts a node off from the others, and delivers their last replies after they have had time to elect new leaders. An
+/// ordinary partition delivers those only together with the news of the election.
+pub async fn late_replies(stage: &mut Stage<'_>) -> anyhow::Result<()> {
+    let all = stage.nodes(stage.bed.setup.nodes);
+    let (one, others) = all.split_at(1);
+    let cut_after = Duration::from_millis(stage.random.random_range(50..500));
+    // Longer than an election, and shorter than a leader's wait for the reply to an entry.
+    let delay_ms = stage.random.random_range(1_200..1_900);
+    let delay = Duration::from_millis(delay_ms);
+    stage.fault.what = format!("cut node {} off, and deliver the last replies to it {delay_ms} ms late", all[0]);
+    let network = stage.bed.network()?;
+    network.set(links(others, one).into_iter().map(|link| (link, Rule::Delay(delay))).collect());
+    sleep(cut_after).await;
+    // The switch delivers the packets that it has delayed, whatever the rules are by then.
+    let late = network.set(both_ways(one, others).into_iter().map(|link| (link, Rule::Drop)).collect());
+    tokio::join!(sleep(delay + cut_after), stage.hold(one, UNREACHED));
+    network.set([].into());
+    stage.fault.effect = (late > 0).then(|| format!("{late} old packets were delivered during the partition"));
+    Ok(())
 }
 
 #[cfg(test)]
