@@ -9,9 +9,9 @@ use std::pin::Pin;
 use futures::stream::BoxStream;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, GoodsCount,
-    InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
+    GoodsCount, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest,
+    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
@@ -106,6 +106,11 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Writes a backup to this node's own destination.
     fn back_up(&self) -> Answer<'_, BackupReply> {
         Box::pin(async { BackupReply { error: "it takes no backups".into(), ..BackupReply::default() } })
+    }
+
+    /// Removes these findings from the node, and returns those that remain.
+    fn acknowledge_divergences(&self, _seen: &[DivergenceReport]) -> Vec<DivergenceReport> {
+        Vec::new()
     }
 
     /// The goods in that state.

@@ -18,10 +18,10 @@ use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectReply,
-    InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
-    TicketReply, TicketRequest,
+    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
+    DivergenceReports, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest,
+    Renewal, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
+    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
@@ -399,6 +399,14 @@ impl AdminNode {
             let request = self.request(Renewal { certificate });
             let reason = self.within(CALL_TIMEOUT, self.grpc.clone().renew_certificate(request)).await?.refusal;
             if reason.is_empty() { Ok(()) } else { Err(CallError::Refused { address: self.address.clone(), reason }) }
+        })
+    }
+
+    /// Removes findings about divergences that an operator has seen.
+    pub fn acknowledge_divergences(&self, reports: Vec<DivergenceReport>) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move {
+            let request = self.request(DivergenceReports { reports });
+            self.within(CALL_TIMEOUT, self.grpc.clone().acknowledge_divergences(request)).await.map(drop)
         })
     }
 

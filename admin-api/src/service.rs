@@ -12,9 +12,9 @@ use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece,
-    InspectReply, InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal,
-    RenewalReply, SeedCharactersReply, SeedCharactersRequest, ServiceRequest, SkipEntryReply, SkipEntryRequest,
-    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    DivergenceReports, InspectReply, InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply,
+    OperateRequest, Renewal, RenewalReply, SeedCharactersReply, SeedCharactersRequest, ServiceRequest, SkipEntryReply,
+    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
@@ -164,6 +164,19 @@ impl Admin for AdminService {
         let refusal = self.backend.renew_certificate(request.into_inner().certificate).await.err();
         tracing::warn!(%operator, refusal, "audit: certificate renewal");
         Ok(Response::new(RenewalReply { refusal: refusal.unwrap_or_default() }))
+    }
+
+    async fn acknowledge_divergences(
+        &self,
+        request: Request<DivergenceReports>,
+    ) -> Result<Response<DivergenceReports>, Status> {
+        let operator = self.commander(&request, "acknowledging a divergence")?;
+        let seen = &request.get_ref().reports;
+        for report in seen {
+            let group = GroupId(report.group);
+            tracing::warn!(%operator, %group, tick = report.tick, "audit: divergence acknowledged");
+        }
+        Ok(Response::new(DivergenceReports { reports: self.backend.acknowledge_divergences(seen) }))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {

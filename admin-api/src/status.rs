@@ -7,7 +7,7 @@ use serde::Serialize;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::health::REACHED_WITHIN;
+use crate::health::{Executables, REACHED_WITHIN};
 
 /// A Unix time in RFC 3339, to the second.
 pub(crate) fn timestamp(unix_ms: u64) -> String {
@@ -23,6 +23,8 @@ pub struct NodeView {
     pub node: u32,
     /// Version of its build.
     pub version: String,
+    /// A checksum of its executable, or `unknown` for an earlier release.
+    pub executable: String,
     /// Time since its process started.
     pub uptime_ms: u64,
     /// Players connected to its edge.
@@ -91,7 +93,7 @@ pub struct ReplicaView {
     /// What stopped it.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub fault: String,
-    /// Whether its state was found to differ from the majority's.
+    /// Whether its state differs from the one that the log names, and has not been repaired.
     pub diverged: bool,
     /// The entry that it cannot apply, and at which the region halts; 0 when there is none.
     pub halted_index: u64,
@@ -142,6 +144,7 @@ impl From<&StatusReply> for NodeView {
         Self {
             node: reply.node,
             version: reply.version.clone(),
+            executable: Executables::name(reply.executable),
             uptime_ms: reply.uptime_ms,
             clients: reply.clients,
             ready: reply.ready,

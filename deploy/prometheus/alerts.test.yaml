@@ -14,6 +14,7 @@ tests:
       - {series: 'marchland_region_tick_age_seconds{instance="a", group="g"}', values: 0x20 60x60}
       - {series: 'marchland_region_tick_age_seconds{instance="b", group="g"}', values: 60x80}
       - {series: 'marchland_replica_failed{instance="a", group="g"}', values: 0x20 1x60}
+      - {series: 'marchland_divergences{instance="a"}', values: 0x20 1x60}
       - {series: 'marchland_disk_short{instance="a"}', values: 0x20 1x60}
       - {series: 'marchland_rot_found_total{instance="a"}', values: 0x20 1x60}
       - {series: 'marchland_findings{instance="a"}', values: 1x5 0x15 1x60}
@@ -26,6 +27,21 @@ tests:
       - {series: 'marchland_region_step_overruns_total{instance="a", group="g"}', values: 0+1x20 100+600x60}
       - {series: 'marchland_kept_messages{instance="a", state="refused"}', values: 9x80}
       - {series: 'marchland_kept_messages{instance="a", state="failed"}', values: 0x20 1x60}
+      - {series: 'marchland_region_tick_rate{instance="a", group="g"}', values: 20x20 4x60}
+      - {series: 'marchland_region_tick_rate{instance="b", group="g"}', values: 4x80}
+      - {series: 'marchland_region_tick_rate{instance="a", group="watched"}', values: 4x80}
+      - {series: 'marchland_region_tick_rate{instance="a", group="asleep"}', values: 0x80}
+      - {series: 'marchland_region_due_tick_rate{instance="a", group="g"}', values: 20x80}
+      - {series: 'marchland_region_due_tick_rate{instance="b", group="g"}', values: 20x80}
+      - {series: 'marchland_region_due_tick_rate{instance="a", group="watched"}', values: 4x80}
+      - {series: 'marchland_region_due_tick_rate{instance="a", group="asleep"}', values: 0x80}
+      - {series: 'marchland_queue_age_seconds{instance="a", group="g"}', values: 1x20 30+10x60}
+      - {series: 'marchland_edge_calls_total{instance="a", outcome="answered"}', values: 0+6000x80}
+      - {series: 'marchland_edge_calls_total{instance="a", outcome="congested"}', values: 0+10x20 1000+1000x60}
+      - {series: 'marchland_edge_calls_total{instance="b", outcome="answered"}', values: 0x80}
+      - {series: 'marchland_edge_calls_total{instance="b", outcome="congested"}', values: 0x80}
+      - {series: 'marchland_edge_unanswered_calls{instance="a"}', values: 1x20 200x60}
+      - {series: 'marchland_edge_unanswered_calls{instance="b"}', values: 0x80}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -37,6 +53,7 @@ tests:
           - {labels: '{alertname="PlayersNotServed"}', value: 1}
           - {labels: '{alertname="RegionStalled"}', value: 1}
           - {labels: '{alertname="ReplicaStopped"}', value: 1}
+          - {labels: '{alertname="ReplicasDiverged"}', value: 1}
           - {labels: '{alertname="DiskFull"}', value: 1}
           - {labels: '{alertname="DataCorruption"}', value: 1}
           - {labels: '{alertname="NeedsAttention"}', value: 1}
@@ -45,6 +62,10 @@ tests:
           - {labels: '{alertname="BackupTooOld"}', value: 1}
           - {labels: '{alertname="BackupsFailing"}', value: 1}
           - {labels: '{alertname="MessagesFailed"}', value: 1}
+          - {labels: '{alertname="RegionSlow"}', value: 1}
+          - {labels: '{alertname="QueueBehind"}', value: 1}
+          - {labels: '{alertname="CallsRefused"}', value: 1}
+          - {labels: '{alertname="CallsHang"}', value: 1}
           - {labels: '{alertname="RulesTooSlow"}', value: 1}
     alert_rule_test:
       # One world's backups must not hide that another has none.

@@ -49,6 +49,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.group }} has halted, failed or diverged on {{ $labels.instance }}."
+      - alert: ReplicasDiverged
+        expr: marchland_divergences > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} have computed different states. See marchland admin health."
       - alert: DiskFull
         expr: marchland_disk_short == 1
         labels: {severity: critical}
@@ -100,6 +105,40 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The rules failed on {{ $value }} messages. See `marchland admin message list --state failed`."
+      # The fastest replica counts, because a follower can be slower than its region.
+      - alert: RegionSlow
+        expr: |
+          max by (deployment, group) (
+            marchland_region_tick_rate / (marchland_region_due_tick_rate > 0)
+            * on (job, instance) group_left (deployment, world) marchland_node_info
+          ) < 0.4
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.group }} ticks at {{ $value | humanizePercentage }} of its normal rate."
+      - alert: QueueBehind
+        expr: marchland_queue_age_seconds > 20
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages wait in {{ $labels.group }} for {{ $value }} s. See `marchland admin health`."
+      - alert: CallsRefused
+        expr: |
+          sum without (outcome) (rate(marchland_edge_calls_total{outcome="congested"}[2m]))
+          / sum without (outcome) (rate(marchland_edge_calls_total[2m])) > 0.05
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Full queues refuse {{ $value | humanizePercentage }} of the calls on {{ $labels.instance }}."
+      # As in `health`, they are compared with the calls of 10 s.
+      - alert: CallsHang
+        expr: |
+          marchland_edge_unanswered_calls
+          / (marchland_edge_unanswered_calls + 10 * sum without (outcome) (rate(marchland_edge_calls_total[2m]))) > 0.05
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Calls on {{ $labels.instance }} get no reply. See `marchland admin health`."
       - alert: RulesTooSlow
         expr: rate(marchland_region_step_overruns_total[5m]) > 1
         for: 10m

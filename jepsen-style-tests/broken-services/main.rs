@@ -3,6 +3,7 @@
 //! The same binary runs the other small games of the tests, because linking a server is slow.
 
 mod gifts;
+mod patched;
 
 use marchland::prelude::*;
 use marchland::{Content, Staff, Task, json};
@@ -70,6 +71,7 @@ fn main() -> ExitCode {
         Ok("meadow") => App::new("meadow").plugin(released_app::game).run(),
         Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
         Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),
+        Ok("patched") => patched::app().run(),
         Ok("skills") => App::new("skills").plugin(skills).run(),
         _ => App::new("broken-services").plugin(counters).run(),
     }

@@ -20,5 +20,7 @@ pub const TICK_LOOPS: u32 = 4;
 pub const ORDER_ECHO: u32 = 7;
 /// The environment variable that makes `marchland-broken-services` run another game.
 pub const GAME_VARIABLE: &str = "TEST_GAME";
+/// The environment variable that patches the game `patched`: `rule`, `setting` or `dependency`.
+pub const PATCH_VARIABLE: &str = "TEST_PATCH";
 /// The environment variable that gives the game of gifts its corrected rules.
 pub const FIXED_VARIABLE: &str = "TEST_FIXED";

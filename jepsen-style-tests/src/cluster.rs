@@ -251,10 +251,16 @@ impl Cluster {
 
     /// The same, with more in its environment and more arguments.
     pub fn launch(&mut self, number: u32, environment: &[(&str, String)], arguments: &[&str]) -> anyhow::Result<()> {
-        ensure!(!self.by_hand.contains_key(&number), "node {number} runs already");
-        let (config, mut launch) = (self.node_config(number), self.binary.launch());
+        let mut launch = self.binary.launch();
         launch.options.extend(arguments.iter().map(Into::into));
         launch.environment.extend(environment.iter().map(|(name, value)| (name.to_string(), value.clone())));
+        self.launch_as(number, launch)
+    }
+
+    /// The same with any executable.
+    pub fn launch_as(&mut self, number: u32, launch: Launch) -> anyhow::Result<()> {
+        ensure!(!self.by_hand.contains_key(&number), "node {number} runs already");
+        let config = self.node_config(number);
         let child = NodeProcess::launch(number, &config, &config.with_extension("log"), launch)?;
         let ready = self.ready.as_mut().context("the cluster does not run")?;
         // One that was added later is not in the ready file.

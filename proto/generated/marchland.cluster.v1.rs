@@ -168,6 +168,14 @@ pub struct RaftAppendAnswer {
     /// whether the follower's build can go on from its state: 0 yes, 1 no, 2 it refused one that it was given,
     #[prost(uint32, tag = "6")]
     pub fit: u32,
+    /// 3 the state waits for this very build
+    ///
+    /// a checksum, for a region; 0 from earlier releases
+    #[prost(fixed32, tag = "100")]
+    pub executable: u32,
+    /// the follower has seen its own executable compute different states
+    #[prost(bool, tag = "101")]
+    pub has_doubts: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftVote {
@@ -434,6 +442,8 @@ pub struct VerifyNote {
     #[prost(string, tag = "4")]
     pub error: ::prost::alloc::string::String,
 }
+/// Asks a replica for its state hash after an entry. Earlier releases know only `tick`, and suspect their own state if
+/// their hash after it is not `hash`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CompareRequest {
     #[prost(uint64, tag = "1")]
@@ -442,8 +452,14 @@ pub struct CompareRequest {
     pub tick: u64,
     #[prost(fixed64, tag = "3")]
     pub hash: u64,
+    /// 0 from earlier releases
+    #[prost(uint64, tag = "4")]
+    pub index: u64,
+    /// the caller has diverged, and looks for the right state
+    #[prost(bool, tag = "5")]
+    pub is_repair: bool,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CompareReply {
     #[prost(enumeration = "CompareCode", tag = "1")]
     pub code: i32,
@@ -452,6 +468,59 @@ pub struct CompareReply {
     /// who answers
     #[prost(uint64, tag = "3")]
     pub replica: u64,
+    /// absent from earlier releases
+    #[prost(message, optional, tag = "4")]
+    pub report: ::core::option::Option<ReplicaReport>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReplicaReport {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    /// the last command in its state
+    #[prost(uint64, tag = "2")]
+    pub applied: u64,
+    /// the next command has a hash that differs from its own
+    #[prost(bool, tag = "3")]
+    pub is_stopped: bool,
+    #[prost(enumeration = "Authority", tag = "4")]
+    pub authority: i32,
+    #[prost(fixed32, tag = "5")]
+    pub executable: u32,
+    /// 16 bits of each part's hash after the entry, for a repair
+    #[prost(message, repeated, tag = "6")]
+    pub parts: ::prost::alloc::vec::Vec<ComponentHash>,
+    /// the last command in the state that it loaded from a checkpoint or a peer
+    #[prost(uint64, tag = "7")]
+    pub loaded: u64,
+}
+/// Replicas of a region computed different states. A node keeps this until an operator acknowledges it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DivergenceReport {
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// the first one after which the hashes differed
+    #[prost(uint64, tag = "2")]
+    pub tick: u64,
+    /// the parts of the state that differed then; empty if that is not known
+    #[prost(string, repeated, tag = "3")]
+    pub components: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// of the node that reports
+    #[prost(fixed32, tag = "4")]
+    pub executable: u32,
+    /// of the node with the other state
+    #[prost(fixed32, tag = "5")]
+    pub other_executable: u32,
+    #[prost(uint64, tag = "6")]
+    pub times: u64,
+    /// the state that players had seen could not be reached
+    #[prost(bool, tag = "7")]
+    pub may_have_undone: bool,
+}
+/// Also the content of the file `divergences` in a data folder.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DivergenceReports {
+    #[prost(message, repeated, tag = "1")]
+    pub reports: ::prost::alloc::vec::Vec<DivergenceReport>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct GhostRequest {
@@ -1870,6 +1939,11 @@ pub struct StatusReply {
     /// absent without \[backup\], and in a copy that may not use it
     #[prost(message, optional, tag = "58")]
     pub backup: ::core::option::Option<BackupSchedule>,
+    /// a checksum; 0 from earlier releases
+    #[prost(fixed32, tag = "100")]
+    pub executable: u32,
+    #[prost(message, repeated, tag = "101")]
+    pub divergences: ::prost::alloc::vec::Vec<DivergenceReport>,
 }
 /// The realm, as a node of another world finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1961,6 +2035,46 @@ pub struct EdgeStatus {
     /// whether it looks for that
     #[prost(bool, tag = "3")]
     pub asks: bool,
+    /// of the last 10 s
+    #[prost(message, optional, tag = "4")]
+    pub calls: ::core::option::Option<CallCounts>,
+}
+/// What became of players' calls.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CallCounts {
+    /// including refusals by the rules
+    #[prost(uint32, tag = "1")]
+    pub answered: u32,
+    /// refused because a queue was full
+    #[prost(uint32, tag = "2")]
+    pub congested: u32,
+    /// have waited for 10 s or more, and still do
+    #[prost(uint32, tag = "3")]
+    pub unanswered: u32,
+}
+/// A region's recent ticks on one replica.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TickCount {
+    #[prost(uint32, tag = "1")]
+    pub applied: u32,
+    #[prost(uint32, tag = "2")]
+    pub due: u32,
+    #[prost(uint32, tag = "3")]
+    pub window_ms: u32,
+}
+/// The oldest message in any queue of a group.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct QueueAge {
+    #[prost(enumeration = "QueueKind", tag = "1")]
+    pub kind: i32,
+    /// of a channel
+    #[prost(uint64, tag = "2")]
+    pub to_group: u64,
+    #[prost(uint64, tag = "3")]
+    pub age_ms: u64,
+    /// it is also reported as TROUBLE_KIND_QUEUE_STUCK
+    #[prost(bool, tag = "4")]
+    pub stuck: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DiskStatus {
@@ -2088,6 +2202,18 @@ pub struct GroupStatus {
     /// in a service group, only the leader's is current
     #[prost(message, optional, tag = "39")]
     pub kept: ::core::option::Option<KeptStatus>,
+    /// absent until a region has been awake here for a whole window
+    #[prost(message, optional, tag = "40")]
+    pub ticks: ::core::option::Option<TickCount>,
+    /// absent: nothing waits, or this replica does not lead
+    #[prost(message, optional, tag = "41")]
+    pub queue: ::core::option::Option<QueueAge>,
+    /// the last entry after which a region's state was published, or matched the log
+    #[prost(uint64, tag = "100")]
+    pub checked_index: u64,
+    /// its hash then
+    #[prost(fixed64, tag = "101")]
+    pub checked_hash: u64,
 }
 /// The undelivered messages that a group keeps, by their state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2669,6 +2795,42 @@ impl NodeEventKind {
         }
     }
 }
+/// How likely it is that a replica's state is the one that players have seen. Higher is more likely.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Authority {
+    /// it has applied no tick since it loaded the state
+    Restored = 0,
+    Follower = 1,
+    /// a follower with the executable that proposed its last tick
+    SameExecutable = 2,
+    /// it was the last owner
+    Publisher = 3,
+}
+impl Authority {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Restored => "AUTHORITY_RESTORED",
+            Self::Follower => "AUTHORITY_FOLLOWER",
+            Self::SameExecutable => "AUTHORITY_SAME_EXECUTABLE",
+            Self::Publisher => "AUTHORITY_PUBLISHER",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "AUTHORITY_RESTORED" => Some(Self::Restored),
+            "AUTHORITY_FOLLOWER" => Some(Self::Follower),
+            "AUTHORITY_SAME_EXECUTABLE" => Some(Self::SameExecutable),
+            "AUTHORITY_PUBLISHER" => Some(Self::Publisher),
+            _ => None,
+        }
+    }
+}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum CompareCode {
@@ -2870,6 +3032,40 @@ impl TroubleKind {
             "TROUBLE_KIND_OVERLOADED" => Some(Self::Overloaded),
             "TROUBLE_KIND_STARVED" => Some(Self::Starved),
             "TROUBLE_KIND_BACKUP" => Some(Self::Backup),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum QueueKind {
+    Unspecified = 0,
+    Channel = 1,
+    /// a service group's inbox, and its timers that are due
+    Service = 2,
+    /// a region's lines that have no room in its channel to the ledger yet
+    Ledger = 3,
+}
+impl QueueKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "QUEUE_KIND_UNSPECIFIED",
+            Self::Channel => "QUEUE_KIND_CHANNEL",
+            Self::Service => "QUEUE_KIND_SERVICE",
+            Self::Ledger => "QUEUE_KIND_LEDGER",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "QUEUE_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "QUEUE_KIND_CHANNEL" => Some(Self::Channel),
+            "QUEUE_KIND_SERVICE" => Some(Self::Service),
+            "QUEUE_KIND_LEDGER" => Some(Self::Ledger),
             _ => None,
         }
     }
@@ -6544,6 +6740,36 @@ pub mod admin_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Removes these reports from this node, and returns those that remain.
+        pub async fn acknowledge_divergences(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DivergenceReports>,
+        ) -> std::result::Result<
+            tonic::Response<super::DivergenceReports>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/AcknowledgeDivergences",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "marchland.cluster.v1.Admin",
+                        "AcknowledgeDivergences",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6666,6 +6892,14 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::Renewal>,
         ) -> std::result::Result<tonic::Response<super::RenewalReply>, tonic::Status>;
+        /// Removes these reports from this node, and returns those that remain.
+        async fn acknowledge_divergences(
+            &self,
+            request: tonic::Request<super::DivergenceReports>,
+        ) -> std::result::Result<
+            tonic::Response<super::DivergenceReports>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct AdminServer<T> {
@@ -7427,6 +7661,49 @@ pub mod admin_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RenewCertificateSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Admin/AcknowledgeDivergences" => {
+                    #[allow(non_camel_case_types)]
+                    struct AcknowledgeDivergencesSvc<T: Admin>(pub Arc<T>);
+                    impl<T: Admin> tonic::server::UnaryService<super::DivergenceReports>
+                    for AcknowledgeDivergencesSvc<T> {
+                        type Response = super::DivergenceReports;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DivergenceReports>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::acknowledge_divergences(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AcknowledgeDivergencesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

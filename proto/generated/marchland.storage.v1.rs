@@ -30,6 +30,39 @@ pub mod region_entry {
         Era(u64),
     }
 }
+/// A second view of the bytes of a RegionEntry: the state hashes that a replica checks before it applies the entry.
+/// They do not affect the state, so a release that ignores `check` applies the entry in the same way.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EntryChecks {
+    #[prost(message, optional, tag = "2")]
+    pub tick: ::core::option::Option<TickCheck>,
+    #[prost(message, optional, tag = "9")]
+    pub check: ::core::option::Option<StateCheck>,
+}
+/// The fields of TickEntry with the same numbers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TickCheck {
+    #[prost(fixed64, tag = "7")]
+    pub checked_hash: u64,
+    #[prost(uint64, tag = "8")]
+    pub checked_tick: u64,
+    #[prost(fixed32, tag = "12")]
+    pub build: u32,
+}
+/// The hash that every replica must have had after an earlier entry.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StateCheck {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(fixed64, tag = "2")]
+    pub hash: u64,
+    /// of the replica that computed the hash, as in TickEntry
+    #[prost(fixed32, tag = "3")]
+    pub build: u32,
+    /// no effects of that state had left the region when the check was proposed
+    #[prost(bool, tag = "4")]
+    pub is_unpublished: bool,
+}
 /// The first command of a region's life: everything that `step` may know that is not an input.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Genesis {

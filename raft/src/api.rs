@@ -106,6 +106,15 @@ impl Fit {
     }
 }
 
+/// What a replica knows about whether others compute the same state as it does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Determinism {
+    /// A checksum of its executable, or 0 if that is unknown or does not matter.
+    pub executable: u32,
+    /// It has seen this executable compute different states from the same entries.
+    pub has_doubts: bool,
+}
+
 /// A snapshot on its way out of or into a state machine: `applied` and a stream of bytes.
 pub struct Snapshot {
     /// What the bytes hold.
@@ -185,6 +194,18 @@ pub trait Machine: Send + Sync + 'static {
     /// Whether a command may lead to a state for which machines wait. Asked of every command: must be cheap.
     fn calls(&self, _command: &[u8]) -> bool {
         false
+    }
+
+    /// The entry before which the last call of [`Machine::apply`] stopped, because the log shows that the state differs
+    /// from other replicas'. The replica waits for [`Group::adopt`](crate::Group::adopt). If [`Machine::recovered`]
+    /// resolves first, it keeps its state and continues with that entry.
+    fn diverged_at(&self) -> Option<LogIndex> {
+        None
+    }
+
+    /// What decides whether replicas compute the same state from the same entries. Leaders learn it of each follower.
+    fn determinism(&self) -> Determinism {
+        Determinism::default()
     }
 
     /// Resolves when what made the machine halt is over although nobody did anything: it was only slow.

@@ -24,8 +24,10 @@ const HOLD: Duration = Duration::from_millis(60);
 type Append = AppendEntriesRequest<TypeConfig>;
 
 /// Thins out the appends to one follower. The library takes the response to a later append for a dropped one's too.
+/// Each item of `hurry` releases one notice at once.
 pub(crate) fn thin(
     appends: impl Stream<Item = Append> + Unpin,
+    mut hurry: impl Stream<Item = ()> + Unpin,
     is_cheap: impl Fn() -> bool,
 ) -> impl Stream<Item = Append> {
     let mut appends = appends.fuse();
@@ -38,7 +40,9 @@ pub(crate) fn thin(
                 Poll::Ready(None) => return Poll::Ready(held.take()),
                 Poll::Pending if held.is_none() => return Poll::Pending,
                 Poll::Pending => {
-                    ready!(timer.as_mut().poll(cx));
+                    if hurry.poll_next_unpin(cx).is_pending() {
+                        ready!(timer.as_mut().poll(cx));
+                    }
                     told = None;
                     return Poll::Ready(held.take());
                 }
@@ -89,7 +93,7 @@ mod tests {
     }
 
     async fn thinned(appends: impl IntoIterator<Item = Append>, is_cheap: bool) -> Vec<(usize, u64)> {
-        thin(stream::iter(appends), || is_cheap).map(summary).collect().await
+        thin(stream::iter(appends), stream::pending(), || is_cheap).map(summary).collect().await
     }
 
     #[tokio::test]
@@ -106,8 +110,16 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_notice_does_not_wait_when_the_leader_is_in_a_hurry() {
+        let appends = stream::iter([entry(1), notice(1)]).chain(stream::pending());
+        let appends = thin(appends, stream::iter([()]), || true).map(summary);
+        assert_eq!(appends.take(2).collect::<Vec<_>>().now_or_never(), Some(vec![(1, 0), (0, 1)]));
+    }
+
+    #[tokio::test]
     async fn a_notice_is_sent_if_no_entry_follows() {
-        let mut appends = thin(stream::iter([entry(1), notice(1)]).chain(stream::pending()), || true).map(summary);
+        let appends = stream::iter([entry(1), notice(1)]).chain(stream::pending());
+        let mut appends = thin(appends, stream::pending(), || true).map(summary);
         assert_eq!(appends.next().now_or_never(), Some(Some((1, 0))));
         assert_eq!(appends.next().now_or_never(), None);
         assert_eq!(appends.next().await, Some((0, 1)));

@@ -14,7 +14,7 @@ use openraft::error::{
     ClientWriteError, Fatal, ForwardReason, ForwardToLeader, InitializeError, LinearizableReadError, RaftError,
 };
 use openraft::metrics::WaitError;
-use openraft::{Instant as _, RaftMetrics, ReadPolicy, ServerState};
+use openraft::{Instant as _, RaftMetrics, ServerState};
 use tokio::sync::{Semaphore, watch};
 
 use crate::api::{BoxFuture, Committed, Fit, GroupStatus, ProposeError, Role, Snapshot};
@@ -47,7 +47,7 @@ pub(crate) struct GroupInner {
     pub(crate) state: Arc<MachineState>,
     pub(crate) store: LogStore,
     raft: Raft,
-    standby: Arc<Standby>,
+    pub(crate) standby: Arc<Standby>,
     pub(crate) probe: Arc<Probe>,
     pub(crate) rest: Mutex<Rest>,
     /// See [`crate::timers`].
@@ -132,7 +132,8 @@ impl GroupInner {
         let applied = self.state.applied().unwrap_or_default().index;
         let short_of_room =
             self.is_short_of_room() || self.node.upgrade().is_some_and(|node| node.links().descriptors.are_short());
-        Word { applied, short_of_room, fit: self.state.machine().fit() }
+        let machine = self.state.machine();
+        Word { applied, short_of_room, fit: machine.fit(), determinism: machine.determinism() }
     }
 
     fn unannounced(&self) -> u64 {
@@ -550,7 +551,7 @@ impl Group {
 
     /// Voters whom leadership could be handed to: not this one, and none whose disk has no room or whose build is not the state's, as far as
     /// this leader was told.
-    /// Whoever is furthest comes first.
+    /// Whoever is furthest comes first. A voter whose node keeps stalling is an heir only if there is no other.
     #[must_use]
     pub fn heirs(&self) -> Vec<ReplicaId> {
         let status = self.status();
@@ -563,11 +564,15 @@ impl Group {
         let applied = status.applied.unwrap_or(LogIndex(0));
         let is_behind = |id: &ReplicaId| standby.lag_of(*id, applied) > CAUGHT_UP;
         let mut heirs: Vec<_> = status.voters.iter().copied().filter(fit).collect();
+        let is_steady = |id: &ReplicaId| !self.0.is_stalling(*id, &status.voters);
+        if heirs.iter().any(is_steady) {
+            heirs.retain(is_steady);
+        }
         heirs.sort_by_key(|id| (is_behind(id), std::cmp::Reverse(furthest(id))));
         heirs
     }
 
-    /// Whether a member is an heir whose state has caught up.
+    /// Whether a member is an heir whose state has caught up, and whose node has not just stalled.
     #[must_use]
     pub fn can_take_over(&self, member: ReplicaId) -> bool {
         // Nobody reports during a rest, which begins only when all is applied.
@@ -576,7 +581,9 @@ impl Group {
         } else {
             self.0.standby.lag_of(member, self.status().applied.unwrap_or(LogIndex(0)))
         };
-        lag <= CAUGHT_UP && self.heirs().contains(&member)
+        let now = tokio::time::Instant::now();
+        let was_late = self.0.node.upgrade().is_some_and(|node| node.pulses().was_late_alone(member, now));
+        lag <= CAUGHT_UP && !was_late && self.heirs().contains(&member)
     }
 
     /// Gives a new group its founding members, of which this replica is one. Does nothing when the group has any log or vote
@@ -607,9 +614,8 @@ impl Group {
             }
             self.can_begin()?;
             self.0.wake_and_be_heard().await;
-            let read = self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex);
-            match tokio::time::timeout(self.0.propose, read).await {
-                Ok(Ok(read)) => Ok(LogIndex(read.index())),
+            match tokio::time::timeout(self.0.propose, self.0.read_index()).await {
+                Ok(Ok(index)) => Ok(index),
                 Ok(Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward)))) => {
                     Err(self.forward(&forward))
                 }

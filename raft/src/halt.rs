@@ -14,6 +14,7 @@
 //! Nothing is applied past an entry that was neither applied nor skipped.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use marchland_types::{GroupId, LogIndex};
@@ -26,6 +27,17 @@ enum Help {
     State(Snapshot),
     /// Nobody has a state with this entry in it.
     Nowhere(LogIndex),
+}
+
+/// Why a replica cannot apply an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The entry can be skipped.
+    Halted,
+    /// The machine failed at this entry or a later one.
+    Failed,
+    /// See [`Machine::diverged_at`].
+    Diverged,
 }
 
 /// How a halt ended.
@@ -52,6 +64,8 @@ pub(crate) struct Halts {
     halted: watch::Sender<Option<Halt>>,
     /// The entry at which this replica stands still, halted or failed.
     stuck: watch::Sender<Option<LogIndex>>,
+    /// Whether it last stopped because it had diverged.
+    is_diverged: AtomicBool,
     help: Mutex<Option<Help>>,
     helped: Notify,
     superseded: watch::Sender<bool>,
@@ -69,6 +83,7 @@ impl Halts {
             committed: watch::Sender::new(None),
             halted: watch::Sender::new(None),
             stuck: watch::Sender::new(None),
+            is_diverged: AtomicBool::new(false),
             help: Mutex::default(),
             helped: Notify::new(),
             superseded: watch::Sender::new(false),
@@ -138,6 +153,10 @@ impl Halts {
         *self.stuck.borrow()
     }
 
+    pub(crate) fn is_diverged(&self) -> bool {
+        self.is_diverged.load(Ordering::Relaxed)
+    }
+
     pub(crate) fn watch_stuck(&self) -> watch::Receiver<Option<LogIndex>> {
         self.stuck.subscribe()
     }
@@ -158,15 +177,19 @@ impl Halts {
     }
 
     /// Waits for the way on. A machine that failed without saying that it halts waits for a peer's state alone.
-    pub(crate) async fn park(&self, halt: &Halt, has_failed: bool, mut recovered: BoxFuture<'static, ()>) -> Way {
-        let waits_for = if has_failed { "" } else { "a command to skip it, or for " };
-        tracing::error!(
-            group = %self.group, entry = %halt.index, reason = halt.reason,
-            "group halted on this node: its state machine cannot apply an entry; waiting for {waits_for}a snapshot \
-             from a replica that applied it"
-        );
+    pub(crate) async fn park(&self, halt: &Halt, cause: Cause, mut recovered: BoxFuture<'static, ()>) -> Way {
+        // A machine reports its own divergences.
+        if cause != Cause::Diverged {
+            let waits_for = if cause == Cause::Failed { "" } else { "a command to skip it, or for " };
+            tracing::error!(
+                group = %self.group, entry = %halt.index, reason = halt.reason,
+                "group halted on this node: its state machine cannot apply an entry; waiting for {waits_for}a \
+                 snapshot from a replica that applied it"
+            );
+        }
+        self.is_diverged.store(cause == Cause::Diverged, Ordering::Relaxed);
         self.stuck.send_if_modified(|stuck| stuck.replace(halt.index) != Some(halt.index));
-        if !has_failed {
+        if cause == Cause::Halted {
             self.halted.send_replace(Some(halt.clone()));
         }
         let (mut committed, mut superseded, mut closing) =
@@ -184,12 +207,12 @@ impl Halts {
                 {
                     return Way::Given(snapshot);
                 }
-                Some(Help::Nowhere(index)) if has_failed && index == halt.index => return Way::Hopeless,
+                Some(Help::Nowhere(index)) if cause == Cause::Failed && index == halt.index => return Way::Hopeless,
                 // Meant for an earlier halt.
                 Some(Help::State(_) | Help::Nowhere(_)) | None => {}
             }
             committed.mark_unchanged();
-            if self.is_skipped(halt.index) {
+            if cause != Cause::Diverged && self.is_skipped(halt.index) {
                 tracing::warn!(group = %self.group, entry = %halt.index, "a command to skip the entry was committed");
                 return Way::Again;
             }

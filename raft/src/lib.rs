@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod agreement;
 mod api;
 mod beat;
 mod commits;
@@ -20,6 +21,7 @@ mod options;
 mod probe;
 mod pulses;
 mod quorum;
+mod reads;
 mod record;
 mod replacement;
 mod rescue;
@@ -31,6 +33,7 @@ mod service;
 mod slot;
 mod snapshots;
 mod spool;
+mod stalls;
 mod standby;
 pub mod testkit;
 mod timers;
@@ -41,8 +44,8 @@ mod waiting;
 mod wire;
 
 pub use api::{
-    Applied, BoxFuture, Committed, Entry, Fit, GroupStatus, Halt, Machine, MachineFault, Payload, PersistError,
-    ProposeError, Role, Snapshot, SnapshotBody,
+    Applied, BoxFuture, Committed, Determinism, Entry, Fit, GroupStatus, Halt, Machine, MachineFault, Payload,
+    PersistError, ProposeError, Role, Snapshot, SnapshotBody,
 };
 pub use folders::FolderTag;
 pub use group::Group;

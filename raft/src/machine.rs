@@ -25,7 +25,7 @@ use tokio::sync::{Mutex, watch};
 use crate::api::{
     Applied, BoxFuture, Entry, Halt, Machine, MachineFault, Payload, PersistError, Snapshot, SnapshotBody,
 };
-use crate::halt::{Halts, Way};
+use crate::halt::{Cause, Halts, Way};
 use crate::lag::Behind;
 use crate::link::LinkError;
 use crate::log_store::LogStore;
@@ -208,23 +208,35 @@ impl MachineState {
         let mut outcome =
             if self.waits() { self.apply_run(rest.to_vec()).await } else { self.apply_or_skip(rest).await };
         loop {
-            if self.look_at_fit() && matches!(outcome, Err(NotApplied::Failed(_) | NotApplied::Halted(_))) {
+            if self.look_at_fit() && matches!(outcome, Err(NotApplied::Stopped(..))) {
                 return Ok(self.pass(entries));
             }
-            let (halt, has_failed) = match outcome {
+            let (halt, cause) = match outcome {
                 Ok(answers) => {
                     self.halts.resumed();
                     return Ok(Some(answers));
                 }
                 Err(NotApplied::Ended(error)) => return Err(error),
-                Err(NotApplied::Failed(halt)) => (halt, true),
-                Err(NotApplied::Halted(halt)) => (halt, false),
+                Err(NotApplied::Stopped(halt, cause)) => (halt, cause),
             };
-            let restored = match self.halts.park(&halt, has_failed, self.machine.recovered()).await {
-                Way::Again => match rest.first() {
-                    Some(first) => self.restore(first.position.index).await,
-                    None => Ok(()),
-                },
+            let first = rest.first().map(|entry| entry.position.index);
+            let restored = match self.halts.park(&halt, cause, self.machine.recovered()).await {
+                // The state is intact, and applying its entries again might give yet another one.
+                Way::Again if cause == Cause::Diverged => {
+                    rest = &rest[rest.partition_point(|entry| entry.position.index < halt.index)..];
+                    outcome = match self.replay(halt.index, first.unwrap_or_default()).await {
+                        Ok(()) => self.apply_or_skip(rest).await,
+                        Err(stop) => Err(stop),
+                    };
+                    continue;
+                }
+                Way::Again => {
+                    rest = self.beyond_state(entries);
+                    match rest.first() {
+                        Some(first) => self.restore(first.position.index).await,
+                        None => Ok(()),
+                    }
+                }
                 Way::Given(snapshot) => self.take(snapshot).await.map_err(NotApplied::Ended),
                 Way::Hopeless => return Err(self.fail(halt.reason)),
                 Way::Superseded => return Ok(None),
@@ -334,28 +346,32 @@ impl MachineState {
             Ok(Err(fault)) => fault.reason,
             Err(panic) => format!("panicked: {}", panic_text(&*panic)),
         };
-        Err(match self.machine.halted() {
-            Some(halt) => NotApplied::Halted(halt),
-            None => NotApplied::Failed(Halt { index: first, reason }),
+        Err(match (self.machine.halted(), self.machine.diverged_at()) {
+            (Some(halt), _) => NotApplied::Stopped(halt, Cause::Halted),
+            (None, Some(index)) => NotApplied::Stopped(Halt { index, reason }, Cause::Diverged),
+            (None, None) => NotApplied::Stopped(Halt { index: first, reason }, Cause::Failed),
         })
     }
 
     /// Takes the state back to what is durable, and from there to just before `first`.
     async fn restore(&self, first: LogIndex) -> Result<(), NotApplied> {
         let restored = self.guarded(self.machine.restored()).await?.position;
-        let mut next = restored.map_or(LogIndex(0), |position| position.index.next());
+        self.replay(restored.map_or(LogIndex(0), |position| position.index.next()), first).await
+    }
+
+    /// Applies the entries of the log from `next` to just before `first`.
+    async fn replay(&self, mut next: LogIndex, first: LogIndex) -> Result<(), NotApplied> {
         while next < first {
             let end = LogIndex(next.0.saturating_add(APPLY_ENTRIES as u64).min(first.0));
             let entries = self.store.read(next..end)?;
             let (Some(begin), Some(last)) = (entries.first(), entries.last()) else {
                 return Err(self
-                    .fail(format!("restored up to {restored:?}, but entry {next} is not in the log any more"))
+                    .fail(format!("the state needs entry {next}, which is not in the log any more"))
                     .into());
             };
             if begin.log_id.index != next.0 {
-                return Err(self
-                    .fail(format!("restored up to {restored:?}, but the log begins at {}", begin.log_id))
-                    .into());
+                let reason = format!("the state needs entry {next}, but the log begins at {}", begin.log_id);
+                return Err(self.fail(reason).into());
             }
             next = LogIndex(last.log_id.index + 1);
             self.apply_or_skip(&entries.iter().map(to_machine).collect::<Vec<_>>()).await?;
@@ -474,10 +490,8 @@ impl RaftSnapshotBuilder<TypeConfig> for MachineAdapter {
 enum NotApplied {
     /// The group has ended on this node.
     Ended(io::Error),
-    /// The machine failed at this entry or a later one, and does not say that it halts.
-    Failed(Halt),
-    /// The machine cannot apply this entry.
-    Halted(Halt),
+    /// The replica waits at this entry.
+    Stopped(Halt, Cause),
 }
 
 impl From<io::Error> for NotApplied {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use marchland_proto::cluster::raft_envelope::Body;
-use marchland_types::{GroupId, LogIndex, ReplicaId};
+use marchland_types::{GroupId, ReplicaId, Term};
 use openraft::error::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RPCTypes,
@@ -25,8 +25,9 @@ use openraft::{OptionalSend, RaftNetworkFactory};
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
+use tokio_stream::wrappers::WatchStream;
 
-use crate::api::{Fit, Snapshot};
+use crate::api::Snapshot;
 use crate::commits;
 use crate::descriptors::Descriptors;
 use crate::folders::{FolderTag, Folders};
@@ -251,8 +252,7 @@ async fn append(
     let refused = |m: Malformed| LinkError::Refused(m.into());
     let answer = match link.call(group, body, deadline).await? {
         Body::AppendAnswer(answer) => {
-            let (applied, short_of_room) = (LogIndex(answer.applied), answer.short_of_room);
-            heard(Word { applied, short_of_room, fit: Fit::from_u32(answer.fit) });
+            heard(wire::word_in(&answer));
             wire::append_answer_in(&answer).map_err(refused)?
         }
         other => return Err(refused(unexpected(&other))),
@@ -285,16 +285,23 @@ impl NetStreamAppend<TypeConfig> for Network {
         let this: &'s Self = self;
         Box::pin(async move {
             let link = link?;
-            let answers = commits::thin(input, || this.standby.is_cheap.load(Ordering::Relaxed))
+            let hurry = WatchStream::from_changes(this.standby.hurry.subscribe());
+            let answers = commits::thin(input, hurry, || this.standby.is_cheap.load(Ordering::Relaxed))
                 .map(move |request| {
                     let (standby, probe, sent) = (standby.clone(), probe.clone(), Instant::now());
                     let keeps_still = beats && !probe.may_send(sent);
+                    let stamp = probe.confirmations.stamp(Term(request.vote.leader_id.term));
                     let heard = move |word| {
                         probe.answered(to, sent);
                         standby.heard(to, word);
                     };
                     let sending = append(link.clone(), group, request, deadline, heard);
-                    async move { if keeps_still { Err(LinkError::Unreachable(STILL.into())) } else { sending.await } }
+                    async move {
+                        if keeps_still {
+                            return Err(LinkError::Unreachable(STILL.into()));
+                        }
+                        sending.await.inspect(|reply| this.probe.confirmations.handle_reply(to, stamp, reply))
+                    }
                 })
                 .buffered(PIPELINE)
                 .map(|result| result.map_err(|e| this.failure(e, RPCTypes::AppendEntries)));

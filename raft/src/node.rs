@@ -414,36 +414,6 @@ impl RaftNode {
         })
     }
 
-    /// Opens a group that is closed here with a peer's state instead of its own, while log and vote stay: for a replica whose state is
-    /// not the majority's. `discard` puts the old state aside; it is called when the new one has arrived.
-    pub async fn replace_state(
-        &self,
-        id: GroupId,
-        machine: Arc<dyn Machine>,
-        peers: &[ReplicaId],
-        discard: impl FnOnce() -> Result<(), MachineFault>,
-    ) -> Result<Group, OpenError> {
-        let _entered = self.enter(id)?;
-        let purged = self.0.log.state(id).purged.map_or(LogIndex(0), |purged| purged.index);
-        let opened = match self.fetch_any(id, peers, purged).await {
-            Ok((peer, snapshot)) => {
-                tracing::warn!(
-                    group = %id, %peer, at = ?snapshot.applied.position, "state replaced with a peer's snapshot"
-                );
-                let installed = match discard() {
-                    Ok(()) => machine.install(snapshot).await,
-                    Err(fault) => Err(fault),
-                };
-                match installed {
-                    Ok(()) => self.0.open(id, machine).await,
-                    Err(fault) => Err(fault.into()),
-                }
-            }
-            Err(error) => Err(error),
-        };
-        self.finish(id, opened).await
-    }
-
     /// The state of a group from the first of `peers` that gives one; nothing here changes.
     ///
     /// # Errors

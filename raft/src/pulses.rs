@@ -5,6 +5,7 @@
 //!
 //! A peer is *strained* for a while after a pulse that came, but more than an interval late. All peers are, after this
 //! node was that late itself. A peer that simply falls silent is not, so its failure is detected as quickly as ever.
+//! The gaps between pulses also show which peer keeps stalling (see [`crate::stalls`]).
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,6 +17,7 @@ use marchland_types::{GroupId, ReplicaId};
 use tokio::time::Instant;
 
 use crate::node::NodeInner;
+use crate::stalls::Stalls;
 
 /// A peer counts as gone after this many heartbeat intervals without a pulse.
 pub(crate) const LOST_AFTER_BEATS: u32 = 3;
@@ -32,12 +34,29 @@ struct Peer {
     /// When its own pulse last arrived, if that replaces ours.
     received_at: Option<Instant>,
     late_at: Option<Instant>,
+    stalls: Stalls,
     /// Unknown until it is heard first, or has had the time to answer.
     live: Option<bool>,
     first_wanted_at: Instant,
     wanted_at: Instant,
     /// A group that both have: admission is by group.
     group: GroupId,
+}
+
+impl Peer {
+    /// How overdue its next pulse is, if by a whole interval or more.
+    fn overdue(&self, now: Instant, every: Duration) -> Option<Duration> {
+        now.saturating_duration_since(self.heard_at?).checked_sub(every).filter(|overdue| *overdue >= every)
+    }
+
+    /// Includes a stall that has not ended.
+    fn stalls_until(&self, now: Instant, every: Duration) -> Stalls {
+        let mut stalls = self.stalls.clone();
+        if let Some(overdue) = self.overdue(now, every) {
+            stalls.add(now, overdue);
+        }
+        stalls
+    }
 }
 
 /// What a node knows of its peers' pulses.
@@ -48,6 +67,7 @@ pub(crate) struct Pulses {
     wakes_until: Mutex<Option<Instant>>,
     /// When this node last missed a whole beat.
     late_at: Mutex<Option<Instant>>,
+    own_stalls: Mutex<Stalls>,
     pub(crate) every: Duration,
 }
 
@@ -61,7 +81,13 @@ fn is_recent(at: Option<Instant>, now: Instant, within: Duration) -> bool {
 
 impl Pulses {
     pub(crate) fn new(every: Duration) -> Self {
-        Self { peers: Mutex::default(), wakes_until: Mutex::default(), late_at: Mutex::default(), every }
+        Self {
+            peers: Mutex::default(),
+            wakes_until: Mutex::default(),
+            late_at: Mutex::default(),
+            own_stalls: Mutex::default(),
+            every,
+        }
     }
 
     fn peers(&self) -> MutexGuard<'_, BTreeMap<ReplicaId, Peer>> {
@@ -76,6 +102,7 @@ impl Pulses {
             heard_at: None,
             received_at: None,
             late_at: None,
+            stalls: Stalls::default(),
             live: None,
             first_wanted_at: now,
             wanted_at: now,
@@ -126,7 +153,31 @@ impl Pulses {
     pub(crate) fn woke(&self, due: Instant, now: Instant) {
         if now > due + self.every {
             *self.late_at() = Some(now);
+            self.own_stalls().add(now, now - due);
         }
+    }
+
+    fn own_stalls(&self) -> MutexGuard<'_, Stalls> {
+        self.own_stalls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a peer keeps stalling, while this node and a majority of `voters` are alive and lose far less time.
+    pub(crate) fn is_stalling(&self, peer: ReplicaId, me: ReplicaId, voters: &[ReplicaId], now: Instant) -> bool {
+        let peers = self.peers();
+        let Some(suspect) = peers.get(&peer).map(|peer| peer.stalls_until(now, self.every)) else { return false };
+        if !suspect.are_repeated(now) || !self.own_stalls().are_far_below(&suspect, now) {
+            return false;
+        }
+        let is_healthy =
+            |peer: &Peer| peer.live == Some(true) && peer.stalls_until(now, self.every).are_far_below(&suspect, now);
+        let healthy = voters.iter().filter(|voter| **voter == me || peers.get(voter).is_some_and(is_healthy));
+        2 * healthy.count() > voters.len()
+    }
+
+    /// Whether a peer is strained although this node is on time.
+    pub(crate) fn was_late_alone(&self, peer: ReplicaId, now: Instant) -> bool {
+        let is_late_too = is_recent(*self.late_at(), now, STRAINED_FOR);
+        !is_late_too && self.is_strained(peer, now)
     }
 
     pub(crate) fn is_strained(&self, peer: ReplicaId, now: Instant) -> bool {
@@ -135,12 +186,15 @@ impl Pulses {
     }
 
     fn answered(&self, peer: ReplicaId, now: Instant) {
-        if let Some(peer) = self.peers().get_mut(&peer)
-            && let Some(before) = peer.heard_at.replace(now)
-            && (self.every * 2..STRAINED_FOR).contains(&now.saturating_duration_since(before))
-        {
-            peer.late_at = Some(now);
+        let mut peers = self.peers();
+        let Some(peer) = peers.get_mut(&peer) else { return };
+        if let Some(overdue) = peer.overdue(now, self.every) {
+            peer.stalls.add(now, overdue);
+            if overdue + self.every < STRAINED_FOR {
+                peer.late_at = Some(now);
+            }
         }
+        peer.heard_at = Some(now);
     }
 
     /// Counts a peer's own pulse. If our responses do not reach that peer, it wakes the shared groups itself.

@@ -37,6 +37,10 @@ pub(crate) async fn run(group: Weak<GroupInner>, index: LogIndex) {
         if group.state.halts().stuck() != Some(index) || group.fault().is_some() {
             return;
         }
+        // Not every peer's state would do, so the machine chooses one.
+        if group.state.halts().is_diverged() {
+            continue;
+        }
         match look(&group, index).await {
             Rescue::Helped => return,
             Rescue::Later => hopeless = 0,

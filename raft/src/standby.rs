@@ -8,8 +8,9 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 
 use marchland_types::{LogIndex, ReplicaId};
+use tokio::sync::watch;
 
-use crate::api::Fit;
+use crate::api::{Determinism, Fit};
 use crate::log_hold::LogHold;
 
 /// What a member says of itself.
@@ -21,6 +22,7 @@ pub(crate) struct Word {
     pub(crate) short_of_room: bool,
     /// Whether its build can go on from its state.
     pub(crate) fit: Fit,
+    pub(crate) determinism: Determinism,
 }
 
 /// What the members of one group said last.
@@ -31,6 +33,8 @@ pub(crate) struct Standby {
     pub(crate) log_hold: LogHold,
     /// [`Machine::is_cheap`](crate::Machine::is_cheap), as of the last proposal.
     pub(crate) is_cheap: AtomicBool,
+    /// Changes when followers should learn of the latest commit at once.
+    pub(crate) hurry: watch::Sender<()>,
 }
 
 impl Standby {
@@ -61,6 +65,16 @@ impl Standby {
     /// What a member said of its build.
     pub(crate) fn fit(&self, member: ReplicaId) -> Fit {
         self.words.lock().unwrap_or_else(PoisonError::into_inner).get(&member).map(|word| word.fit).unwrap_or_default()
+    }
+
+    /// Whether any of `members` applies entries, and may compute another state than a replica with `own`.
+    pub(crate) fn may_differ(&self, own: Determinism, mut members: impl Iterator<Item = ReplicaId>) -> bool {
+        let heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
+        let may_differ = |word: &Word| {
+            let other = word.determinism;
+            !word.fit.waits() && (own.has_doubts || other.has_doubts || other.executable != own.executable)
+        };
+        members.any(|member| heard.get(&member).is_some_and(may_differ))
     }
 
     /// By how many entries a member's state is behind `own`; 0 as long as it has not said how far it is.
@@ -141,6 +155,23 @@ mod tests {
         standby.heard(ReplicaId(3), Word { fit: Fit::Refuses, ..at(0) });
         assert_eq!(standby.lag(ME, LogIndex(100), &VOTERS), 0);
         assert_eq!([2, 3, 4].map(|id| standby.fit(ReplicaId(id))), [Fit::Waits, Fit::Refuses, Fit::Fits]);
+    }
+
+    #[test]
+    fn another_executable_or_a_doubt_counts_only_in_a_member_that_applies_entries() {
+        let own = Determinism { executable: 7, has_doubts: false };
+        let may_differ = |own, word| {
+            let standby = Standby::default();
+            standby.heard(ReplicaId(2), word);
+            standby.may_differ(own, [ReplicaId(2), ReplicaId(3)].into_iter())
+        };
+        let with = |determinism| Word { determinism, ..at(1) };
+        let doubting = Determinism { has_doubts: true, ..own };
+        assert!(!may_differ(own, with(own)), "member 3 has said nothing");
+        assert!(may_differ(own, with(Determinism { executable: 8, ..own })));
+        assert!(may_differ(own, with(Determinism::default())), "an earlier release");
+        assert!(may_differ(own, with(doubting)) && may_differ(doubting, with(own)));
+        assert!(!may_differ(own, Word { fit: Fit::Waits, ..with(Determinism::default()) }));
     }
 
     #[test]

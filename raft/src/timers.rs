@@ -6,13 +6,14 @@
 //!
 //! While a node is *strained* (see [`crate::pulses`]), silence more likely means load than failure, and an election
 //! would add to the load. A follower then supports its leader for longer, and a leader holds its proposals while its
-//! lease has lapsed. Both end after [`SUPPORT_MAX`], so a leader that is stuck on a live node is still replaced.
+//! lease has lapsed. Both end after [`SUPPORT_MAX`], so a leader that is stuck on a live node is still replaced. A
+//! leader that keeps stalling next to healthy voters gets no such support (see [`crate::stalls`]).
 //!
 //! Safety does not depend on any of this: it changes when a replica asks for votes, and not how it votes.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_types::{GroupId, ReplicaId, planted};
@@ -23,7 +24,7 @@ use tokio::time::Instant;
 use crate::group::GroupInner;
 use crate::node::NodeInner;
 use crate::rest::Rest;
-use crate::types::TypeConfig;
+use crate::types::{self, TypeConfig};
 
 /// How long a strained group may go without contact between its leader and a majority.
 const SUPPORT_MAX: Duration = Duration::from_secs(3);
@@ -64,13 +65,18 @@ impl GroupInner {
         }
     }
 
-    fn needs_timer(&self, node: &NodeInner, last: &mut Option<u64>, now: Instant) -> bool {
+    fn needs_timer(self: &Arc<Self>, node: &NodeInner, last: &mut Option<u64>, now: Instant) -> bool {
         let Some(silence) = self.majority_ago() else { return true };
         let beat = Duration::from_millis(self.timings.heartbeat_ms);
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
         let has_grown = std::mem::replace(last, metrics.last_log_index) != metrics.last_log_index;
         let pulses = node.pulses();
+        let voters = types::voters(&metrics.membership_config);
+        // A node can be found stalling only in comparison with the others.
+        for voter in voters.iter().filter(|voter| **voter != node.me()) {
+            pulses.want(*voter, self.id(), now, false);
+        }
         match (metrics.state, metrics.current_leader.map(ReplicaId)) {
             (ServerState::Leader, _) => {
                 if silence < SUPPORT_MAX && self.is_strained(node, &metrics) {
@@ -87,7 +93,15 @@ impl GroupInner {
                     return false;
                 }
                 // An election is due after more than four beats.
-                silence > beat * 2 && (silence > SUPPORT_MAX || !pulses.is_strained(leader, now))
+                if silence <= beat * 2 {
+                    return false;
+                }
+                // Planted: every late pulse excuses the leader again.
+                let is_stalling = !planted!("stalling-leader-supported") && self.is_stalling(leader, &voters);
+                if is_stalling && metrics.state == ServerState::Follower {
+                    self.challenge_leader(metrics.vote, node.rank(self.id()));
+                }
+                is_stalling || silence > SUPPORT_MAX || !pulses.is_strained(leader, now)
             }
             _ => true,
         }

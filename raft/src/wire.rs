@@ -7,12 +7,14 @@ use marchland_proto::cluster::{
     AppendOutcome, RaftAppend, RaftAppendAnswer, RaftEntry as WireEntry, RaftError, RaftLogId, RaftRefusal,
     RaftTransfer, RaftTransferAnswer, RaftVote, RaftVoteAnswer, RaftVoteId, TransferOutcome,
 };
+use marchland_types::LogIndex;
 use openraft::entry::RaftEntry as _;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
 
+use crate::api::{Determinism, Fit};
 use crate::record;
 use crate::standby::Word;
 use crate::types::{LogId, RaftEntry, TypeConfig, Vote, log_id, position, vote};
@@ -117,8 +119,25 @@ pub(crate) fn append_answer_out(answer: &AppendEntriesResponse<TypeConfig>, stat
         AppendEntriesResponse::Conflict => (AppendOutcome::Conflict, None, None),
         AppendEntriesResponse::HigherVote(vote) => (AppendOutcome::HigherVote, None, Some(vote_out(vote))),
     };
-    let Word { applied, short_of_room, fit } = state;
-    RaftAppendAnswer { outcome: outcome.into(), matched, vote, applied: applied.0, short_of_room, fit: fit as u32 }
+    RaftAppendAnswer {
+        outcome: outcome.into(),
+        matched,
+        vote,
+        applied: state.applied.0,
+        short_of_room: state.short_of_room,
+        fit: state.fit as u32,
+        executable: state.determinism.executable,
+        has_doubts: state.determinism.has_doubts,
+    }
+}
+
+pub(crate) fn word_in(answer: &RaftAppendAnswer) -> Word {
+    Word {
+        applied: LogIndex(answer.applied),
+        short_of_room: answer.short_of_room,
+        fit: Fit::from_u32(answer.fit),
+        determinism: Determinism { executable: answer.executable, has_doubts: answer.has_doubts },
+    }
 }
 
 pub(crate) fn append_answer_in(answer: &RaftAppendAnswer) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {

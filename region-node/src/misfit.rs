@@ -14,8 +14,8 @@ use crate::outlets::Outlets;
 
 /// What a replica needs to notice that it replays a log under other rules than those that wrote it.
 ///
-/// A hash mismatch normally means that one replica has diverged, and the majority decides which. That would accept
-/// changed rules if every node had them. So a mismatch is a [`Misfit::History`] instead if the entry was in the log
+/// If no replica has the state that a hash in the log names, the region normally goes on without it. That would accept
+/// changed rules if every node had them. So the mismatch is a [`Misfit::History`] instead if the entry was in the log
 /// before this process started, and another executable proposed it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Provenance {

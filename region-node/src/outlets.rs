@@ -10,7 +10,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::arrivals::Arrivals;
 use crate::backlog::BacklogGauge;
-use crate::divergence::DivergenceCheck;
+use crate::divergence::Agreement;
 use crate::ghosts::GhostsShown;
 use crate::misfit::Misfit;
 use crate::port::{RegionFacts, RulesFacts};
@@ -42,8 +42,8 @@ pub(crate) struct Outlets {
     pub(crate) demand: Arc<Notify>,
     /// Messages of another group wait for a tick.
     pub(crate) delivered: Arc<Notify>,
-    /// Whether the state may have diverged.
-    pub(crate) divergence: DivergenceCheck,
+    /// Whether the state is that of the other replicas.
+    pub(crate) agreement: Agreement,
     /// When the next tick takes what waits for it.
     pub(crate) next_tick: NextTick,
     /// Whether recent ticks took almost no time.
@@ -83,7 +83,7 @@ impl Default for Outlets {
             ghosts: GhostsShown::default(),
             demand: Arc::default(),
             delivered: Arc::default(),
-            divergence: DivergenceCheck::default(),
+            agreement: Agreement::default(),
             next_tick: NextTick::default(),
             is_cheap: Arc::default(),
             misfit: Arc::default(),

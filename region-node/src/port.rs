@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::cluster::{CallAnswer, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply, NodeToEdge};
+use marchland_proto::cluster::{
+    CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply, NodeToEdge,
+};
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
@@ -13,6 +15,7 @@ use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionI
 use tokio::sync::{mpsc, watch};
 
 use crate::backlog::BacklogGauge;
+use crate::divergence::Point;
 use crate::usage::Usage;
 
 /// One stream of an edge to this node, for as long as it lasts. Never reused within a process.
@@ -30,17 +33,6 @@ pub enum DeliverOutcome {
     Busy,
 }
 
-/// What a replica knows of its own state after a tick.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Compared {
-    /// Its hash.
-    Known(u64),
-    /// The tick is still to come here.
-    NotYet,
-    /// It is too long ago, or before this replica was restored.
-    Forgotten,
-}
-
 /// A region as status pages show it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RegionFacts {
@@ -48,6 +40,10 @@ pub struct RegionFacts {
     pub tick: Tick,
     /// When that was, by the node's monotonic clock; `None` if none was since the process started.
     pub ticked_at: Option<Duration>,
+    /// Its recent ticks; `None` until it has been awake for a whole window.
+    pub ticks: Option<marchland_proto::cluster::TickCount>,
+    /// How long its oldest unsent line has waited for the ledger; of an owner.
+    pub ledger_wait: Option<Duration>,
     /// The newest cut that was taken.
     pub cut: CutNumber,
     /// Sessions in it.
@@ -60,8 +56,10 @@ pub struct RegionFacts {
     pub owner: bool,
     /// Whether it does not tick, because nobody wants anything of it.
     pub asleep: bool,
-    /// Whether its state differs from the owner's, and the majority has not said yet that it is the owner's which is wrong.
+    /// Whether its state differs from the one that the log names, and the repair is taking long.
     pub diverged: bool,
+    /// The newest state that it has published, or that has matched the log.
+    pub checked: Point,
     /// Handlers of the game that panicked; each had no effect.
     pub panics: u64,
     /// Messages, orders and timers that were taken and had no effect.
@@ -143,6 +141,9 @@ pub trait RegionPort: Send + Sync + 'static {
     /// Unacknowledged messages for `to`, oldest first, at most `limit`.
     fn pending(self: Arc<Self>, to: GroupId, limit: usize) -> BoxFuture<'static, Vec<ChannelMessage>>;
 
+    /// The number of the newest unacknowledged message for `to`.
+    fn last_posted(self: Arc<Self>, to: GroupId) -> BoxFuture<'static, Option<u64>>;
+
     /// Another group took messages of this one: goes into the next tick.
     fn acked(self: Arc<Self>, ack: ChannelAck);
 
@@ -164,8 +165,8 @@ pub trait RegionPort: Send + Sync + 'static {
     /// The goods that it had at a cut.
     fn goods_at(self: Arc<Self>, cut: CutNumber) -> BoxFuture<'static, Result<GoodsCount, MachineFault>>;
 
-    /// Another replica has this hash after a tick. Tells this one's; if they differ, this one asks the others.
-    fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>>;
+    /// Answers another replica that asks for a state hash.
+    fn compare(&self, request: &CompareRequest) -> CompareReply;
 
     /// Where its entities stand. `None` while this replica has no state.
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>>;

@@ -1,13 +1,17 @@
 //! One replica's state on its worker: the region, and whether this replica owns it.
 //!
 //! Every method is synchronous and runs as a job. Effects of an entry leave through the hub in the very job that
-//! applied it, and only while this replica is owner: it leads, and has applied an entry of its own term.
+//! applied it, unless they are withheld, and only while this replica is owner: it leads, and has applied an entry of
+//! its own term.
 
 mod apply;
 mod channels;
+mod checks;
 mod edges;
+mod hold;
 mod propose;
 mod publish;
+mod results;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -17,19 +21,21 @@ use marchland_proto::cluster::{InspectCode, InspectReply};
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
 use marchland_region_core::{Census, Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
-use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Term, Tick};
+use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Tick};
 use tokio::sync::oneshot;
 
+use self::checks::Checks;
+use self::hold::Hold;
 use crate::arrivals::Arrivals;
 use crate::backlog::Backlog;
 use crate::calls::Calls;
-use crate::divergence::{DivergenceCheck, Suspicion};
+use crate::divergence::Point;
 use crate::ghosts::GhostPosts;
 use crate::hub::{Hub, Stamp};
 use crate::misfit::Provenance;
 use crate::orphans::Orphans;
 use crate::outlets::{Outlets, Ownership};
-use crate::port::{Compared, RegionFacts, RulesFacts, SkippedFact};
+use crate::port::{RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
 use crate::slot::Fence;
@@ -49,6 +55,8 @@ pub(crate) enum NotApplied {
     Fault(MachineFault),
     /// One of them cannot be applied. The state is of no use any more.
     Halt(Halt),
+    /// This one carries a hash that differs. The state is intact, and has the entries before it.
+    Diverged(LogIndex),
     /// One of them gives the region rules that this build does not have.
     Rules {
         /// Their version, and the hash of their content.
@@ -95,9 +103,10 @@ pub(crate) struct Replica<G: Game> {
     calls: Calls,
     arrivals: Arrivals,
     rate: TickRate,
+    results: results::Results,
     orphans: Orphans,
-    diverged: bool,
-    divergence: DivergenceCheck,
+    checks: Checks,
+    hold: Option<Hold<G>>,
     cuts: VecDeque<TakenCut<G>>,
     /// Who waits for messages to be committed: by sender, the number and whom to tell.
     deliveries: BTreeMap<GroupId, Vec<(u64, TellTaken)>>,
@@ -146,9 +155,10 @@ impl<G: Game> Replica<G> {
             backlog: Backlog::with_gauge(outlets.gauge.clone()),
             calls: Calls::default(),
             rate: TickRate::default(),
+            results: results::Results::default(),
             orphans: Orphans::default(),
-            diverged: false,
-            divergence: outlets.divergence.clone(),
+            checks: Checks::default(),
+            hold: None,
             cuts: VecDeque::new(),
             deliveries: BTreeMap::new(),
             outlets,
@@ -209,9 +219,9 @@ impl<G: Game> Replica<G> {
     /// A replica owns its region from the first entry of its own term that it applied until it stops leading.
     fn settle_ownership(&mut self) {
         let owner = match (self.role, self.applied.position) {
-            // Whose state is not the majority's has nothing to publish.
             (Role::Leader(term), Some(position)) => {
-                position.term == term && !self.divergence.is_condemned() && Some(position.index) >= self.mute_until
+                let has_diverged = self.outlets.agreement.mismatch().is_some();
+                position.term == term && !has_diverged && Some(position.index) >= self.mute_until
             }
             _ => false,
         };
@@ -221,6 +231,7 @@ impl<G: Game> Replica<G> {
             return;
         }
         if before.owner && !owner {
+            self.drop_hold();
             self.backlog.clear();
             self.deliveries.clear();
             self.calls.abandon();
@@ -235,6 +246,7 @@ impl<G: Game> Replica<G> {
             self.time = RegionTime::default();
             (self.falls_asleep, self.wanted_at, self.slow_since, self.owner_since) = (false, None, None, now);
             self.orphans.clear();
+            self.hold_for_take_over();
             let hidden = self.region.world().entities().filter(|view| view.is_hidden());
             self.hub.announce(self.stamp(), hidden.map(|view| (view.record(), view.cell())));
             // What waits there was posted when this replica delivered nothing: whoever looked, saw an empty outbox.
@@ -289,18 +301,25 @@ impl<G: Game> Replica<G> {
             kept: self.region.game().kept(world),
             tick: world.tick(),
             ticked_at: self.ticked_at,
+            ticks: self.results.ticks.count(),
+            ledger_wait: self.results.ledger_wait,
             cut: world.cut_number(),
             sessions: world.attached_count() as u32,
             entities: world.entity_count() as u32,
             time_rate: self.percent(),
             owner: self.is_owner(),
             asleep: self.region.asleep_until_ms().is_some(),
-            diverged: self.diverged,
+            // Depends on the time, so it is added when the facts are read.
+            diverged: false,
+            checked: self.checks.checked,
         });
     }
 
     pub(crate) fn role(&mut self, role: Role) {
         self.role = role;
+        if let Role::Leader(term) | Role::Follower { term, .. } = role {
+            self.outlets.agreement.history().term = term;
+        }
         self.outlets.roles.send_replace(role);
         self.settle_ownership();
     }
@@ -311,9 +330,13 @@ impl<G: Game> Replica<G> {
         self.region = region;
         self.region.do_as(doing);
         self.applied = applied;
-        self.cuts.clear();
-        self.diverged = false;
-        self.divergence.clear();
+        // A repair keeps the cuts from before the divergence, so that `verify` can finish while repairs recur.
+        if self.outlets.agreement.mismatch().is_none() {
+            self.cuts.clear();
+        }
+        let checked = if self.cuts.is_empty() { Point::default() } else { self.checks.checked };
+        self.restart_checks();
+        self.vouch_for(checked);
         self.settle_ownership();
         self.publish_facts();
     }
@@ -346,35 +369,6 @@ impl<G: Game> Replica<G> {
         self.settle_ownership();
     }
 
-    /// Another replica has this hash after a tick.
-    pub(crate) fn compare(&mut self, tick: Tick, hash: u64) -> Compared {
-        match self.region.hash_after(tick) {
-            Some(own) => {
-                if own != hash {
-                    self.divergence.raise(Suspicion { tick, own });
-                }
-                Compared::Known(own)
-            }
-            None if tick > self.region.tick() => Compared::NotYet,
-            None => Compared::Forgotten,
-        }
-    }
-
-    /// The majority has judged: the state is the right one, or this replica owns nothing until it has another.
-    pub(crate) fn judged(&mut self, sound: bool) {
-        self.diverged = !sound;
-        if !sound {
-            self.divergence.condemn();
-        }
-        self.settle_ownership();
-        self.publish_facts();
-    }
-
-    /// The group is opened anew on this node.
-    pub(crate) fn reopen(&mut self) {
-        self.role(Role::Follower { term: Term(0), leader: None });
-    }
-
     pub(crate) fn census(&self) -> Option<Census> {
         self.region.census()
     }
@@ -387,13 +381,18 @@ impl<G: Game> Replica<G> {
         if cut == CutNumber(0) {
             return Some(self.region.view());
         }
-        self.cuts.iter().find(|taken| taken.number == cut).map(|taken| taken.view.clone())
+        self.cuts.iter().find(|taken| taken.number == cut && self.is_final(&taken.view)).map(|taken| taken.view.clone())
     }
 
     pub(crate) fn inspect(&mut self, cut: CutNumber) -> InspectReply {
         let kept = self.view_at(cut).map(|view| view.inspect());
         match kept {
             Some(reply) => reply,
+            None if self.cuts.iter().any(|taken| taken.number == cut) => InspectReply {
+                code: InspectCode::NotReached.into(),
+                reason: format!("the state of {} at cut {cut} has not been checked yet", self.group),
+                ..InspectReply::default()
+            },
             None if self.region.world().cut_number() < cut => InspectReply {
                 code: InspectCode::NotReached.into(),
                 reason: format!("{} has taken cut {}, not {cut} yet", self.group, self.region.world().cut_number()),

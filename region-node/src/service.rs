@@ -19,14 +19,14 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role, delivery_server, peer_of};
 use marchland_types::limits::{CHANNEL_MESSAGES_MAX, CLUSTER_MESSAGE_MAX_BYTES};
-use marchland_types::{GroupId, NodeId, ReplicaId, Tick, point};
+use marchland_types::{GroupId, NodeId, ReplicaId, point};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::RoutesBuilder;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::hub::EDGE_BATCHES_MAX;
-use crate::port::{Compared, DeliverOutcome, EdgeId, RegionPort};
+use crate::port::{DeliverOutcome, EdgeId, RegionPort};
 
 /// Most streams of edges at a time. An edge has one per worker thread.
 const EDGE_STREAMS_MAX: usize = 1024;
@@ -289,22 +289,14 @@ impl Regions for RegionsService {
 
     async fn compare(&self, request: Request<CompareRequest>) -> Result<Response<CompareReply>, Status> {
         let peer = peer_of(&request)?;
-        let CompareRequest { group, tick, hash } = *request.get_ref();
-        let group = GroupId(group);
+        let group = GroupId(request.get_ref().group);
         if !peer.may(Role::Shard, group.world()) {
             return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
         }
-        let compared = match self.region(group) {
-            Some(region) => region.compare(Tick(tick), hash).await,
-            None => None,
-        };
-        let (code, hash) = match compared {
-            Some(Compared::Known(hash)) => (CompareCode::Known, hash),
-            Some(Compared::NotYet) => (CompareCode::NotReached, 0),
-            Some(Compared::Forgotten) => (CompareCode::Forgotten, 0),
-            None => (CompareCode::NoReplica, 0),
-        };
-        Ok(Response::new(CompareReply { code: code.into(), hash, replica: 0 }))
+        Ok(Response::new(match self.region(group) {
+            Some(region) => region.compare(request.get_ref()),
+            None => CompareReply { code: CompareCode::NoReplica.into(), ..CompareReply::default() },
+        }))
     }
 
     async fn show_ghosts(&self, request: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {

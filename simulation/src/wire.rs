@@ -303,6 +303,21 @@ impl Wire {
         state.release_all();
     }
 
+    /// Delivers the oldest packets that a blocked link holds. The link stays blocked.
+    pub(crate) fn deliver_held(&self, from: Host, to: Host, sent_before: Duration) {
+        let mut after = After::default();
+        {
+            let mut state = self.state();
+            let is_old = |packet: &mut Packet| u128::from(packet.sent_us) < sent_before.as_micros();
+            while state.kernels[to] != Kernel::Dark
+                && let Some(packet) = state.held.get_mut(&(from, to)).and_then(|held| held.pop_front_if(is_old))
+            {
+                state.arrive(packet, &mut after);
+            }
+        }
+        after.run();
+    }
+
     /// How long packets take at most when no fault slows them.
     pub(crate) fn latency_max(&self) -> Duration {
         self.state().latency_max

@@ -472,6 +472,11 @@ impl World {
         self.wire.unblock(self.position(from), self.position(to));
     }
 
+    /// Delivers the packets that a [`World::block`] holds and that were sent before this moment. The block stays.
+    pub fn deliver_held(&mut self, from: &MachineName, to: &MachineName, sent_before: Duration) {
+        self.wire.deliver_held(self.position(from), self.position(to), sent_before);
+    }
+
     fn others(&self, name: &MachineName) -> Vec<MachineName> {
         self.names().into_iter().filter(|other| other != name).collect()
     }

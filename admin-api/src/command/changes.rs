@@ -17,7 +17,8 @@ impl AdminCommand {
     /// It lists those that only read, so that a new subcommand counts as a change.
     pub(super) fn may_change(&self) -> bool {
         match self {
-            Self::Health | Self::Maps | Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
+            Self::Health { acknowledge } => *acknowledge,
+            Self::Maps | Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
             Self::Character { .. } | Self::Certs(_) | Self::Dashboard(_) => true,
             Self::Call(args) => args.name.is_some(),
             Self::Map(args) => args.change.is_some() || args.border.is_some(),

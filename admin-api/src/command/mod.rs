@@ -9,6 +9,7 @@ mod changes;
 mod comparison;
 mod dashboard;
 mod direct;
+mod divergences;
 mod endpoint;
 mod folders;
 mod instances;
@@ -159,9 +160,14 @@ enum AdminCommand {
     /// Check the health of all nodes, and show the cause and remedy of each problem.
     #[command(after_help = "Examples:\n  \
         marchland admin health\n  \
-        marchland admin health --json\n\n\
+        marchland admin health --json\n  \
+        marchland admin health --acknowledge\n\n\
         Exit code 0: healthy. 1: something needs attention, or a node is not responding.")]
-    Health,
+    Health {
+        /// Clear the findings about replicas that have diverged. Requires the admin role.
+        #[arg(long)]
+        acknowledge: bool,
+    },
     /// Inspect the cluster.
     Cluster {
         #[command(subcommand)]
@@ -372,7 +378,7 @@ impl AdminArgs {
             AdminCommand::Backup(BackupArgs { command: Some(BackupCommand::Keygen { out: file }), .. }) => {
                 return backups::keygen(file, self.json, out);
             }
-            AdminCommand::Cluster { .. } | AdminCommand::Health => {
+            AdminCommand::Cluster { .. } | AdminCommand::Health { .. } => {
                 self.endpoint.connect(self.endpoint.named_or(Worlds::All)).await?
             }
             AdminCommand::World { command: WorldCommand::List | WorldCommand::Remove(_) } => {
@@ -427,7 +433,10 @@ impl AdminArgs {
                     .order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order)
                     .await
             }
-            AdminCommand::Health => {
+            AdminCommand::Health { acknowledge } => {
+                if *acknowledge {
+                    divergences::acknowledge(&cluster, (!self.json).then_some(&mut *out)).await?;
+                }
                 let health = ask_all(&cluster).await.health();
                 put(out, self.json, &health, wellness)?;
                 Ok(if health.well { Outcome::Well } else { Outcome::Wrong })

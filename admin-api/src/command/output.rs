@@ -8,7 +8,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use crate::client::{ClusterView, NodeAnswer};
-use crate::health::{KeptMessages, WorldHealth, time};
+use crate::health::{Executables, KeptMessages, WorldHealth, time};
 use crate::map::WorldMap;
 use crate::relocate::Moved;
 use crate::seed::Seeded;
@@ -195,14 +195,14 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
 
 /// The cluster for people.
 pub(super) fn overview(view: &ClusterView) -> String {
-    let mut nodes = table(&["node", "address", "state", "players", "up", "version"]);
+    let mut nodes = table(&["node", "address", "state", "players", "up", "version", "executable"]);
     let mut groups = table(&[
         "group", "replica", "role", "term", "tick", "rate", "sessions", "entities", "applied", "durable", "remarks",
     ]);
     for NodeAnswer { address, status, error } in &view.nodes {
         let Some(status) = status else {
             let error = error.as_deref().unwrap_or("no response");
-            nodes.add_row(["?", address, error, "", "", ""]);
+            nodes.add_row(["?", address, error, "", "", "", ""]);
             continue;
         };
         let state = match (status.ready, status.not_ready_because.as_str()) {
@@ -217,6 +217,7 @@ pub(super) fn overview(view: &ClusterView) -> String {
             &status.clients.to_string(),
             &format!("{} s", status.uptime_ms / 1000),
             &status.version,
+            &status.executable,
         ]);
         for group in &status.groups {
             let ticks = group.time_rate > 0;
@@ -251,5 +252,11 @@ pub(super) fn overview(view: &ClusterView) -> String {
             ]);
         }
     }
-    format!("{nodes}\n\n{groups}\n")
+    let executables = view.nodes.iter().filter_map(|answer| {
+        let node = answer.status.as_ref()?;
+        let directory = node.groups.iter().find(|replica| replica.group.starts_with("directory("))?;
+        Some((&directory.group, node.node, node.executable.clone()))
+    });
+    let mixed: String = Executables::mixed(executables).iter().map(|mixed| format!("{mixed}\n")).collect();
+    format!("{nodes}\n{mixed}\n{groups}\n")
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use marchland_proto::cluster::{
-    EdgeReport, GroupStatus, KeptStatus, RealmStatus, RulesId, SeenCertificate, StatusReply, Trouble,
+    CallCounts, DivergenceReport, EdgeReport, GroupStatus, KeptStatus, QueueAge, RealmStatus, RulesId, SeenCertificate,
+    StatusReply, TickCount, Trouble,
 };
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::Placement;
@@ -85,6 +86,10 @@ pub struct NodeFacts {
     pub edges: Vec<ReportedEdge>,
     /// The certificates of the operators that have called it.
     pub operators: Vec<SeenCertificate>,
+    /// A checksum of its executable, or 0 for an earlier release.
+    pub executable: u32,
+    /// The divergences that it has seen, and that no operator has acknowledged.
+    pub divergences: Vec<DivergenceReport>,
 }
 
 /// The last report of an edge-only process.
@@ -139,6 +144,10 @@ pub struct ReplicaFacts {
     pub behaviour: Option<u32>,
     /// Undelivered messages. Only the leader's counts are current.
     pub kept: KeptStatus,
+    /// Its recent ticks, if it is a region's and has been awake for long enough.
+    pub ticks: Option<TickCount>,
+    /// The oldest message in any of the group's queues. Only the leader knows.
+    pub queue: Option<QueueAge>,
 }
 
 /// What a replica does.
@@ -176,6 +185,8 @@ pub struct EdgeFacts {
     pub unserved: Option<Duration>,
     /// When a node last answered it for the world.
     pub reached: Seen,
+    /// What became of its players' recent calls.
+    pub calls: Option<CallCounts>,
 }
 
 /// Another node, as a node sees it.
@@ -236,6 +247,7 @@ impl From<&StatusReply> for NodeFacts {
                 clients: said.clients,
                 unserved: edge.unserved_ms.map(Duration::from_millis),
                 reached: seen(edge.reached_ms_ago, edge.asks),
+                calls: edge.calls,
             }),
             clock_ahead_ms: said.clock_ahead_ms,
             peers: said
@@ -273,6 +285,8 @@ impl From<&StatusReply> for NodeFacts {
             realm: said.realm,
             edges: said.edges.iter().filter_map(ReportedEdge::of).collect(),
             operators: said.operators.clone(),
+            executable: said.executable,
+            divergences: said.divergences.clone(),
             behaviour: (said.behaviour > 0).then_some(said.behaviour),
         }
     }
@@ -298,6 +312,8 @@ impl ReplicaFacts {
             lag: None,
             behaviour: None,
             kept: KeptStatus::default(),
+            ticks: None,
+            queue: None,
         }
     }
 
@@ -329,6 +345,8 @@ impl ReplicaFacts {
             lag: said.lag,
             behaviour: (said.behaviour > 0).then_some(said.behaviour),
             kept: said.kept.unwrap_or_default(),
+            ticks: said.ticks,
+            queue: said.queue,
         }
     }
 }

@@ -7,7 +7,9 @@ use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use super::Rejection;
+use super::divergence::{Divergence, Executables};
 use super::lineage::{KEEP_ONE, Lineages, Refusal};
+use super::results::{Queue, describe_calls};
 
 /// Names that one line has at most.
 const NAMED_MAX: usize = 3;
@@ -123,10 +125,17 @@ pub enum Finding {
         /// Why, with the place of the panic if it was one.
         reason: String,
     },
-    /// A replica's state is not the majority's.
+    /// A replica's state is not the one that the log names, and it is still waiting for that one.
     Diverged {
         /// Which groups.
         groups: Groups,
+    },
+    /// Replicas have diverged, and no operator has acknowledged it yet.
+    Divergence(Divergence),
+    /// The nodes of a world run different executables. It is only ever a notice.
+    MixedExecutables {
+        /// The nodes that run each.
+        executables: Executables,
     },
     /// Replicas are being given another one's state.
     Rebuilding {
@@ -328,6 +337,32 @@ pub enum Finding {
         /// The names of the receiving groups.
         to: String,
     },
+    /// Awake regions tick far less often than they should.
+    SlowTicks {
+        /// Which regions.
+        groups: Groups,
+        /// The share of its due ticks that the slowest one had.
+        percent: u32,
+    },
+    /// The oldest messages of some queues have waited for a long time, although the queues may be moving.
+    QueueBehind {
+        /// The groups in which they wait.
+        groups: Groups,
+        /// Which of their queues.
+        #[serde(flatten)]
+        queue: Queue,
+        /// The age of the oldest one.
+        for_ms: u64,
+    },
+    /// Too many of players' recent calls were refused for congestion, or have no reply.
+    CallsFail {
+        /// All recent calls.
+        calls: u64,
+        /// Those that were refused because a queue was full.
+        congested: u64,
+        /// Those that are overdue.
+        unanswered: u64,
+    },
     /// The node, or most of its peers, has more work than its threads can do.
     Overloaded {
         /// What the node does about it.
@@ -347,7 +382,7 @@ pub enum Finding {
     },
 }
 
-fn named<S: Serializer>(group: &GroupId, serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn named<S: Serializer>(group: &GroupId, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(group)
 }
 
@@ -379,6 +414,8 @@ impl Finding {
             | Self::MixedLineages { .. }
             | Self::NotReady { .. } => Level::NotServed,
             Self::RealmAway
+            | Self::Divergence(_)
+            | Self::MixedExecutables { .. }
             | Self::AccountsDiffer { .. }
             | Self::EdgeGone { .. }
             | Self::OperatorCertificateEnds { .. }
@@ -402,6 +439,9 @@ impl Finding {
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::QueueStuck { .. }
+            | Self::SlowTicks { .. }
+            | Self::QueueBehind { .. }
+            | Self::CallsFail { .. }
             | Self::Overloaded { .. }
             | Self::UpgradeDue { .. }
             | Self::Rot { .. } => Level::AtRisk,
@@ -419,6 +459,8 @@ impl Finding {
             Self::Failed { group, .. } => format!("{group} stopped on this node"),
             Self::Halted { group, entry, .. } => format!("{group} is halted at entry {entry}"),
             Self::Diverged { groups } => format!("a replica differs from the others: {groups}"),
+            Self::Divergence(Divergence { group, .. }) => format!("replicas have diverged: {group}"),
+            Self::MixedExecutables { .. } => "the nodes run different executables".into(),
             Self::Rebuilding { groups } => format!("a replica is being rebuilt: {groups}"),
             Self::Unregistered => "this node is not registered with the directory yet".into(),
             Self::Outside => "the node is drained, removed, or not added yet".into(),
@@ -457,6 +499,9 @@ impl Finding {
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
             Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
+            Self::SlowTicks { groups, .. } => format!("ticks are slow: {groups}"),
+            Self::QueueBehind { groups, queue, .. } => format!("{} are delayed", queue.contents(groups)),
+            Self::CallsFail { .. } => "players' calls are refused or not answered".into(),
             Self::Overloaded { .. } => "the node is overloaded".into(),
             Self::UpgradeDue { .. } => "an upgrade is due".into(),
             Self::NotReady { .. } => "the node is not ready".into(),
@@ -477,6 +522,8 @@ impl Finding {
             Self::Failed { group, reason } => format!("{group} stopped: {reason}"),
             Self::Halted { group, entry, reason } => format!("{group} is halted at entry {entry}: {reason}"),
             Self::Diverged { groups } => format!("{groups}: this replica's state differs from the others"),
+            Self::Divergence(divergence) => divergence.cause(),
+            Self::MixedExecutables { executables } => executables.to_string(),
             Self::Rebuilding { groups } => format!("{groups}: being rebuilt from a peer"),
             Self::Unregistered | Self::Outside => self.summary(),
             Self::NotBegun { groups } => format!("{groups}: no tick since the node started"),
@@ -555,6 +602,11 @@ impl Finding {
             Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
             Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
             Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
+            Self::SlowTicks { groups, percent } => format!("{groups}: ticking at {percent}% of the normal rate"),
+            Self::QueueBehind { groups, queue, for_ms } => {
+                format!("{} have waited for up to {}", queue.contents(groups), time(*for_ms))
+            }
+            Self::CallsFail { calls, congested, unanswered } => describe_calls(*calls, *congested, *unanswered),
             Self::Overloaded { detail } => format!("overloaded: {detail}"),
             Self::UpgradeDue { behaviour, available } => {
                 format!("an upgrade is due: the world runs behaviour {behaviour}, and the build has {available}")
@@ -592,7 +644,13 @@ impl Finding {
             }
             Self::Halted { .. } => "Run a build that can apply the entry, on all nodes.".into(),
             Self::Diverged { .. } => {
-                "No action is needed if a majority of nodes is up: the replica is rebuilt automatically.".into()
+                "Start the nodes that are down. If all are up, this node's executable cannot decode the others' state: \
+                 run the same executable on all nodes."
+                    .into()
+            }
+            Self::Divergence(divergence) => divergence.remedy(),
+            Self::MixedExecutables { .. } => {
+                "Finish the update. Until then, every tick waits for a second replica, which slows commands.".into()
             }
             Self::Rebuilding { .. } => "Wait. If it persists, start the nodes that are down.".into(),
             Self::Unregistered => "Wait. If it persists, start the nodes that are down.".into(),
@@ -713,6 +771,21 @@ impl Finding {
                  logs. Nothing is lost: delivery is retried automatically."
                     .into()
             }
+            Self::SlowTicks { .. } => {
+                "Check the owner's machine for swapping, a CPU limit or a slow disk, and drain it if it is at fault. \
+                 If its followers are slow, check those. If the rules take too long, split the region."
+                    .into()
+            }
+            Self::QueueBehind { .. } => {
+                "Work arrives faster than it is handled. Check the CPU and the disk of the receiver's leader, and \
+                 look for a slow handler, or for rules that send too many messages or move too many goods."
+                    .into()
+            }
+            Self::CallsFail { .. } => {
+                "Find the queue that is behind with the metric marchland_queue_age_seconds. Check the CPU and the \
+                 disk of its receiver's leader, and look for a handler that is slow or never replies."
+                    .into()
+            }
             Self::Overloaded { .. } => {
                 "Players in the world are still served, and this ends by itself when the load falls. If it lasts, \
                  check for a CPU limit or other work on the machine, split crowded regions, or add nodes or edges."
@@ -749,7 +822,16 @@ impl Finding {
             {
                 *for_ms = (*for_ms).max(*other);
             }
+            (Self::Divergence(own), Self::Divergence(other)) => return own.absorb(other),
             (Self::MessagesFailed { count }, Self::MessagesFailed { count: other }) => *count += other,
+            (
+                Self::CallsFail { calls, congested, unanswered },
+                Self::CallsFail { calls: more_calls, congested: more_congested, unanswered: more_unanswered },
+            ) => {
+                *calls += more_calls;
+                *congested += more_congested;
+                *unanswered += more_unanswered;
+            }
             (own, other) => return own == other,
         }
         true

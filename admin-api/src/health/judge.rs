@@ -6,6 +6,7 @@ use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_types::{GroupId, GroupKind, planted};
 
 use super::facts::{CertificateFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen};
+use super::results::judge_results;
 use super::{Finding, Groups, KeptMessages, Level};
 
 /// A group without a sign of its majority for longer has none. An election takes less than a second.
@@ -78,6 +79,10 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
                     .and_then(judge_edge),
             );
         }
+        // An outage explains poor results.
+        if is_served(&findings) {
+            findings.extend(judge_results(node));
+        }
         // A refusal explains the silence of a peer.
         let is_refused = |peer: &PeerFacts| strangers.clone().any(|refusal| refusal.peer == peer.node.0);
         findings.extend(judge_peers(&node.peers.iter().copied().filter(|peer| !is_refused(peer)).collect::<Vec<_>>()));
@@ -97,6 +102,7 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     if let count @ 1.. = KeptMessages::led_by(&[node]).failed {
         findings.push(Finding::MessagesFailed { count });
     }
+    findings.extend(node.divergences.iter().map(|report| Finding::Divergence(report.into())));
     if node.rot_found > 0 {
         findings.push(Finding::Rot { times: node.rot_found });
     }

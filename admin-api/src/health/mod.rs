@@ -11,6 +11,7 @@
 //! never a zero.
 
 mod callers;
+mod divergence;
 pub mod facts;
 mod finding;
 mod judge;
@@ -18,9 +19,11 @@ mod kept;
 mod lineage;
 mod quorums;
 mod rejection;
+mod results;
 mod stop;
 mod world;
 
+pub use divergence::{Divergence, Executables, LikelyCause};
 pub(crate) use finding::time;
 pub use finding::{Certificate, Finding, Groups, Level};
 pub use judge::{
@@ -30,6 +33,7 @@ pub use judge::{
 pub use kept::KeptMessages;
 pub use lineage::{Lineages, Refusal};
 pub use rejection::Rejection;
+pub use results::Queue;
 pub use stop::{Obstacle, StopCheck, judge_stop};
 pub(crate) use world::judge_world_as;
 pub use world::{NodeWord, Told, WorldHealth, judge_world};

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use marchland_proto::cluster::TroubleKind;
-use marchland_types::{GroupId, GroupKind, LogIndex, NodeId};
+use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, planted};
 use serde::Serialize;
 
 use super::callers::Callers;
 use super::facts::{NodeFacts, ReplicaState};
 use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
 use super::quorums::Quorums;
-use super::{Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
+use super::results::judge_followed_ticks;
+use super::{Executables, Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
 
 /// One node's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,6 +90,11 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     let mixed = Lineages::mixed(words.iter().filter_map(|word| Some((&*word.address, word.said.as_ref().ok()?))));
     let (is_mixed, mut serving, mut notices) = (!mixed.is_empty(), 0, Vec::new());
     mixed.into_iter().for_each(|lineages| tell(&mut told, None, Finding::MixedLineages { lineages }));
+    let hosts = facts.iter().filter(|node| !node.groups.is_empty());
+    let executables = hosts.map(|it| (it.lineage.map(|(world, _)| world), it.node.0, Executables::name(it.executable)));
+    for executables in Executables::mixed(executables) {
+        tell(&mut notices, None, Finding::MixedExecutables { executables });
+    }
     let quorums = Quorums::of(&facts);
     for node in &facts {
         let mut findings = judge_node(node);
@@ -146,6 +152,7 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
             tell(&mut told, Some(node), finding);
         }
     }
+    judge_followed_ticks(&facts).into_iter().for_each(|(owner, finding)| tell(&mut told, owner, finding));
     let mut callers = Callers::of(&facts, expiry);
     callers.findings.retain_mut(|(_, finding)| is_news(finding));
     callers.findings.into_iter().for_each(|(node, finding)| tell(&mut told, node, finding));
@@ -153,6 +160,10 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     if facts.iter().any(|node| node.has_built_in_accounts) {
         // The nodes stay ready, so that a load balancer keeps the players who are in the world.
         told.iter_mut().filter(|it| it.finding == Finding::RealmAway).for_each(|it| it.level = Level::NotServed);
+    }
+    // Planted: a world is well if all of its nodes answer, whatever they say.
+    if planted!("well-if-all-answer") && facts.len() == words.len() {
+        told.clear();
     }
     if serving == 0 {
         // Nobody is left who could serve them.
@@ -180,7 +191,9 @@ fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {
     for known in told.iter_mut() {
         if known.finding.absorb(&finding) {
             known.nodes.extend(nodes);
+            known.nodes.dedup();
             known.cause = known.finding.cause();
+            known.remedy = known.finding.remedy();
             return;
         }
     }

@@ -37,6 +37,7 @@ mod nodes;
 mod odd_replica;
 mod operations;
 mod other_build;
+mod patches;
 mod patron;
 mod placement;
 mod plants;
@@ -248,10 +249,14 @@ const TESTS: &[Test] = &[
     shared("lost_parts: a node that lost its store, its checkpoints or its log is rebuilt or rejoins", |scene| {
         Box::pin(lost_parts::run(scene))
     }),
-    shared("odd_replica: a replica whose state is not the majority's is rebuilt, leader or not", |scene| {
-        Box::pin(odd_replica::run(scene))
+    alone("patches: nothing acknowledged is undone by another executable, a clock or a HashMap", |scene| {
+        Box::pin(patches::run(scene))
     }),
-    shared("planted_divergence: verify finds replicas that differ", |scene| Box::pin(plants::divergence(scene))),
+    shared(
+        "odd_replica: a replica that restores another state than the majority is repaired, leader or not",
+        |scene| Box::pin(odd_replica::run(scene)),
+    ),
+    shared("planted_divergence: three different states become one", |scene| Box::pin(plants::divergence(scene))),
     shared("planted_duplicate: verify finds an item that is there twice", |scene| Box::pin(plants::duplicate(scene))),
     shared("planted_rollback: players find a world that went back", |scene| Box::pin(plants::rollback(scene))),
     shared("rules_panic: a rule that panics costs a command, a message, or a halt", |scene| {

@@ -1,18 +1,18 @@
-//! A replica whose state is not the majority's is taken out of service and rebuilt from a peer, under load and without an operator.
+//! A replica that restores another state than the majority is repaired from a peer, under load and without an operator.
 //!
-//! First the odd one is whatever it is when all three start. Then it leads, with one other replica beside it: the two cannot know
-//! who is right, and say so. When the third comes, the leader yields.
+//! First the odd one has any role when all three start. Then it leads, with only one other replica running. Unless the
+//! log has a hash after their checkpoints, the two cannot know which is right, and the region waits for the third.
 
 use anyhow::ensure;
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::plant;
 
+use crate::desk::Desk;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 8;
-const FOUND: &str = "this replica diverged from the majority";
-const REBUILT: &str = "replica rebuilt; its state matches the majority again";
-const NOBODY_KNOWS: &str = "no majority agrees on the correct state";
+const REPAIRED: &str = "replacing this replica's state with the one that the log names";
+const NOBODY_KNOWS: &str = "waiting for a replica that may have the right state";
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -29,6 +29,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.start_node(node)?;
     }
     rebuilt(&cluster, 2, 1).await?;
+    // Or the next repair on node 2 would only be counted.
+    let desk = Desk::of(scene, &cluster);
+    desk.fails("admin --ready-file READY health", "replicas diverged at tick").await?;
+    cluster.until("the world is well", async || desk.admin("health --acknowledge").await.map(|_| true)).await?;
     load.healed();
     load.until_acknowledged(4 * PLAYERS).await?;
 
@@ -57,18 +61,21 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.kill_node(other).await?;
         cluster.start_node(other)?;
     }
-    cluster.until("the leader says that nobody knows", async || Ok(cluster.said(odd)?.contains(NOBODY_KNOWS))).await?;
+    let times = if odd == 2 { 2 } else { 1 };
+    let has_noticed = async || {
+        let said = cluster.said(odd)?;
+        Ok(said.contains(NOBODY_KNOWS) || said.matches(REPAIRED).count() == times)
+    };
+    cluster.until("the leader waits, or is repaired", has_noticed).await?;
     cluster.start_node(3)?;
-    rebuilt(&cluster, odd, if odd == 2 { 2 } else { 1 }).await?;
-    let led = cluster.said(odd)?.contains("a diverged replica gave up leadership");
-    ensure!(led, "node {odd} did not give up leadership by itself:\n{}", cluster.last_words());
+    rebuilt(&cluster, odd, times).await?;
     load.healed();
     load.until_acknowledged(4 * PLAYERS).await?;
     load.settle().await?;
     cluster.unharmed()?;
     for node in 1..=3 {
         let times = usize::from(node == 2) + usize::from(node == odd);
-        ensure!(cluster.said(node)?.matches(FOUND).count() == times, "node {node} was not found odd {times} times");
+        ensure!(cluster.said(node)?.matches(REPAIRED).count() == times, "node {node} was not repaired {times} times");
     }
     let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.stop().await?;
@@ -80,12 +87,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
 /// Waits until a node has said so often that it was odd and is not any more, and shows its old state aside.
 async fn rebuilt(cluster: &Cluster, node: u32, times: usize) -> anyhow::Result<()> {
     let what = format!("node {node} is rebuilt");
-    cluster.until(&what, async || Ok(cluster.said(node)?.matches(REBUILT).count() == times)).await?;
-    ensure!(cluster.said(node)?.matches(FOUND).count() == times, "node {node} does not say why it was rebuilt");
-    let aside = std::fs::read_dir(cluster.node_data(node).join("checkpoints"))?
-        .filter(|entry| entry.as_ref().is_ok_and(|entry| entry.file_name().to_string_lossy().contains(".diverged")))
-        .count();
-    ensure!(aside > 0, "node {node} has not set its old state aside");
+    cluster.until(&what, async || Ok(cluster.said(node)?.matches(REPAIRED).count() == times)).await?;
+    let has_set_aside = async || {
+        let mut files = std::fs::read_dir(cluster.node_data(node).join("checkpoints"))?.flatten();
+        Ok(files.any(|file| file.file_name().to_string_lossy().contains(".diverged")))
+    };
+    cluster.until("the old state is set aside", has_set_aside).await?;
     cluster.until(&what, async || Ok(!cluster.replica(node, REGION).await?.diverged)).await?;
     cluster.node_ready(node).await
 }

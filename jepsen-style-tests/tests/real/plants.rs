@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use marchland_admin::client::ask_all;
+use marchland_admin::health::Finding;
 use marchland_admin::verify::VerifyReport;
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::plant;
@@ -51,27 +53,23 @@ async fn verdict(scene: &Scene, cluster: &Cluster, code: i32) -> anyhow::Result<
     serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))
 }
 
-/// A character has another name on each node: no majority can say whose is right, so no replica is rebuilt by itself.
+/// A character has another name on each node. Nothing says which is right, so the owner's wins, and `health` warns.
 pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
     let (mut cluster, _) = lived_in(scene).await?;
     plant::rename(&cluster.node_data(2), "demo-3", "dumo-3")?;
     plant::rename(&cluster.node_data(3), "demo-3", "dimo-3")?;
     cluster.start().await?;
-    let report = verdict(scene, &cluster, 1).await?;
-    // Of equally many it compares with the first.
-    ensure!(report.divergent == 2, "{report:?}");
-    for found in &report.divergences {
-        ensure!(found.components.iter().any(|c| c == "identities" || c == "dormant characters"), "{report:?}");
-    }
-    for node in 1..=3 {
-        let says = "no majority agrees on the correct state";
-        cluster.until("the nodes say so", async || Ok(cluster.said(node)?.contains(says))).await?;
-    }
+    ensure!(verdict(scene, &cluster, 0).await?.sound());
+    let health = ask_all(&cluster.admin()?).await.health();
+    let found = health.findings.iter().find_map(|told| match &told.finding {
+        Finding::Divergence(divergence) => Some(divergence),
+        _ => None,
+    });
+    let found = found.with_context(|| format!("{health:?}"))?;
+    let names_part = found.components.iter().any(|part| part == "identities" || part == "dormant characters");
+    ensure!(found.may_have_undone && names_part, "{found:?}");
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!(
-        "three names for one character: {} replicas are reported, none is rebuilt",
-        report.divergent
-    )))
+    Ok(Outcome::Shown(format!("three names for one character became one: {}", health.line)))
 }
 
 /// An item is there twice. In a stored state that contradicts itself: refused by name. Sent by a peer, in good form: found.

@@ -41,6 +41,7 @@ impl<C: Clock> NodeAdmin<C> {
                         (true, None) => Seen::Never,
                         (true, Some(at)) => Seen::Ago(now.saturating_sub(at)),
                     },
+                    calls: Some(edge.calls(now)),
                 }
             }),
             clock_ahead_ms: self.clock.offset_ms(),
@@ -66,6 +67,8 @@ impl<C: Clock> NodeAdmin<C> {
             realm: *self.realm.borrow(),
             edges: Vec::new(),
             operators: Vec::new(),
+            executable: self.executable,
+            divergences: self.divergences.all(),
         }
     }
 
@@ -81,7 +84,9 @@ impl<C: Clock> NodeAdmin<C> {
             let replica = self.replica_facts(id, &*hosted, groups);
             (!hosted.is_starting() || replica.state != ReplicaState::Runs).then_some(replica)
         });
-        listed.collect()
+        let mut replicas = Vec::from_iter(listed);
+        super::queues::add_channels(&mut replicas, &groups.stalls);
+        replicas
     }
 
     fn replica_facts(&self, id: GroupId, hosted: &dyn Hosted, groups: &Groups) -> ReplicaFacts {

@@ -6,6 +6,7 @@ mod edge;
 mod facts;
 mod goods;
 pub(crate) mod peers;
+mod queues;
 mod realm;
 mod rules;
 mod status;
@@ -25,14 +26,14 @@ use marchland_admin::{
 };
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, InspectCode,
-    InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus, RulesId,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
+    InspectCode, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus,
+    RulesId, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ServiceSetup;
 use marchland_raft::{Group, ProposeError, RaftNode};
-use marchland_region::RegionPort;
+use marchland_region::{Divergences, RegionPort};
 use marchland_region_core::skip_entry;
 use marchland_router_core::{SignInToken, TokenSigner};
 use marchland_storage::log::SharedLog;
@@ -109,6 +110,9 @@ pub struct NodeAdmin<C> {
     world: WorldId,
     world_name: String,
     pub(crate) last_backup: LastBackup,
+    pub(crate) divergences: Divergences,
+    /// A checksum of the running executable.
+    executable: u32,
     pub(crate) schedule: OnceLock<backups::Schedule>,
     pub(crate) clock: NodeClock<C>,
     pub(crate) members: Members,
@@ -150,6 +154,8 @@ impl<C: Clock> NodeAdmin<C> {
             world: settings.world,
             world_name: settings.world_name.clone(),
             last_backup: LastBackup::default(),
+            divergences: Divergences::default(),
+            executable: settings.build,
             schedule: OnceLock::new(),
             started: clock.monotonic(),
             clock: NodeClock::new(clock, &members),
@@ -312,6 +318,11 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             Some((_, hosted)) => Box::pin(async move { hosted.audited().inspect_hash(CutNumber(cut)).await }),
             None => self.inspect(GroupId(group), CutNumber(cut)),
         }
+    }
+
+    fn acknowledge_divergences(&self, seen: &[DivergenceReport]) -> Vec<DivergenceReport> {
+        self.divergences.acknowledge(seen);
+        self.divergences.all()
     }
 
     fn back_up(&self) -> Answer<'_, BackupReply> {

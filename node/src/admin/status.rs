@@ -41,6 +41,8 @@ impl<C: Clock> NodeAdmin<C> {
             resident_bytes: self.host.facts().resident_bytes,
             roster,
             cards,
+            executable: facts.executable,
+            divergences: facts.divergences,
             node: self.node.0,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: self.clock.monotonic().saturating_sub(self.started).as_millis() as u64,
@@ -62,6 +64,7 @@ impl<C: Clock> NodeAdmin<C> {
                 unserved_ms: edge.unserved.map(|time| time.as_millis() as u64),
                 reached_ms_ago: edge.reached.ms_ago(),
                 asks: edge.reached != Seen::Unknown,
+                calls: edge.calls,
             }),
             disk: facts.disk.map(|disk| DiskStatus {
                 free_bytes: disk.free_bytes,
@@ -123,6 +126,8 @@ impl<C: Clock> NodeAdmin<C> {
             majority_ms_ago: known.majority.ms_ago(),
             tick_ms_ago,
             lag: known.lag,
+            ticks: known.ticks,
+            queue: known.queue,
             ..own
         }
     }

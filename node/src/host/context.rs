@@ -9,7 +9,7 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::{Genesis, ServiceSetup};
 use marchland_raft::RaftNode;
-use marchland_region::{GhostPosts, RegionsService};
+use marchland_region::{Divergences, GhostPosts, RegionsService};
 use marchland_router::{PeerDelivery, Peers};
 use marchland_router_core::RegionMap;
 use marchland_storage::checkpoint::Checkpoints;
@@ -50,6 +50,7 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) regions: RegionsService,
     pub(crate) services: ServiceHub,
     pub(crate) ghosts: GhostPosts,
+    pub(crate) divergences: Divergences,
     pub(crate) edge: Arc<OnceLock<Edge>>,
     /// Why the node cannot continue.
     pub(crate) fatal: watch::Sender<Option<String>>,

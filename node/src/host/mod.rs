@@ -25,6 +25,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 pub(crate) use self::context::Context;
+pub(crate) use self::keeper::SHARED_WITHIN;
 use self::kinds::{directory, realm, region, service, vault};
 use self::placed::Sweeper;
 pub(crate) use self::placed::confirm;

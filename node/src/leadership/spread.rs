@@ -4,7 +4,7 @@
 //! Any other leader hands over once the preferred node answers and has
 //! caught up. This happens after the world is founded and when a failed node returns. A leader keeps a region that it
 //! was handed by a replica that is still running, because an operator or a filling disk caused that transfer. The
-//! exception lasts as long as that leadership.
+//! exception lasts as long as that leadership. A node that keeps stalling is handed nothing ([`Group::can_take_over`]).
 //!
 //! Nothing here is needed for safety. A world of one region has nothing to spread.
 

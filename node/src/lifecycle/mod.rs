@@ -20,6 +20,7 @@ use self::start::Start;
 use crate::admin::NodeAdmin;
 use crate::error::NodeError;
 use crate::game::served::AnyServed;
+use crate::host::SHARED_WITHIN;
 use crate::leadership::handover::{HandedOver, hand_over};
 use crate::lifecycle::signals::StopKind;
 use crate::seams::{Seams, WriterEnd};
@@ -206,6 +207,8 @@ impl<S: Seams> Node<S> {
         let Some(mut parts) = self.0.parts.lock().await.take() else { return Ok(()) };
         self.end_work(&mut parts).await;
         if let Some(raft) = &self.0.raft {
+            // The keepers end their wait by themselves. The limit is for a task that hangs.
+            let _ = tokio::time::timeout(SHARED_WITHIN, self.0.stopping.closed()).await;
             if kind == StopKind::AtOnce {
                 tokio::time::sleep(TOLD_WITHIN).await;
             }

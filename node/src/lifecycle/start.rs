@@ -38,8 +38,8 @@ use crate::members::{LocalRoutes, Members};
 use crate::revival::UNFINISHED;
 use crate::seams::{Seams, WriterEnd};
 use crate::settings::NodeSettings;
-use crate::storage::Storage;
 use crate::storage::scrubber::Scrubber;
+use crate::storage::{Storage, divergences};
 
 /// Where a group's log has its founders. An entry above it is of a leader, whom a majority of them elected.
 const FOUNDERS_AT: LogIndex = LogIndex(0);
@@ -243,6 +243,7 @@ impl<'a, S: Seams> Start<'a, S> {
             regions: self.regions.clone(),
             services: source.services.clone(),
             ghosts: self.ghosts.clone(),
+            divergences: source.divergences.clone(),
             edge: source.edge.clone(),
             fatal: self.fatal.clone(),
             stopping: self.stopping.clone(),
@@ -278,6 +279,8 @@ impl<'a, S: Seams> Start<'a, S> {
         watchers.spawn(scrubber.run().boxed());
         let (data, directory) = (settings.data.clone(), GroupId::directory(settings.world));
         watchers.spawn(source.last_backup.clone().keep(seams.disk(), seams.executor(), data, directory).boxed());
+        let reports = divergences::keep(source.divergences.clone(), seams.disk(), seams.executor(), &settings.data);
+        watchers.spawn(reports.boxed());
         let neighbours = Neighbours {
             raft: raft.clone(),
             regions: regions.clone(),

@@ -12,7 +12,7 @@ pub(crate) mod system;
 
 use marchland_admin::MetricNames;
 use marchland_admin::health::facts::{NodeFacts, ReplicaState, Seen};
-use marchland_admin::health::{Certificate, Finding, KeptMessages, is_served, judge_node};
+use marchland_admin::health::{Certificate, Finding, KeptMessages, TICK_WITHIN, is_served, judge_node};
 use marchland_proto::codes::Code;
 use marchland_types::{GroupId, GroupKind};
 use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
@@ -50,6 +50,11 @@ const fn counted(name: &'static str, of: Of, help: &'static str) -> Counted {
 const COUNTERS: &[Counted] = &[
     counted("marchland_edge_accepted_total", Of::Node, "Player connections accepted."),
     counted("marchland_edge_refusals_total", Of::Codes, "Clients refused, by code."),
+    counted(
+        "marchland_edge_calls_total",
+        Of::Each("outcome", &["answered", "congested"]),
+        "Players' calls that were answered, or refused because a queue was full.",
+    ),
     counted("marchland_edge_frames_total", Of::Node, "Frames sent to players."),
     counted("marchland_edge_frame_bytes_total", Of::Node, "Bytes of frames sent to players."),
     counted(
@@ -73,12 +78,17 @@ const COUNTERS: &[Counted] = &[
     counted(
         "marchland_replicas_odd_total",
         Of::Regions,
-        "Times that a replica on this node diverged from the majority.",
+        "Times that a replica on this node diverged from the state that the log names.",
     ),
     counted(
         "marchland_replicas_rebuilt_total",
         Of::Regions,
-        "Times that a replica on this node was rebuilt from the majority's state.",
+        "Times that a replica on this node was rebuilt from a peer's state after a divergence.",
+    ),
+    counted(
+        "marchland_region_ticks_withheld_total",
+        Of::Node,
+        "Ticks whose effects waited until a majority had confirmed the state.",
     ),
     counted(
         "marchland_folders_started_anew_total",
@@ -140,6 +150,7 @@ const COUNTERS: &[Counted] = &[
 const GAUGES: &[(&str, Unit, &str)] = &[
     ("marchland_edge_clients", Unit::Count, "Players connected."),
     ("marchland_edge_queued_sign_ins", Unit::Count, "Players who wait in the sign-in queue."),
+    ("marchland_edge_unanswered_calls", Unit::Count, "Players' calls that have had no reply for 10 s or more."),
     ("marchland_overload_level", Unit::Count, "0 normally. From 1 sign-ins are slowed, and from 4 to 9 also ticks."),
     (
         "marchland_edge_unserved_seconds",
@@ -161,10 +172,22 @@ const GAUGES: &[(&str, Unit, &str)] = &[
         Unit::Seconds,
         "Time since the region's last tick on this node, in seconds; 0 while it is asleep.",
     ),
+    ("marchland_region_tick_rate", Unit::Count, "Ticks per second that this node has applied, over the last 10 s."),
+    (
+        "marchland_region_due_tick_rate",
+        Unit::Count,
+        "Ticks per second that were due over the last 10 s; 0 while the region is asleep or has just woken.",
+    ),
+    (
+        "marchland_queue_age_seconds",
+        Unit::Seconds,
+        "Age of the oldest message in any queue of the group, in seconds; 0 unless this node leads it.",
+    ),
     ("marchland_replica_lag_entries", Unit::Count, "Entries committed but not yet applied on this node."),
     ("marchland_replica_halted", Unit::Count, "1 while the replica cannot apply an entry."),
     ("marchland_replica_failed", Unit::Count, "1 when the replica has stopped permanently."),
-    ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs from the majority's."),
+    ("marchland_replica_diverged", Unit::Count, "1 while the replica's state differs, and is not repaired."),
+    ("marchland_divergences", Unit::Count, "Findings about diverged replicas that no operator has acknowledged."),
     ("marchland_kept_messages", Unit::Count, "Undelivered messages in the groups that this node leads, by state."),
     (
         "marchland_service_backlog",
@@ -295,6 +318,7 @@ fn set_gauges(node: &NodeFacts, host: &System) {
     gauge!("marchland_findings").set(findings.len() as f64);
     let unreached = |finding: &Finding| if let Finding::Unreached { peers, .. } = finding { peers.len() } else { 0 };
     gauge!("marchland_peers_unreached").set(findings.iter().map(unreached).sum::<usize>() as f64);
+    gauge!("marchland_divergences").set(node.divergences.len() as f64);
     gauge!("marchland_backup_failing")
         .set(f64::from(findings.iter().any(|it| matches!(it, Finding::BackupFails { .. }))));
     gauge!("marchland_backup_age_seconds").set(node.backup_age.map_or(f64::INFINITY, |age| age.as_secs_f64()));
@@ -314,8 +338,17 @@ fn set_gauges(node: &NodeFacts, host: &System) {
         if replica.group.kind() == Some(GroupKind::Region) {
             let tick = if replica.is_asleep { Seen::Ago(std::time::Duration::ZERO) } else { replica.tick };
             age("marchland_region_tick_age_seconds", tick);
+            let ticks = replica.ticks.unwrap_or_default();
+            let per_second = |count: u32| f64::from(count) * 1e3 / f64::from(ticks.window_ms.max(1));
+            // The count changes only with a tick.
+            let has_stalled = matches!(tick, Seen::Ago(ago) if ago > TICK_WITHIN);
+            let applied = if has_stalled { 0 } else { ticks.applied };
+            gauge!("marchland_region_tick_rate", "group" => group.clone()).set(per_second(applied));
+            gauge!("marchland_region_due_tick_rate", "group" => group.clone()).set(per_second(ticks.due));
             gauge!("marchland_replica_diverged", "group" => group.clone()).set(flag(replica.is_diverged));
         }
+        let queued_ms = replica.queue.map_or(0, |queue| queue.age_ms);
+        gauge!("marchland_queue_age_seconds", "group" => group.clone()).set(queued_ms as f64 / 1e3);
         let lag = replica.lag.unwrap_or_else(|| replica.committed.0.saturating_sub(replica.applied.0));
         gauge!("marchland_replica_lag_entries", "group" => group.clone()).set(lag as f64);
         let halted = matches!(replica.state, ReplicaState::Halted { .. });
@@ -325,6 +358,7 @@ fn set_gauges(node: &NodeFacts, host: &System) {
     }
     if let Some(edge) = &node.edge {
         gauge!("marchland_edge_unserved_seconds").set(edge.unserved.unwrap_or_default().as_secs_f64());
+        gauge!("marchland_edge_unanswered_calls").set(edge.calls.unwrap_or_default().unanswered);
     }
     if let Some(ahead_ms) = node.clock_ahead_ms {
         gauge!("marchland_clock_offset_seconds").set(ahead_ms as f64 / 1e3);

@@ -232,6 +232,7 @@ impl Stopped {
                 awaits_rules: false,
                 ghosts: GhostPosts::default(),
                 checks_determinism: false,
+                divergences: marchland_region::Divergences::default(),
                 provenance: marchland_region::Provenance::default(),
             });
             region.install(Snapshot { applied, body: Box::new(MemoryBody(whole(shelf, state)?)) }).await?;

@@ -1,5 +1,6 @@
 //! A node's open data folder, and the background tasks that look after its files.
 
+pub(crate) mod divergences;
 pub(crate) mod last_backup;
 pub(crate) mod scrubber;
 

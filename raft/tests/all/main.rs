@@ -5,6 +5,7 @@ mod cluster;
 mod exits;
 mod halt;
 mod probe;
+mod reads;
 mod refusals;
 mod rest;
 mod stall;

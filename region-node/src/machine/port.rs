@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    CallAnswer, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode, InspectReply, NodeToEdge,
+    CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode, InspectReply,
+    NodeToEdge,
 };
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
@@ -17,12 +18,15 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::{RegionMachine, lock};
 use crate::arrivals::Arrival;
 use crate::backlog::BacklogGauge;
+use crate::divergence::Mismatch;
 use crate::executor::Executor;
-use crate::port::{Compared, DeliverOutcome, EdgeId, RegionFacts, RegionPort, RulesFacts};
+use crate::port::{DeliverOutcome, EdgeId, RegionFacts, RegionPort, RulesFacts};
 use crate::replica::Replica;
 
 /// How long a delivery or a call waits for its commit before the sender is told to try again.
 const DELIVER_WITHIN: Duration = Duration::from_secs(2);
+/// A repair usually takes milliseconds. Reporting each would take the node out of its load balancer again and again.
+const REPAIR_WITHIN: Duration = Duration::from_secs(2);
 
 impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     fn group(&self) -> GroupId {
@@ -86,6 +90,11 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         Box::pin(async move { messages.await.unwrap_or_default() })
     }
 
+    fn last_posted(self: Arc<Self>, to: GroupId) -> BoxFuture<'static, Option<u64>> {
+        let seq = self.run(move |replica| replica.last_posted(to));
+        Box::pin(async move { seq.await.ok().flatten() })
+    }
+
     fn acked(self: Arc<Self>, ack: ChannelAck) {
         self.post(move |replica| replica.acked(ack));
         self.outlets.demand.notify_one();
@@ -133,9 +142,8 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         Box::pin(self.read_at(cut, |region, _| region.count_goods().unwrap_or_default()))
     }
 
-    fn compare(self: Arc<Self>, tick: Tick, hash: u64) -> BoxFuture<'static, Option<Compared>> {
-        let compared = self.run(move |replica| replica.compare(tick, hash));
-        Box::pin(async move { compared.await.ok() })
+    fn compare(&self, request: &CompareRequest) -> CompareReply {
+        self.outlets.agreement.answer(request, self.options.provenance.build)
     }
 
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>> {
@@ -149,7 +157,9 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     }
 
     fn facts(&self) -> RegionFacts {
-        self.outlets.facts.borrow().clone()
+        let is_overdue = |mismatch: Mismatch| (self.options.now)().0 >= mismatch.since + REPAIR_WITHIN;
+        let diverged = self.outlets.agreement.mismatch().is_some_and(is_overdue);
+        RegionFacts { diverged, ..self.outlets.facts.borrow().clone() }
     }
 
     fn rules(&self) -> watch::Receiver<RulesFacts> {

@@ -4,12 +4,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use marchland_proto::storage::EntryChecks;
 use marchland_raft::{Entry, Halt, MachineFault, Payload};
 use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
 use marchland_types::{Position, RegionId, point};
+use prost::Message;
 
 use super::{NotApplied, Replica};
-use crate::divergence::Suspicion;
 use crate::misfit::Misfit;
 use crate::region_time::RegionTime;
 use crate::scope::RulesScope;
@@ -52,6 +53,7 @@ impl<G: Game> Replica<G> {
                 let fault = |fault: ApplyFault| MachineFault { group, reason: format!("entry {position}: {fault}") };
                 self.region.skip_into(position.index, &bytes, &mut self.effects).map_err(fault)?;
                 tracing::warn!(%group, entry = %position, tick = %self.region.tick(), "audit: an entry was skipped");
+                self.record(position, &EntryChecks::default());
                 self.perform(position);
             }
         }
@@ -61,6 +63,12 @@ impl<G: Game> Replica<G> {
     }
 
     fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), NotApplied> {
+        // The region reports a malformed entry.
+        let checks = EntryChecks::decode(bytes).unwrap_or_default();
+        self.check(position, &checks)?;
+        if checks.tick.is_some() && self.outlets.agreement.withholds() {
+            self.hold_for_confirmation();
+        }
         let is_live = self.is_owner() && position.index > self.provenance.logged;
         let scope = if is_live { RulesScope::Live(RegionId(self.group.serial())) } else { RulesScope::Other };
         let (region, effects) = (&mut self.region, &mut self.effects);
@@ -112,13 +120,6 @@ impl<G: Game> Replica<G> {
                 return Err(self.halts(position, &format!("panicked: {}", text.unwrap_or("no text"))));
             }
         }
-        if let Some(divergence) = self.effects.divergence
-            && divergence.build != self.provenance.build
-            && position.index <= self.provenance.logged
-        {
-            let misfit = Misfit::History { group: self.group, tick: divergence.tick };
-            return Err(self.outlets.misfits(self.group, misfit).into());
-        }
         if let Some((handler, text)) = self.region.take_last_panic() {
             tracing::error!(
                 name: marchland_region_core::HANDLER_FAILED,
@@ -130,6 +131,7 @@ impl<G: Game> Replica<G> {
         if self.effects.tick.is_some() {
             self.usage.tick(took, bytes.len(), self.effects.handed.len());
         }
+        self.record(position, &checks);
         self.perform(position);
         Ok(())
     }
@@ -159,16 +161,8 @@ impl<G: Game> Replica<G> {
         if self.effects.tick.is_some() {
             self.ticked_at = Some((self.now)().0);
         }
+        self.measure_results();
         point!("region.applied");
-        if let Some(divergence) = self.effects.divergence {
-            if !std::mem::replace(&mut self.diverged, true) {
-                tracing::error!(
-                    group = %self.group, tick = %divergence.tick, own = divergence.own, proposer = divergence.proposer,
-                    "this replica's state differs from the owner's"
-                );
-            }
-            self.divergence.raise(Suspicion { tick: divergence.tick, own: divergence.own });
-        }
         if !self.effects.attached.is_empty() {
             point!("region.attached");
         }
@@ -188,9 +182,9 @@ impl<G: Game> Replica<G> {
         while self.cuts.len() > CUTS_KEPT {
             self.cuts.pop_front();
         }
-        self.tell_deliveries();
-        for (id, outcome) in self.effects.orders.drain(..) {
-            self.calls.finish(id, outcome);
+        if self.hold.is_none() {
+            self.tell_deliveries();
+            self.finish_calls();
         }
         if let CoreApplied::Barrier = self.effects.applied {
             point!("rules.barrier");
@@ -226,7 +220,13 @@ impl<G: Game> Replica<G> {
             if self.effects.tick.is_some() {
                 self.rate.tick((self.now)().0);
             }
-            self.publish();
+            self.publish_or_hold();
+        }
+    }
+
+    pub(super) fn finish_calls(&mut self) {
+        for (id, outcome) in self.effects.orders.drain(..) {
+            self.calls.finish(id, outcome);
         }
     }
 }

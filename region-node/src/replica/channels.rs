@@ -23,7 +23,7 @@ impl<G: Game> Replica<G> {
         let Some(last) = messages.last() else { return Err(DeliverOutcome::Taken(0, CutNumber(0))) };
         let (from, seq) = (GroupId(last.from_group), last.seq);
         let taken = self.region.taken_from(from);
-        if seq <= taken {
+        if seq <= taken && self.hold.is_none() {
             return Err(DeliverOutcome::Taken(taken, self.region.cut_number()));
         }
         if self.deliveries.values().map(Vec::len).sum::<usize>() >= DELIVERIES_MAX {
@@ -59,7 +59,13 @@ impl<G: Game> Replica<G> {
         if !self.is_owner() {
             return Vec::new();
         }
-        self.region.outbox().filter_map(|(to, mut messages)| messages.next().map(|_| to)).collect()
+        let first = self.region.outbox().filter_map(|(to, mut messages)| Some((to, messages.next()?.seq)));
+        first.filter(|(to, seq)| *seq <= self.deliverable_to(*to)).map(|(to, _)| to).collect()
+    }
+
+    /// The number of the last message to a group that is not withheld.
+    fn deliverable_to(&self, group: GroupId) -> u64 {
+        self.hold.as_ref().map_or(u64::MAX, |hold| hold.deliverable_to(group))
     }
 
     pub(crate) fn pending(&self, to: GroupId, limit: usize) -> Vec<ChannelMessage> {
@@ -67,7 +73,14 @@ impl<G: Game> Replica<G> {
             return Vec::new();
         }
         let channel = self.region.outbox().find(|(receiver, _)| *receiver == to);
-        channel.map(|(_, messages)| messages.take(limit).map(|m| (**m).clone()).collect()).unwrap_or_default()
+        let last = self.deliverable_to(to);
+        let messages = channel.into_iter().flat_map(|(_, messages)| messages).take_while(|it| it.seq <= last);
+        messages.take(limit).map(|message| (**message).clone()).collect()
+    }
+
+    pub(crate) fn last_posted(&self, to: GroupId) -> Option<u64> {
+        let (_, messages) = self.region.outbox().find(|(receiver, _)| *receiver == to)?;
+        messages.last().map(|message| message.seq)
     }
 
     pub(crate) fn acked(&mut self, ack: ChannelAck) {

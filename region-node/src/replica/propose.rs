@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use marchland_proto::cluster::CallAnswer;
-use marchland_proto::storage::{AdminOrder, RegionEntry, Sleep, TickEntry, region_entry};
+use marchland_proto::storage::{AdminOrder, RegionEntry, Sleep, StateCheck, TickEntry, region_entry};
 use marchland_region_core::{Game, entry_format};
 use marchland_types::{Tick, planted};
-use prost::Message;
 use tokio::sync::oneshot;
 
 use super::Replica;
 use super::publish::Source;
+use crate::divergence::{Point, with_check};
 use crate::pace::{IDLE, Next, TICK, WATCHED};
 use crate::region_time::RegionTime;
 
@@ -35,6 +34,9 @@ impl<G: Game> Replica<G> {
         if self.region.awaited_rules().is_some() {
             // It has no effect, and its members tell with their answers how they are. What came in waits.
             return self.propose(region_entry::Body::Tick(TickEntry::default()), TICK);
+        }
+        if self.hold.is_some() {
+            return Next::Wait;
         }
         let ((now, clock_ms), region_ms) = ((self.now)(), self.region.now_ms());
         if region_ms == 0 && clock_ms.is_none() {
@@ -111,11 +113,16 @@ impl<G: Game> Replica<G> {
     fn propose(&self, body: region_entry::Body, then: Duration) -> Next {
         let is_new = self.region.genesis_entry().is_none();
         let format = entry_format(if is_new { self.genesis.behaviour } else { self.region.world().behaviour() });
-        Next::Propose(Bytes::from(RegionEntry { format, body: Some(body) }.encode_to_vec()), then)
+        // No further tick will carry the hash of the last one.
+        let check = matches!(body, region_entry::Body::Sleep(_)).then(|| {
+            let Point { index, hash, .. } = self.outlets.agreement.history().latest();
+            StateCheck { index: index.0, hash, build: self.provenance.build, is_unpublished: false }
+        });
+        Next::Propose(with_check(&RegionEntry { format, body: Some(body) }, check), then)
     }
 
     /// Only where there are other regions: a world that has one is never without somebody who looks at it for long.
-    fn may_sleep(&self) -> bool {
+    pub(super) fn may_sleep(&self) -> bool {
         let world = self.region.world();
         world.map().1.len() > 1 || world.is_spare() || world.is_pooled()
     }

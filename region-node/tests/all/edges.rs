@@ -47,6 +47,7 @@ async fn an_edge_that_has_not_the_secret_neither_plays_nor_ends_a_session() {
     replica.restored().await.unwrap();
     replica.role(Role::Leader(Term(1)));
     replica.apply(log.entries(1, log.last())).await.unwrap();
+    replica.release(replica.agreement().duty());
     let (own, stranger) = (EdgeId(1), EdgeId(2));
     let streams = [own, stranger].map(|edge| {
         let (out, batches) = mpsc::channel(8);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Entry, Machine, Payload};
 use marchland_region::{
-    GhostPosts, InlineExecutor, Misfit, Provenance, RegionMachine, RegionMachineOptions, RegionUnit, StepBudget,
+    Duty, GhostPosts, InlineExecutor, Misfit, Provenance, RegionMachine, RegionMachineOptions, RegionUnit, StepBudget,
 };
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
@@ -91,6 +91,7 @@ fn replica<G: Game>(disk: &SimDisk, game: G, build: u32, logged: usize) -> Regio
         awaits_rules: true,
         ghosts: GhostPosts::default(),
         checks_determinism: false,
+        divergences: marchland_region::Divergences::default(),
     };
     RegionMachine::new(Arc::new(game), options)
 }
@@ -142,17 +143,41 @@ async fn a_log_that_replays_differently_is_refused_and_leaves_no_checkpoint() {
     let last = log.split_off(log.len() - 1);
     new.apply(log).await.unwrap();
     assert_eq!(new.persist().await.unwrap().position, None, "the draw has not been checked yet");
+    new.apply(last.clone()).await.unwrap_err();
+    let Duty::Repair(mismatch) = new.agreement().duty() else { panic!("a peer may still have the state") };
+    new.waive(mismatch, mismatch.entry.index);
     new.apply(last).await.unwrap_err();
     assert!(matches!(*new.misfit().borrow(), Some(Misfit::History { .. })));
     assert_eq!(new.persist().await.unwrap().position, None);
 }
 
 #[tokio::test]
-async fn other_mismatches_are_left_to_the_majority() {
+async fn after_other_mismatches_a_replica_stops_before_the_entry_and_can_go_on_with_its_own_state() {
     let logged = log().len();
-    for (worth, build, logged, is_suspect) in [(1, NEW, logged, false), (100, OLD, logged, true), (100, NEW, 0, true)] {
+    for (worth, build, logged, differs) in [(1, NEW, logged, false), (100, OLD, logged, true), (100, NEW, 0, true)] {
         let replica = replica(&SimDisk::new(1), Wells::<1>(worth), build, logged);
-        replica.apply(log()).await.unwrap();
-        assert_eq!(replica.suspicions().borrow().is_some(), is_suspect, "{worth} {build} {logged}");
+        assert_eq!(replica.apply(log()).await.is_err(), differs, "{worth} {build} {logged}");
+        let Duty::Repair(mismatch) = replica.agreement().duty() else {
+            assert!(!differs);
+            continue;
+        };
+        let last = log().pop().unwrap();
+        assert_eq!(replica.diverged_at(), Some(last.position.index));
+        assert!(replica.determinism().has_doubts);
+        replica.waive(mismatch, last.position.index);
+        replica.recovered().await;
+        replica.apply(vec![last]).await.unwrap();
+        assert_eq!(replica.diverged_at(), None);
     }
+}
+
+#[tokio::test]
+async fn a_state_that_this_executable_cannot_decode_is_not_adopted() {
+    let owner = replica(&SimDisk::new(1), Wells::<1>(1), OLD, 0);
+    owner.apply(log()).await.unwrap();
+    let same = replica(&SimDisk::new(1), Wells::<1>(100), NEW, 0);
+    assert!(same.screen(owner.snapshot().await.unwrap()).await.unwrap().is_some());
+    let other = replica(&SimDisk::new(1), Wells::<2>(1), NEW, 0);
+    assert!(other.screen(owner.snapshot().await.unwrap()).await.unwrap().is_none());
+    assert_eq!(*other.misfit().borrow(), None);
 }

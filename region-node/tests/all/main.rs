@@ -3,6 +3,7 @@
 
 mod edges;
 mod history;
+mod hold;
 mod replica;
 mod rules;
 mod time;

@@ -117,6 +117,7 @@ fn on_disk(disk: &SimDisk, game: Meadow, region: u32, executor: &ThreadExecutor,
             awaits_rules: false,
             ghosts: GhostPosts::default(),
             checks_determinism: false,
+            divergences: marchland_region::Divergences::default(),
             provenance: marchland_region::Provenance::default(),
         },
     ))
@@ -326,8 +327,12 @@ async fn whoever_delivers_looks_again_once_the_replica_owns_what_another_one_pos
 
     let position = Position { term: Term(2), index: log.last().next() };
     replica.apply(vec![Entry { position, payload: Payload::Blank }]).await.unwrap();
-    assert!(replica.facts().owner && posted.has_changed().unwrap());
+    assert!(replica.facts().owner);
+    assert_eq!(replica.clone().receivers().await, [], "the previous owner may have posted something else");
+    posted.borrow_and_update();
+    replica.release(replica.agreement().duty());
     let [to] = replica.clone().receivers().await[..] else { panic!("one group is to be told") };
+    assert!(posted.has_changed().unwrap());
     assert_eq!((to, replica.clone().pending(to, 10).await.len()), (GroupId::directory(WorldId(1)), 1));
     assert_eq!(replica.clone().pending(GroupId::vault(WorldId(1), 0), 10).await, []);
 }

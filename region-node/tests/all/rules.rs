@@ -87,6 +87,7 @@ fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
             awaits_rules: true,
             ghosts: GhostPosts::default(),
             checks_determinism: false,
+            divergences: marchland_region::Divergences::default(),
             provenance: marchland_region::Provenance::default(),
         },
     ))

@@ -147,6 +147,7 @@ impl Owner {
                 awaits_rules: false,
                 ghosts: GhostPosts::default(),
                 checks_determinism: false,
+                divergences: marchland_region::Divergences::default(),
                 provenance: marchland_region::Provenance::default(),
             },
         ));
@@ -163,6 +164,7 @@ impl Owner {
         self.replica.role(Role::Leader(Term(self.term)));
         self.apply(Payload::Blank).await;
         assert!(self.replica.facts().owner);
+        self.replica.release(self.replica.agreement().duty());
     }
 
     async fn apply(&mut self, payload: Payload) {

@@ -15,6 +15,7 @@ mod full_disk;
 mod hanging_disk;
 mod isolate;
 mod kill;
+mod late_replies;
 mod late_ticks;
 mod majority_power_loss;
 mod missing_mounts;
@@ -31,6 +32,7 @@ mod slow_link;
 mod slow_network;
 mod split;
 mod stalled_workers;
+mod stalls;
 mod wrong_clock;
 
 use rand_pcg::Pcg64Mcg;
@@ -50,6 +52,7 @@ pub use full_disk::FullDisk;
 pub use hanging_disk::HangingDisk;
 pub use isolate::Isolate;
 pub use kill::Kill;
+pub use late_replies::LateReplies;
 pub use late_ticks::LateTicks;
 pub use majority_power_loss::MajorityPowerLoss;
 pub use missing_mounts::MissingMounts;
@@ -66,6 +69,7 @@ pub use slow_link::SlowLink;
 pub use slow_network::SlowNetwork;
 pub use split::{EdgesSide, Split};
 pub use stalled_workers::StalledWorkers;
+pub use stalls::Stalls;
 pub use wrong_clock::WrongClock;
 
 /// Ends a fault. Says whether anything came of it; of one that began with an effect, always `true`.
@@ -203,6 +207,8 @@ faults!(
     HangingDisk,
     StalledWorkers,
     MissingMounts,
+    LateReplies,
+    Stalls,
 );
 
 #[cfg(test)]

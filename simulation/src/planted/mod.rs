@@ -42,6 +42,7 @@ pub const ALL: &[Bug] = &[
     bug("unsynced-recovered", "counter", 300, "recovery reports what a killed process had written without syncing it"),
     bug("torn-tail-accepted", "counter", 300, "the checksum of a batch's payload is not compared"),
     bug("stale-read", "counter", 200, "whoever thinks that it leads answers reads without asking a majority"),
+    bug("late-reply-confirms-read", "late-replies", 50, "a late reply to an old request confirms a leader's read"),
     bug("unknown-taken-for-done", "counter", 300, "a proposal whose outcome is unknown is acknowledged"),
     bug("command-applied-twice", "standard", 200, "an action that comes again after a failover is carried out again"),
     bug("command-gap-accepted", "standard", 500, "commands that an owner lost are passed over when later ones come"),
@@ -72,12 +73,15 @@ pub const ALL: &[Bug] = &[
         50,
         "edge and region name a session by its numbers alone, which anybody can count to",
     ),
+    bug("odd-leader-obeyed", "odd-replica", 50, "a replica whose state is not the one that the log names goes on"),
     bug(
-        "odd-leader-obeyed",
+        "majority-overrules-owner",
         "odd-replica",
-        50,
-        "a replica whose state is not the majority's goes on, the owner's included",
+        30,
+        "an owner publishes at once, and the majority's state then wins",
     ),
+    bug("published-unconfirmed", "odd-replica", 150, "an owner publishes at once, although replicas may diverge"),
+    bug("new-owner-asks-nobody", "odd-replica", 300, "a new owner goes on from its own state, not the published one"),
     bug(
         "time-chases-clock",
         "standard",
@@ -104,6 +108,7 @@ pub const ALL: &[Bug] = &[
     ),
     bug("world-founded-anew", "mishaps", 100, "nodes that find no disk after a reboot found an empty world"),
     bug("ready-without-majority", "mishaps", 50, "a node that has started says that it is ready, whomever it reaches"),
+    bug("well-if-all-answer", "mishaps", 300, "health calls a world well if every node answers, whatever they report"),
     bug(
         "handoff-releases-after-activating",
         "borders",
@@ -119,6 +124,7 @@ pub const ALL: &[Bug] = &[
         "a replica that restores a checkpoint does not know that its region sleeps",
     ),
     bug("stuck-leader-supported", "counter", 20, "followers wait for a silent leader while its node is alive"),
+    bug("stalling-leader-supported", "stalls", 50, "each late pulse makes followers wait for a stalling leader again"),
     bug("rest-outlives-leader", "asleep", 50, "a group at rest does not wake when its leader's node is gone"),
     bug(
         "realm-issues-twice",

@@ -33,7 +33,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 static RULES: LazyLock<Served<Rules>> = LazyLock::new(|| Economy::served().expect("the demo builds"));
 static SUCCEEDED: Mutex<BTreeMap<&str, u64>> = Mutex::new(BTreeMap::new());
 
-struct Economy;
+pub(super) struct Economy;
 
 impl Studio for Economy {
     const NAME: &'static str = "economy";
@@ -60,7 +60,7 @@ impl Studio for Economy {
     }
 }
 
-struct Trader {
+pub(super) struct Trader {
     /// It also gathers and drops ore, with the wrapped game's actions.
     walker: Wayfarer,
     play: BotPlayer<'static>,

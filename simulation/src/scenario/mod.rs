@@ -144,6 +144,8 @@ pub static ALL: &[Scenario] = &[
     stack::tolerance::SCENARIO,
     counter::SCENARIO,
     counter::ON_LYING_DISKS,
+    counter::late_replies::SCENARIO,
+    counter::stalls::SCENARIO,
     echo::SCENARIO,
     thread_leak::SCENARIO,
 ];

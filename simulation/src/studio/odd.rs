@@ -1,17 +1,50 @@
-//! A tick that does on one machine what it does nowhere else, as if a bit had flipped in its memory: its state is odd from then on.
+//! Makes replicas compute different states from the same log, in the ways that a studio or a machine can.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
-use marchland_region_core::{Context, Game, Spawn};
+use marchland_region_core::{Context, Game, Refusal, Spawn};
+use marchland_types::NodeId;
 
 use crate::machine::{self, MachineName};
-use crate::trace_line;
+use crate::{interpose, trace_line};
 
-/// What such a tick makes. Nobody has rules for it.
+/// What a tick with a flipped bit spawns. No game has rules for it.
 const KIND: u32 = u32::MAX;
+/// One in so many commands has another outcome on other replicas.
+const EVERY: u64 = 4;
+
+/// Why replicas differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mistake {
+    /// One tick does on one machine what it does nowhere else: see [`go_wrong`].
+    FlippedBit,
+    /// This node's executable allows commands that the others refuse, as if its bags were larger.
+    OtherExecutable(NodeId),
+    /// A command has one of two outcomes on each replica, as if its handler iterated a `HashMap`.
+    HashMap,
+    /// A handler puts the time into its reply, so that all replicas differ.
+    Clock,
+}
 
 thread_local! {
+    static MISTAKE: Cell<Option<Mistake>> = const { Cell::new(None) };
     static NEXT: RefCell<Option<MachineName>> = const { RefCell::new(None) };
+    static COMMANDS: Cell<u64> = const { Cell::new(0) };
+}
+
+/// Sets the mistake of this thread's run.
+pub(crate) fn make(mistake: Option<Mistake>) {
+    MISTAKE.set(mistake);
+    COMMANDS.set(0);
+}
+
+pub(crate) fn mistake() -> Option<Mistake> {
+    MISTAKE.get()
+}
+
+/// The checksum of a node's executable.
+pub(crate) fn executable(node: NodeId) -> u32 {
+    if mistake() == Some(Mistake::OtherExecutable(node)) { 2 } else { 1 }
 }
 
 /// The next tick on this machine goes wrong, if there is one while it runs.
@@ -19,7 +52,25 @@ pub(crate) fn go_wrong(machine: MachineName) {
     NEXT.with(|next| *next.borrow_mut() = Some(machine));
 }
 
-/// At the end of every tick.
+/// Called before every command.
+pub(super) fn before_command<G: Game>(ctx: &Context<'_, G>) -> Result<(), Refusal> {
+    let is_affected = ctx.tick().0.is_multiple_of(EVERY);
+    match mistake().filter(|_| is_affected) {
+        Some(Mistake::OtherExecutable(odd)) if machine::current_name().node() != Some(odd) => {
+            Err(Refusal::because("the bag is full"))
+        }
+        // The count is shared by all machines, so each run of a command sees another one.
+        Some(Mistake::HashMap) if COMMANDS.replace(COMMANDS.get() + 1).count_ones().is_multiple_of(2) => {
+            Err(Refusal::because("another item came first"))
+        }
+        Some(Mistake::Clock) => {
+            Err(Refusal::because(format!("it is {:?} on {}", interpose::now(), machine::current_name())))
+        }
+        Some(Mistake::FlippedBit | Mistake::OtherExecutable(_) | Mistake::HashMap) | None => Ok(()),
+    }
+}
+
+/// Called at the end of every tick.
 pub(super) fn end_of_tick<G: Game>(ctx: &mut Context<'_, G>) {
     let here = machine::current_name();
     if NEXT.with(|next| next.borrow_mut().take_if(|name| *name == here)).is_some() {

@@ -79,6 +79,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.kept(world)
     }
 
+    fn unsent_since_ms(&self, world: &World) -> Option<u64> {
+        self.game.unsent_since_ms(world)
+    }
+
     fn content_hash(&self) -> u64 {
         self.game.content_hash()
     }
@@ -208,6 +212,7 @@ impl<G: Game> Game for Watched<G> {
     }
 
     fn command(&self, ctx: &mut Context<'_, Self>, who: EntityId, action: Action<'_>) -> Result<Bytes, Refusal> {
+        super::odd::before_command(ctx)?;
         self.game.command(&mut ctx.lend(), who, action)
     }
 

@@ -53,6 +53,18 @@ fn the_standard_scenario_holds_and_its_world_is_alive() {
 
 #[test]
 #[ignore = "slow"]
+fn late_replies_confirm_no_read() {
+    sweep("late-replies", "20");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stalling_leader_is_replaced_unless_all_nodes_stall() {
+    sweep("stalls", "20");
+}
+
+#[test]
+#[ignore = "slow"]
 fn seeds_that_once_failed_hold() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     let list = std::fs::read_to_string(folder.join("regressions.txt")).expect("the list");

@@ -42,7 +42,6 @@ pub(in crate::host) struct Regions<S: Seams>(pub(in crate::host) Arc<Context<S>>
 
 struct Replica {
     region: Arc<dyn RegionPort>,
-    /// The keeper replaces the raft group when it rebuilds the replica, so the group is looked up for each use.
     raft: RaftNode,
     served_by: RegionsService,
     is_from_split: bool,
@@ -104,6 +103,7 @@ impl<S: Seams> Kind for Regions<S> {
             awaits_rules: settings.awaits_rules,
             ghosts: self.0.ghosts.clone(),
             checks_determinism: settings.checks_determinism,
+            divergences: self.0.divergences.clone(),
         });
         let Some(group) = open_with_state(raft, id, machine.clone(), members).await? else { return Ok(None) };
         let replica =
@@ -167,6 +167,8 @@ impl Hosted for Replica {
             time_rate: facts.time_rate,
             owner: facts.owner,
             diverged: facts.diverged,
+            checked_index: facts.checked.index.0,
+            checked_hash: facts.checked.hash,
             panics: facts.panics,
             dead_letters: facts.dead_letters,
             skipped_entries: facts.skipped,
@@ -192,6 +194,12 @@ impl Hosted for Replica {
         let tick = region.ticked_at.map_or(Seen::Never, |at| Seen::Ago(now.saturating_sub(at)));
         let behaviour = Some(self.region.rules().borrow().behaviour).filter(|version| *version > 0);
         let kept = region.kept.into();
+        let queue = region.ledger_wait.map(|age| cluster::QueueAge {
+            kind: cluster::QueueKind::Ledger.into(),
+            age_ms: age.as_millis() as u64,
+            ..cluster::QueueAge::default()
+        });
+        let facts = ReplicaFacts { ticks: region.ticks, queue, ..facts };
         ReplicaFacts { is_diverged: region.diverged, is_asleep: region.asleep, tick, behaviour, kept, ..facts }
     }
 

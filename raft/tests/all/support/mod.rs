@@ -1,5 +1,7 @@
 //! A small cluster in one process: real sockets that can be cut, simulated disks that can lose power.
 
+mod holds;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
@@ -7,7 +9,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,18 +25,23 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 
+pub use self::holds::{Flow, Holds};
+
 /// Which nodes cannot reach which.
 #[derive(Clone, Default)]
-pub struct Cuts(Arc<Mutex<BTreeSet<(NodeId, NodeId)>>>);
+pub struct Cuts {
+    broken: Arc<Mutex<BTreeSet<(NodeId, NodeId)>>>,
+    pub holds: Holds,
+}
 
 impl Cuts {
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.0.lock().unwrap().contains(&(from, to))
+        self.broken.lock().unwrap().contains(&(from, to))
     }
 
     /// Cuts a node off, both ways.
     pub fn isolate(&self, node: NodeId, others: impl IntoIterator<Item = NodeId>) {
-        let mut cuts = self.0.lock().unwrap();
+        let mut cuts = self.broken.lock().unwrap();
         for other in others {
             cuts.insert((node, other));
             cuts.insert((other, node));
@@ -42,7 +49,7 @@ impl Cuts {
     }
 
     pub fn heal(&self) {
-        self.0.lock().unwrap().clear();
+        self.broken.lock().unwrap().clear();
     }
 }
 
@@ -71,6 +78,9 @@ impl CutStream {
 impl AsyncRead for CutStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.check()?;
+        if let Some((own, peer, cuts)) = &self.cut {
+            ready!(cuts.holds.poll_open(Flow::Replies { from: *peer, to: *own }, cx));
+        }
         Pin::new(&mut self.inner).poll_read(cx, buf)
     }
 }
@@ -78,6 +88,9 @@ impl AsyncRead for CutStream {
 impl AsyncWrite for CutStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         self.check()?;
+        if let Some((own, peer, cuts)) = &self.cut {
+            ready!(cuts.holds.poll_open(Flow::Requests { from: *own, to: *peer }, cx));
+        }
         Pin::new(&mut self.inner).poll_write(cx, buf)
     }
 

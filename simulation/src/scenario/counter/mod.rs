@@ -5,8 +5,10 @@
 //! is whole.
 
 mod draw;
+pub(super) mod late_replies;
 mod machine;
 mod node;
+pub(super) mod stalls;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -32,7 +34,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "counter",
     purpose: "raft and its log: three replicas of a counter under power losses, kills and network isolation",
     draw,
-    run: |seed, plan, outcome| run(seed, plan, outcome, false),
+    run: |seed, plan, outcome| run(seed, plan, outcome, Variation::Plain),
     expects: nothing,
 };
 
@@ -41,7 +43,7 @@ pub(super) const ON_LYING_DISKS: Scenario = Scenario {
     name: "counter-lying-disks",
     purpose: "self-test: the counter on disks that never sync; at least one seed must detect lost acknowledgements",
     draw,
-    run: |seed, plan, outcome| run(seed, plan, outcome, true),
+    run: |seed, plan, outcome| run(seed, plan, outcome, Variation::LyingDisks),
     expects: nothing,
 };
 
@@ -52,6 +54,15 @@ const QUIET_MS: u64 = 6_000;
 /// Enough for several split votes on the slowest network.
 const REPLACED_MS: u64 = 5_000;
 
+/// The scenarios that run the counter.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Variation {
+    Plain,
+    LyingDisks,
+    LateReplies,
+    Stalls,
+}
+
 /// The counter of each node's newest boot.
 type Counters = Rc<RefCell<BTreeMap<u32, Arc<Counter>>>>;
 
@@ -59,12 +70,12 @@ fn latency_max_ms(seed: Seed) -> u64 {
     [3, 20, 60][seed.stream("network").random_range(0..3)]
 }
 
-fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, lying_disks: bool) -> Result<(), Violation> {
+fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, variation: Variation) -> Result<(), Violation> {
     let latency_max_ms = latency_max_ms(seed);
     let network =
         NetworkOptions { latency_min: Duration::from_millis(1), latency_max: Duration::from_millis(latency_max_ms) };
     let mut world = World::new(seed, network);
-    if lying_disks {
+    if variation == Variation::LyingDisks {
         world.plant_lying_disks();
     }
     let counters = Counters::default();
@@ -72,10 +83,11 @@ fn run(seed: Seed, plan: Plan, outcome: &mut Outcome, lying_disks: bool) -> Resu
     let loser = seed.stream("store").random_range(1..=3 * NODES);
     for node in 1..=NODES {
         let counters = counters.clone();
-        world.add(&format!("n{node}"), move |boot| node::run(node, boot, counters.clone(), node == loser));
+        world.add(&format!("n{node}"), move |boot| node::run(node, boot, counters.clone(), node == loser, variation));
     }
-    let mut director = Director::new(&world, plan);
-    let result = drive(&mut world, &mut director, &counters);
+    let mut director = Director::new(&world, plan.clone());
+    let watched = if variation == Variation::Stalls { stalls::watch(&mut world, &mut director, &plan) } else { Ok(()) };
+    let result = watched.and_then(|()| drive(&mut world, &mut director, &counters));
     outcome.simulated_ms = world.elapsed().as_millis() as u64;
     outcome.fired = director.fired().clone();
     let commands = counters.borrow().values().map(|c| c.commands()).max().unwrap_or_default();

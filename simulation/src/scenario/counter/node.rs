@@ -13,13 +13,15 @@ use marchland_storage::raft_log::RaftLog;
 use marchland_types::{CommandSeq, Incarnation, LogIndex, NodeId, ReplicaId};
 
 use super::machine::Counter;
-use super::{Counters, GROUP, NODES};
+use super::{Counters, GROUP, NODES, Variation, stalls};
 use crate::fact::{ClientId, Fact, tell};
 use crate::trace_line;
 use crate::world::Boot;
 
 /// Between two commands of a writer.
 const WRITE_EVERY: Duration = Duration::from_millis(15);
+/// The same, if every command must be sent even while no replies arrive. A follower's pipeline holds only 16.
+const WRITE_RARELY: Duration = Duration::from_millis(100);
 /// Between two attempts to get the state from a peer.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Every so many commands there is one that does not fit into a sector, so that it can be torn.
@@ -49,6 +51,10 @@ pub(super) fn stop_writing(stopped: bool) {
     STOPPED.set(stopped);
 }
 
+pub(super) fn is_stopped() -> bool {
+    STOPPED.get()
+}
+
 struct Addresses;
 
 impl AddressBook for Addresses {
@@ -61,12 +67,18 @@ impl AddressBook for Addresses {
     }
 }
 
-fn replica(node: u32) -> ReplicaId {
+pub(super) fn replica(node: u32) -> ReplicaId {
     ReplicaId::new(NodeId(node), Incarnation(1))
 }
 
 /// Runs the node. One that `loses_store` finds it gone at every other boot, as if it had been damaged and set aside; the log is whole.
-pub(super) async fn run(node: u32, boot: Boot, counters: Counters, loses_store: bool) -> anyhow::Result<()> {
+pub(super) async fn run(
+    node: u32,
+    boot: Boot,
+    counters: Counters,
+    loses_store: bool,
+    variation: Variation,
+) -> anyhow::Result<()> {
     let disk = boot.hardware.disk.clone();
     // Small segments, so that they roll, are copied forward and deleted all the time.
     let options =
@@ -107,9 +119,13 @@ pub(super) async fn run(node: u32, boot: Boot, counters: Counters, loses_store: 
     };
     group.initialize(&(1..=NODES).map(replica).collect()).await?;
     let client = ClientId(u64::from(node) * 1_000 + u64::from(boot.number));
+    let write_every = if variation == Variation::LateReplies { WRITE_RARELY } else { WRITE_EVERY };
+    if variation == Variation::Stalls {
+        tokio::spawn(stalls::hand_back(group.clone()));
+    }
     tokio::select! {
         reason = raft.fatal() => anyhow::bail!("log: {reason}"),
-        fault = write(group.clone(), client) => fault,
+        fault = write(group.clone(), client, write_every) => fault,
         () = read(group, &counter) => Ok(()),
     }
 }
@@ -126,10 +142,10 @@ async fn read(group: Group, counter: &Counter) {
 }
 
 /// Writes while this node leads; returns when the group has failed.
-async fn write(group: Group, client: ClientId) -> anyhow::Result<()> {
+async fn write(group: Group, client: ClientId, every: Duration) -> anyhow::Result<()> {
     let mut seq = CommandSeq(0);
     loop {
-        tokio::time::sleep(WRITE_EVERY).await;
+        tokio::time::sleep(every).await;
         let status = group.status();
         if let Some(fault) = status.fault {
             anyhow::bail!("group: {fault}");

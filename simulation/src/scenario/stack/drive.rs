@@ -35,13 +35,13 @@ const CATCH_UP_MS: u64 = 2_000;
 
 /// When a replica's state goes wrong, and whether it is the owner's.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct GoesWrong {
-    at_ms: u64,
+pub(in crate::scenario) struct GoesWrong {
+    pub(in crate::scenario) at_ms: u64,
     owner: bool,
 }
 
 impl GoesWrong {
-    pub(super) fn draw(seed: Seed) -> Self {
+    pub(in crate::scenario) fn draw(seed: Seed) -> Self {
         let mut stream = seed.stream("goes wrong");
         Self { at_ms: stream.random_range(500..LOAD_MS - 2_000), owner: stream.random() }
     }

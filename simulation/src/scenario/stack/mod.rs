@@ -25,6 +25,7 @@ mod stranger;
 pub(super) mod tolerance;
 mod twin;
 mod weather;
+mod world_health;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -50,6 +51,8 @@ use crate::world_kind::WorldKind;
 
 #[cfg(feature = "demo")]
 pub(super) use self::demo::{Forager, run_demo};
+#[cfg(feature = "demo")]
+pub(super) use self::drive::GoesWrong;
 pub(super) use self::player::name_of;
 pub(super) use self::rollout::installed_edition;
 pub(super) use self::weather::Weather;
@@ -80,7 +83,7 @@ pub(super) struct Variation {
     pub(super) borders_move: f64,
     /// Disks say that they have synced, and have not.
     pub(super) lying_disks: bool,
-    /// At some moment a replica's state becomes another than that of the others. They need not be equal then, but at the end.
+    /// At some moment a bit flips in a replica's state.
     pub(super) one_goes_wrong: bool,
     /// In this share of the seeds, a node goes for good while everybody is out and everything rests.
     pub(super) one_goes_for_good: f64,
@@ -247,7 +250,6 @@ pub(super) fn run_game<S: Studio>(
     let stage: Rc<Stage> = Rc::default();
     stage.is_placed.set(is_placed || fleet.is_some());
     stage.has_assets.set(S::served().is_ok_and(|it| it.game.services().is_some_and(|it| it.has_assets())));
-    stage.may_be_odd.set(variation.one_goes_wrong);
     // The nodes of a placed world come and go in a fleet.
     let grows = variation.is_rebalanced && !is_placed && seed.stream("growth").random_bool(0.5);
     for number in (1..=shards).chain(grows.then_some(NEWCOMER)) {

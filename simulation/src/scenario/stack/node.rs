@@ -12,7 +12,7 @@ use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_node::config::GridConfig;
 use marchland_node::seams::Seams;
 use marchland_node::{Member, Node, NodeAdmin, NodeError, NodeSettings};
-use marchland_proto::cluster::{GroupStatus, InspectCode, InspectReply};
+use marchland_proto::cluster::{GroupStatus, InspectCode, InspectReply, StatusReply};
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, PeerIdentity, Role as PeerRole};
 use marchland_proto::storage::Placement;
@@ -29,6 +29,7 @@ use super::doors::Doors;
 use super::health::tell_health;
 use super::rollout::{Build, Edition, installed_edition};
 use super::seams::SimSeams;
+use super::world_health::{Statuses, tell_world_health};
 use super::{Fleet, NEWCOMER, leaders, placing, registers};
 use super::{SHARDS, Weather};
 use crate::fact::{Fact, tell};
@@ -87,10 +88,10 @@ pub(super) struct Stage {
     pub(super) rejoined: Cell<u64>,
     /// How often a node said that it is ready no more.
     pub(super) not_ready: Cell<u64>,
+    /// What `health` judges.
+    pub(super) statuses: RefCell<Statuses>,
     /// Nodes that went for good.
     pub(super) gone: Cell<u64>,
-    /// Replicas need not have equal states before the end.
-    pub(super) may_be_odd: Cell<bool>,
     /// The state of a replica is to go wrong: the owner's, or a follower's.
     pub(super) goes_wrong: Cell<Option<bool>>,
     /// What became of that, and of operations, with how often.
@@ -229,7 +230,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         awaits_rules: plot.awaits_rules,
         checks_determinism: false,
         replaces: false,
-        build: 1,
+        build: odd::executable(node),
         token_key: signer().public_key(),
         accounts: None,
         built_in,
@@ -255,6 +256,9 @@ async fn start<S: Studio>(
     let (seams, security) = (SimSeams::new(boot), security(settings.node, roles));
     let admin = Arc::new(NodeAdmin::new(&settings, seams.clock()));
     tokio::task::spawn_local(tell_health(settings.node, admin.clone(), boot.hardware.sockets.clone(), stage.clone()));
+    if settings.shard {
+        tokio::task::spawn_local(tell_world_health(admin.clone(), boot.hardware.sockets.clone(), stage.clone()));
+    }
     let served = Watched::serve::<S>().map_err(|error| NodeError::Game(error.to_string()))?;
     let node = Node::start_as(admin, seams, settings, served.into(), security).await?;
     machine::has_started();
@@ -356,6 +360,7 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
         let runs_all =
             status.groups.iter().filter(|group| GroupId(group.group).kind() == Some(GroupKind::Region)).all(is_run);
         stage.builds.borrow_mut().insert(number, Build { edition, runs_all });
+        check_divergences(&status, stage)?;
         let holders = status.groups.iter().filter(|g| is_compared(GroupId(g.group)));
         stage.holders.set(holders.clone().count().max(stage.holders.get()));
         for region in holders {
@@ -381,12 +386,19 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
                     times.set(times.get() + 1);
                 }
             }
-            if stage.may_be_odd.get() {
-                goes_wrong(stage, region);
-            } else {
-                anyhow::ensure!(!region.diverged, "{replica} of {group} has diverged from its owner");
+            goes_wrong(stage, region);
+            if region.checked_index > known.checked && is_run(region) {
+                known.checked = region.checked_index;
+                tell(&Fact::StateHash {
+                    group,
+                    replica,
+                    at: known.checked,
+                    hash: region.checked_hash,
+                    parts: Vec::new(),
+                });
             }
-            if region.tick > known.tick && is_run(region) && !stage.may_be_odd.get() {
+            // After a mistake, states differ until they are checked. Players see only those that the fact above has.
+            if region.tick > known.tick && is_run(region) && odd::mistake().is_none() {
                 let now = admin.inspect(group, CutNumber(0)).await;
                 known.tick = now.tick;
                 let parts = now.components.into_iter().map(|c| (c.name, c.hash)).collect();
@@ -406,6 +418,7 @@ fn is_compared(group: GroupId) -> bool {
 #[derive(Default)]
 struct Known {
     tick: u64,
+    checked: u64,
     owned: bool,
     asleep: bool,
     /// What it held at the last cut is told.
@@ -436,7 +449,18 @@ fn goes_wrong(stage: &Stage, region: &GroupStatus) {
         odd::go_wrong(machine::current_name());
         count(if region.owner { "owner's state went wrong" } else { "follower's state went wrong" });
     }
-    if region.diverged {
-        count("odd state noticed");
+    if region.owner && odd::executable(ReplicaId(region.replica).node()) != 1 {
+        count("odd executable owned");
     }
+}
+
+/// Replicas may diverge only after a mistake, and never so that something may be undone.
+fn check_divergences(status: &StatusReply, stage: &Stage) -> anyhow::Result<()> {
+    for report in &status.divergences {
+        let group = GroupId(report.group);
+        anyhow::ensure!(odd::mistake().is_some(), "{group} has diverged: {report:?}");
+        anyhow::ensure!(!report.may_have_undone, "{group} has given up a published state: {report:?}");
+        stage.happened.borrow_mut().insert("odd state noticed", 1);
+    }
+    Ok(())
 }

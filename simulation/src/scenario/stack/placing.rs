@@ -172,8 +172,7 @@ impl Hosting {
             }
         }
         let open: BTreeSet<_> = groups.iter().map(|group| group.id()).collect();
-        // A replica that has diverged is closed to be rebuilt, and keeps its vote.
-        for &group in self.open.difference(&open).filter(|_| !stage.may_be_odd.get()) {
+        for &group in self.open.difference(&open) {
             tell(&Fact::Closed { group, node: own });
             self.closed.insert(group);
         }

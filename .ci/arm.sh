@@ -1,0 +1,48 @@
+# Builds for 64-bit ARM on Debian, without rustup, and replays the stored logs under qemu-user.
+# shellcheck shell=bash
+
+ARM=aarch64-unknown-linux-gnu
+
+# arm_cargo COMMAND ARGUMENT...: runs cargo for ARM. Everything is kept in target/arm.
+arm_cargo() {
+  local command=$1 tools sysroot version
+  shift
+  need gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+  sysroot=$(rustc --print sysroot)
+  version=$(rustc --version | cut -d ' ' -f 2)
+  tools=$PWD/target/arm/tools-$version
+  if [ ! -e "$tools/complete" ]; then
+    rm -rf "$tools"
+    # conda-forge lacks this version's standard library for ARM, so that is built from its sources.
+    micromamba create -y -q -p "$tools" -c conda-forge --no-deps "rust-src=$version"
+    cp -a "$sysroot/bin" "$sysroot/lib" "$tools"
+    touch "$tools/complete"
+  fi
+  # Optimising would take longer than the replays.
+  PATH=$tools/bin:$PATH RUSTC_BOOTSTRAP=1 CARGO_TARGET_DIR=$PWD/target/arm CARGO_INCREMENTAL=0 \
+    CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc \
+    cargo "$command" --locked -Zbuild-std --target "$ARM" --config profile.dev.debug=false \
+    --config 'profile.dev.package."*".opt-level=0' --config 'profile.dev.package."*".debug-assertions=false' \
+    --config profile.dev.package.marchland-raft.opt-level=0 --config profile.dev.package.marchland-maps.opt-level=0 "$@"
+}
+
+# replay_stored_logs COMMAND...: replays the demo's stored clusters with this server. Fails if a hash differs.
+replay_stored_logs() {
+  local folder each name region summary
+  need zstd
+  folder=$(mktemp -d)
+  # Each with its number of regions. The rules of `app` and `kept` are not in the demo's server.
+  for each in v1:4 44cf2fd:6 placed:5 services:2 accounts:1 instances:3 maintenance:1 restored:1 reports:1 economy:2 \
+    maps:3 scheduled:1; do
+    name=cluster-${each%:*}
+    tar --extract --file "jepsen-style-tests/fixtures/$name.tar.zst" --directory "$folder"
+    for region in $(seq "${each#*:}"); do
+      summary=$("$@" replay --data "$folder/data/node-1" --region "$region" --summary) || return
+      # A replay that compares nothing succeeds too.
+      echo -n "$name, region $region: "
+      grep -E 'hashes: [1-9][0-9]* of' <<<"$summary" || return
+    done
+    rm -rf "$folder/data"
+  done
+  rmdir "$folder"
+}

@@ -1,0 +1,140 @@
+//! An owner makes sure that a majority has its state before it publishes a tick.
+//!
+//! ```text
+//! owner      apply tick -- commit its hash -- ask ------------- publish -- next tick
+//! follower   apply tick ------- check: equal ------- answer --^
+//! follower   apply tick ------- check: differs -- repair -- answer
+//! ```
+//!
+//! The hash goes through the log, so that every later owner has to pass it. The majority makes sure that one of the
+//! voters that elect such an owner can supply the state.
+
+use std::time::Duration;
+
+use marchland_proto::cluster::Authority;
+use marchland_proto::storage::StateCheck;
+use marchland_types::{ReplicaId, Term};
+
+use super::arbiter::{Answer, Answers, is_majority};
+use super::{Arbiter, Point};
+
+/// How long the other voters may take to adopt the state, before the owner gives way to one of them.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    Confirmed,
+    /// This voter and others do not adopt the state: they run an earlier release, or cannot decode it.
+    Rejected(ReplicaId),
+    /// Too few have answered.
+    Open,
+}
+
+impl Arbiter {
+    /// Returns when a majority has the state at `point`.
+    pub(super) async fn confirm(&self, term: Term, point: Point, is_unpublished: bool) {
+        let tick = self.agreement.history().at_tick(point.tick);
+        loop {
+            let check = StateCheck { index: point.index.0, hash: point.hash, build: self.executable, is_unpublished };
+            let index = self.commit_check(check).await;
+            let Some(checked) = self.agreement.history().at_index(index) else { continue };
+            let question = self.question(index, tick.map(|tick| (tick.tick, tick.hash)));
+            let tick_hash = tick.map(|tick| tick.hash);
+            match self.poll(question, |all, waited| judge(term, checked, tick_hash, all, waited >= PATIENCE)).await {
+                Verdict::Confirmed => break,
+                Verdict::Open => {}
+                Verdict::Rejected(heir) => {
+                    // Or the heir would ask for this state.
+                    self.agreement.history().authority = Authority::Restored;
+                    self.hand_over(heir, "the other replicas cannot adopt this replica's state").await;
+                }
+            }
+        }
+        // A repaired replica has a checkpoint. This one needs its own, because a replay may not give the same state.
+        if self.agreement.take_dispute()
+            && let Err(error) = self.group.persist_now().await
+        {
+            tracing::warn!(group = %self.group.id(), %error, "cannot write a checkpoint after a divergence");
+        }
+    }
+}
+
+/// Judges the answers about the state `checked`, which follows the check. `tick_hash` is the hash after the last tick.
+fn judge(term: Term, checked: Point, tick_hash: Option<u64>, answers: &Answers, is_overdue: bool) -> Option<Verdict> {
+    let confirms = |answer: &Answer| match answer {
+        // A voter in a later term may already have told a new leader that it lacks the state.
+        Answer::Report(hash, report) => {
+            report.term == term.0 && (*hash == Some(checked.hash) || report.loaded >= checked.index.0)
+        }
+        // A replica that was just restored has no hash of a tick, and gets none while the owner waits.
+        Answer::Earlier(hash) => tick_hash.is_none() || *hash == tick_hash || (hash.is_none() && is_overdue),
+        Answer::Pending | Answer::Silent | Answer::Waits => false,
+    };
+    let count = |is_meant: &dyn Fn(&Answer) -> bool| answers.values().filter(|answer| is_meant(answer)).count();
+    let confirmed = count(&confirms);
+    // During an upgrade, the replicas that run the rules may be a minority.
+    let waiting = count(&|answer| *answer == Answer::Waits);
+    let has_all = confirmed + waiting + count(&|answer| *answer == Answer::Silent) == answers.len();
+    if is_majority(confirmed, answers) || (has_all && is_majority(confirmed + waiting, answers)) {
+        return Some(Verdict::Confirmed);
+    }
+    let will_not_follow = |answer: &Answer| match answer {
+        Answer::Earlier(hash) => hash.is_some() && *hash != tick_hash,
+        Answer::Report(_, report) => report.is_stopped && is_overdue,
+        Answer::Pending | Answer::Silent | Answer::Waits => false,
+    };
+    let is_blocked = is_overdue || !is_majority(answers.len() - count(&will_not_follow), answers);
+    match answers.iter().find(|(_, answer)| will_not_follow(answer)) {
+        Some((heir, _)) if is_blocked => Some(Verdict::Rejected(*heir)),
+        Some(_) | None => is_overdue.then_some(Verdict::Open),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_proto::cluster::ReplicaReport;
+    use marchland_types::LogIndex;
+
+    use super::super::arbiter::testing::{answers, report, stopped};
+    use super::*;
+
+    const CONFIRMED: Option<Verdict> = Some(Verdict::Confirmed);
+
+    fn verdict<const N: usize>(others: [Answer; N], is_overdue: bool) -> Option<Verdict> {
+        let checked = Point { index: LogIndex(10), hash: 1, ..Point::default() };
+        judge(Term(5), checked, Some(7), &answers(others), is_overdue)
+    }
+
+    fn has(hash: u64) -> Answer {
+        Answer::Report(Some(hash), report(10, Authority::Follower))
+    }
+
+    #[test]
+    fn a_majority_of_the_same_term_must_have_the_state() {
+        assert_eq!(verdict([], false), CONFIRMED);
+        assert_eq!(verdict([has(1), Answer::Silent], false), CONFIRMED);
+        assert_eq!(verdict([has(2), stopped(9)], false), None);
+        assert_eq!(verdict([has(1), stopped(9), Answer::Silent, Answer::Pending], false), None);
+        let later = ReplicaReport { term: 6, ..report(10, Authority::Follower) };
+        assert_eq!(verdict([Answer::Report(Some(1), later), Answer::Silent], false), None);
+        let repaired = ReplicaReport { loaded: 11, ..report(11, Authority::Restored) };
+        assert_eq!(verdict([Answer::Report(None, repaired), stopped(9)], false), CONFIRMED);
+        assert_eq!(verdict([Answer::Silent, Answer::Silent], true), Some(Verdict::Open));
+    }
+
+    #[test]
+    fn replicas_that_wait_for_rules_count_only_if_no_other_can_answer() {
+        assert_eq!(verdict([Answer::Waits, stopped(9)], false), None);
+        assert_eq!(verdict([Answer::Waits, Answer::Silent], false), CONFIRMED);
+    }
+
+    #[test]
+    fn an_owner_gives_way_to_replicas_that_will_not_follow_it() {
+        let rejected = Some(Verdict::Rejected(ReplicaId(2)));
+        assert_eq!(verdict([Answer::Earlier(Some(7)), Answer::Earlier(Some(8))], false), CONFIRMED);
+        assert_eq!(verdict([Answer::Earlier(Some(8)), Answer::Earlier(None)], false), None);
+        assert_eq!(verdict([Answer::Earlier(Some(8)), Answer::Earlier(Some(8))], false), rejected);
+        assert_eq!(verdict([stopped(9), stopped(9)], false), None);
+        assert_eq!(verdict([stopped(9), stopped(9)], true), rejected);
+    }
+}
