@@ -2799,7 +2799,7 @@ impl NodeEventKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Authority {
-    /// it has applied no tick since it loaded the state
+    /// it has loaded a state, and no tick has checked that yet
     Restored = 0,
     Follower = 1,
     /// a follower with the executable that proposed its last tick
