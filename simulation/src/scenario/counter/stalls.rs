@@ -29,6 +29,8 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 
 const PREFERRED: u32 = 1;
 const BEGIN_MS: u64 = 4_000;
+/// Makes followers tolerate the longer stalls that follow. Without it, an ordinary election replaces the leader.
+const FIRST_STALL: Stalls = Stalls { paused_ms: 300, runs_ms: 200 };
 /// The first stalls of a node look like a failure or like overload.
 const JUDGED_FROM_MS: u64 = 12_000;
 const END_MS: u64 = 24_000;
@@ -40,20 +42,22 @@ fn draw(seed: Seed, _: Option<usize>) -> Plan {
     let mut stream = seed.stream("plan");
     let is_alone = stream.random();
     let stalling = if is_alone { PREFERRED..=PREFERRED } else { 1..=NODES };
-    let planned = stalling.map(|node| {
+    let planned = stalling.flat_map(|node| {
         let stalls = if is_alone {
             Stalls::draw(&mut stream)
         } else {
             // A round trip spans two pauses, and followers support a silent leader for only three seconds.
             Stalls { paused_ms: stream.random_range(400..900), runs_ms: stream.random_range(100..400) }
         };
-        let at_ms = BEGIN_MS + stream.random_range(0..500);
-        Planned {
+        let during = |stalls, at_ms, until_ms| Planned {
             when: When::AtMs(at_ms),
             target: Target::Machine(format!("n{node}")),
             fault: Fault::Stalls(stalls),
-            lasts_ms: END_MS - at_ms,
-        }
+            lasts_ms: until_ms - at_ms,
+        };
+        let at_ms = BEGIN_MS + stream.random_range(0..500);
+        let first = is_alone.then(|| during(FIRST_STALL, at_ms - 500, at_ms - 50));
+        first.into_iter().chain([during(stalls, at_ms, END_MS)])
     });
     Plan(planned.collect())
 }
