@@ -41,12 +41,6 @@ pub struct Sign {
 }
 
 impl Health {
-    /// The tick rate of a development build depends on the machine, so only release builds must reach the full rate.
-    fn has_recovered(&self) -> bool {
-        let is_only_slow = !self.findings.is_empty() && self.findings.iter().all(|it| it.kind == "slow_ticks");
-        self.well || (cfg!(debug_assertions) && is_only_slow)
-    }
-
     pub fn causes(&self) -> String {
         let causes = self.findings.iter().map(|it| format!("{:?} {}: {}", it.nodes, it.kind, it.cause));
         if self.findings.is_empty() { self.line.clone() } else { Vec::from_iter(causes).join("; ") }
@@ -111,7 +105,7 @@ impl Testbed {
                 self.readiness(node).await?;
             }
             let health = self.health().await?;
-            ensure!(health.has_recovered(), "{}", health.causes());
+            ensure!(health.well, "{}", health.causes());
             Ok(())
         })
         .await
