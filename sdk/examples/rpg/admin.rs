@@ -1,28 +1,28 @@
-//! Admin commands: `marchland admin call purse.grant '{"gold": 5}' --character Ada`, and `purse.count`.
+//! Admin commands: `marchland admin call gold.grant '{"gold": 5}' --character Ada`, and `gold.count`.
 
 use marchland::prelude::*;
 
-use crate::Purse;
+use crate::Hero;
 
 #[derive(Message)]
 struct Gold {
-    gold: u32,
+    gold: u64,
 }
 
 pub fn plugin(app: &mut App) {
-    app.character_command("purse.grant", grant).command("purse.count", count);
+    app.character_command("gold.grant", grant).command("gold.count", count);
 }
 
 fn grant(ctx: &mut Ctx, who: Entity, Gold { gold }: Gold) -> Result<Gold> {
     info!(account = ctx.account(who)?, gold, "granting gold");
-    let purse = ctx.get_mut::<Purse>(who)?;
-    purse.gold = purse.gold.checked_add(gold).or_refuse("the purse would overflow")?;
-    Ok(Gold { gold: purse.gold })
+    ctx.mint(who, ("gold", gold), "operator")?;
+    Ok(Gold { gold: ctx.balance(who, "gold")? })
 }
 
 /// The gold of the players in one region.
 fn count(ctx: &mut Ctx, _: ()) -> Result<Gold> {
-    Ok(Gold { gold: ctx.iter::<Purse>().fold(0, |sum, (_, purse)| purse.gold.saturating_add(sum)) })
+    let balances = ctx.iter::<Hero>().map(|(who, _)| ctx.balance(who, "gold"));
+    Ok(Gold { gold: balances.sum::<Result<u64>>()? })
 }
 
 #[test]
@@ -30,6 +30,6 @@ fn an_operator_grants_gold() {
     use marchland::json;
     let mut world = TestWorld::with_grid(crate::game, 2, 1);
     world.join("Ada");
-    assert_eq!(world.character_command("purse.grant", "Ada", json!({ "gold": 5 })), Ok(json!({ "gold": 5 })));
-    assert_eq!(world.command("purse.count", json!({})), Ok(vec![json!({ "gold": 5 }), json!({ "gold": 0 })]));
+    assert_eq!(world.character_command("gold.grant", "Ada", json!({ "gold": 5 })), Ok(json!({ "gold": 5 })));
+    assert_eq!(world.command("gold.count", json!({})), Ok(vec![json!({ "gold": 5 }), json!({ "gold": 0 })]));
 }

@@ -2,7 +2,7 @@
 
 use marchland::prelude::*;
 
-use crate::{Health, Hit, Purse};
+use crate::{Health, Hero, Hit};
 
 const SIGHT: f32 = 12.0;
 
@@ -23,7 +23,7 @@ pub fn plugin(app: &mut App) {
 
 fn act(ctx: &mut Ctx, guard: Entity) -> Result {
     let now = ctx.now();
-    match ctx.nearest_with::<Purse>(guard, SIGHT) {
+    match ctx.nearest_with::<Hero>(guard, SIGHT) {
         Some(player) if ctx.distance(guard, player)? > 1.0 => {
             ctx.walk_towards(guard, ctx.position(player)?, 4.0)?;
         }

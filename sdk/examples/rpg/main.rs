@@ -10,11 +10,9 @@ mod vendor;
 
 use marchland::prelude::*;
 
+/// Marks the characters of players.
 #[derive(Component, Default)]
-#[component(seen_by = owner)]
-struct Purse {
-    gold: u32,
-}
+struct Hero;
 
 #[derive(Component)]
 #[component(seen_by = everyone)]
@@ -50,7 +48,8 @@ fn hit(ctx: &mut Ctx, target: Entity, Hit { damage }: Hit) -> Result {
 }
 
 fn game(app: &mut App) {
-    app.map(content!("examples/rpg/content/map.tmx")).every_character::<Purse>().every_character::<Health>().on(hit);
+    app.map(content!("examples/rpg/content/map.tmx")).assets(content!("examples/rpg/content/assets.csv"));
+    app.every_character::<Hero>().every_character::<Health>().on(hit);
     app.plugin(vendor::plugin).plugin(quest::plugin).plugin(projectile::plugin).plugin(guard::plugin);
     app.plugin(boss::plugin).plugin(rest::plugin).plugin(admin::plugin);
 }

@@ -2,8 +2,6 @@
 
 use marchland::prelude::*;
 
-use crate::Purse;
-
 #[derive(Component, Default, Debug, PartialEq)]
 #[component(seen_by = owner)]
 enum Pilgrimage {
@@ -34,7 +32,8 @@ fn pray(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
     (*ctx.get::<Pilgrimage>(who)? == Pilgrimage::Travelling).or_refuse("you are not on a pilgrimage")?;
     ctx.nearest_with::<Shrine>(who, 3.0).or_refuse("the shrine is far to the east")?;
     ctx.cancel::<TooLate>(who)?;
-    ctx.get_mut::<Purse>(who)?.gold += 50;
+    // Unlike `mint`, this lets the reward wait if it does not fit.
+    ctx.grant(who, ("gold", 50), "pilgrimage")?;
     ctx.insert(who, Pilgrimage::Done)
 }
 
@@ -58,6 +57,6 @@ fn the_quest_survives_a_border_and_a_night_offline() {
     assert_eq!(["Ada", "Bob"].map(|name| world.join(name)), [ada, bob]);
     world.act(ada, "quest.pray", ()).unwrap();
     world.advance(Duration::from_secs(60));
-    assert_eq!((world.seen_by(ada, ada), world.get::<Purse>(ada).gold), (Some(Pilgrimage::Done), 50));
+    assert_eq!((world.seen_by(ada, ada), world.balance(ada, "gold")), (Some(Pilgrimage::Done), 50));
     assert_eq!((world.seen_by(bob, bob), world.events::<TooLate>(bob).len()), (Some(Pilgrimage::NotStarted), 1));
 }
