@@ -1,4 +1,4 @@
-"""Follows docs/backups.md against a real S3 server."""
+"""Follows docs/backups.md and docs/restoring.md against a real S3 server."""
 
 import json
 import signal
@@ -104,7 +104,7 @@ def test_every_machine_is_lost(site):
     assert said.startswith(f"Backup {early['backup']} was taken at {at}") and "s of play" in said, said
 
     public = (site.folder / "backup.key").read_text().split()[3]
-    print(site.run("\n".join(commands("backups.md", "After losing every machine")).replace("PUBLIC_KEY", public)))
+    print(site.run("\n".join(commands("restoring.md", "On new machines")).replace("PUBLIC_KEY", public)))
     nodes = [node(number, "new", 10) for number in (1, 2, 3)]
     eventually(lambda: "can tolerate 1 failure" in site.run("marchland admin --profile new health"))
     print(site.run("marchland verify --profile new"))

@@ -132,7 +132,7 @@ def test_a_rollback_keeps_the_accounts_of_other_worlds(site):
 
 
 def test_a_restore_finds_the_current_machines_or_takes_new_ones(site):
-    nodes = launch(site, 3)
+    nodes = launch(site, 3, "--cluster studio")
     ada = account("10.0.0.1", "ada")
     site.admin("backup --out backups")
     site.admin("node invite 10.0.0.4")
@@ -148,7 +148,10 @@ def test_a_restore_finds_the_current_machines_or_takes_new_ones(site):
     assert account("10.0.0.4", "ada") == ada
 
     kill(*nodes)
-    site.run("\n".join(commands("restoring.md", "On new machines")))
+    # The page restores encrypted backups from a bucket. These are in a folder.
+    steps = "\n".join(commands("restoring.md", "On new machines"))
+    steps = steps.replace(" --backup-to s3://studio/live --backup-encrypt-to PUBLIC_KEY", "")
+    site.run(steps.replace("s3://studio/live", "backups").replace(" --identity backup.key", ""))
     for number in (1, 2, 3):
         site.node(number, f"10.0.0.1{number}", cluster="new")
     eventually(lambda: "can tolerate 1 failure" in site.run("marchland admin --profile new health"))

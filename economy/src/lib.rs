@@ -1,5 +1,5 @@
 //! Plugins for bags, vendors, trade, mail, a market and guild banks. They use only the public API, so a game can copy
-//! one and change it. `docs/economy.md` lists their routes and limits.
+//! one and change it. `docs/economy-plugins.md` lists their routes and limits.
 
 // The derives refer to `::marchland`.
 extern crate marchland_rules as marchland;

@@ -137,7 +137,7 @@ impl TiledMap {
     }
 }
 
-/// The examples of the page for designers.
+/// The manual's example of this crate.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/maps.md")]
+#[doc = include_str!("../../docs/compatibility.md")]
 struct Page;

@@ -3,20 +3,20 @@
 //! ```no_run
 //! use marchland::prelude::*;
 //!
-//! #[derive(Component, Default)]
-//! #[component(seen_by = owner)]
-//! struct Purse {
-//!     gold: u32,
-//! }
-//!
 //! fn beg(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
-//!     ctx.get_mut::<Purse>(who)?.gold += 1;
-//!     Ok(())
+//!     ctx.mint(who, ("gold", 1), "begging")
 //! }
 //!
 //! fn main() -> ExitCode {
-//!     App::new("mygame").every_character::<Purse>().route("purse.beg", beg).run()
+//!     App::new("mygame").assets(content!("content/assets.csv")).route("beg", beg).run()
 //! }
+//! ```
+//!
+//! `content/assets.csv` declares the game's [`goods`]:
+//!
+//! ```text
+//! id,form
+//! gold,currency
 //! ```
 //!
 //! [`App`] registers a game's parts, [`Ctx`] is what a handler can do, and [`testing::TestWorld`] tests it. The page
@@ -45,6 +45,7 @@ pub use simulation::studio;
 /// The examples in the manual.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/rules.md")]
+#[doc = include_str!("../../docs/stored-types.md")]
 struct Manual;
 
 #[cfg(doctest)]
@@ -52,6 +53,7 @@ struct Manual;
 #[doc = include_str!("../../docs/services.md")]
 #[doc = include_str!("../../docs/social.md")]
 #[doc = include_str!("../../docs/economy.md")]
+#[doc = include_str!("../../docs/economy-plugins.md")]
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]

@@ -1,7 +1,7 @@
 //! A game as a server runs it.
 //!
 //! The server knows a game by its [`Game`] implementation and nothing else. What a new world of it is made from, an
-//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/own-server.md`
+//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/compatibility.md`
 //! shows a whole server of one's own.
 
 use std::collections::BTreeMap;
