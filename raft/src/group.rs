@@ -549,9 +549,8 @@ impl Group {
         others.map(|id| (id, self.0.standby.fit(id))).collect()
     }
 
-    /// Voters whom leadership could be handed to: not this one, and none whose disk has no room or whose build is not the state's, as far as
-    /// this leader was told.
-    /// Whoever is furthest comes first. A voter whose node keeps stalling is an heir only if there is no other.
+    /// The other voters that can take over, ordered by how much of the log they have. It leaves out those that have
+    /// reported a full disk or other rules. A voter whose node keeps stalling is included only if there is no other.
     #[must_use]
     pub fn heirs(&self) -> Vec<ReplicaId> {
         let status = self.status();
