@@ -10,6 +10,8 @@
 //! Earlier versions lower-cased each letter separately ([`Name::before_folding`]). The names that they stored are keyed
 //! by that form.
 
+mod deception;
+
 use caseless::Caseless;
 use unicode_normalization::UnicodeNormalization;
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
@@ -66,6 +68,17 @@ pub enum BadNewName {
     /// It could be read as an id or a path.
     #[error("a name must not consist only of digits and punctuation")]
     NoLetter,
+    /// The mark changes nothing visible, such as a second dot on an `i`.
+    #[error("a name must not have the combining mark U+{0:04X} where it cannot be seen")]
+    HiddenMark(u32),
+    /// A letter of one alphabet could pass for that of another.
+    #[error("a name must not mix these alphabets")]
+    MixedScripts,
+    /// Another order of the same characters could be displayed alike.
+    #[error(
+        "a name with right-to-left letters must start with one, end with one or a digit, and have no other letters"
+    )]
+    MixedDirections,
 }
 
 impl Name {
@@ -117,7 +130,7 @@ impl Name {
             Some(first @ ('-' | '/' | '#' | '@' | '=' | '+')) => Err(BadNewName::Prefix(first)),
             _ if plain.contains(is_colon) => Err(BadNewName::Colon),
             _ if plain.is_ascii() && !plain.contains(char::is_alphabetic) => Err(BadNewName::NoLetter),
-            _ => Ok(()),
+            _ => deception::check(&plain),
         }
     }
 
@@ -146,6 +159,9 @@ pub fn fold(name: &str) -> String {
 pub fn compose(text: &str) -> String {
     text.trim().nfc().collect()
 }
+
+// Skeletons change between versions of Unicode, and their hashes are stored. A new version must index all names again.
+const _: () = assert!(matches!(unicode_security::UNICODE_VERSION, (18, 0, 0)));
 
 /// Two names look alike if they have one of these in common (UTS 39, section 4).
 ///
