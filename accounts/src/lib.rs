@@ -2,12 +2,14 @@
 
 mod action;
 mod characters;
+mod chat_mutes;
 pub mod comparison;
 mod credential;
 mod deletion;
 mod export;
 mod guesses;
 mod identity;
+mod lists;
 mod moderation;
 mod notices;
 mod passwords;
@@ -23,7 +25,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_proto::cluster::{
-    AccountReply, AccountRequest, CharacterExport, PlayerPage, PlayerQuery, WorldStatus, character_query,
+    AccountReply, AccountRequest, CharacterExport, OutsideCall, PlayerPage, PlayerQuery, ServiceReply, WorldStatus,
+    character_query,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
@@ -66,6 +69,8 @@ pub trait Backend: Send + Sync + 'static {
     fn service_groups(&self) -> u32;
     /// One page of what a service group stores about a character, as JSON.
     async fn export(&self, page: CharacterExport) -> Result<String, Refusal>;
+    /// Starts a service command unless it has started, and returns its progress.
+    async fn call_service(&self, call: OutsideCall) -> Result<ServiceReply, Refusal>;
     /// A character as its region or vault has it. `None` if it cannot be read now.
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier>;
     /// A character as a record describes it. `None` if the rules cannot read that.

@@ -2,29 +2,25 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use marchland_proto::cluster::account_request::What as Ask;
 use marchland_proto::cluster::character_query::What as Query;
-use marchland_proto::cluster::{ListedPlayer, PlayerFilter, PlayerQuery};
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Point, Sanction};
 use marchland_region_core::{Dossier, Item};
-use marchland_router_core::slots_of;
+use marchland_router_core::{in_force, slots_of};
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::characters::{Character, SanctionView};
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
-use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, Which, hex};
+use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, hex};
 
 type Answer<T> = Result<T, Problem>;
 
 /// A character that has just left is in no group until its vault has taken it, which can need an election.
 const EXPORT_WAITS: Duration = Duration::from_secs(5);
-
-/// A list that has this many players, or has been searched for this long, continues on another page.
-const LIST_UNTIL: (usize, Duration) = (100, Duration::from_secs(2));
 
 /// The account that a target names.
 struct Subject {
@@ -148,7 +144,7 @@ impl Api {
         let (now_ms, mut result) = (self.backend.now_ms(), json!({ "account": subject.account }));
         match action {
             Action::Find { .. } | Action::List { .. } => 0,
-            Action::Show { .. } => return self.dossiers(&subject, false).await,
+            Action::Show { .. } => return self.show(subject).await,
             Action::Identify { .. } => return Ok(json!(subject.named()?.character)),
             Action::Compare { saved, .. } => return Ok(json!(self.compare(subject.named()?, saved).await?)),
             Action::Export { .. } => return self.export(subject.account.clone()).await,
@@ -175,7 +171,9 @@ impl Api {
             Action::Unban { .. } => change(0, What::Ban(Sanction::default())).await?,
             Action::Unmute { .. } => {
                 let notice = subject.record.mute.as_ref().map_or("", |_| "You are no longer muted.").to_owned();
-                change(0, What::Mute(Sanction { notice, ..Sanction::default() })).await?
+                change(0, What::Mute(Sanction { notice, ..Sanction::default() })).await?;
+                try_join_all(subject.characters.iter().map(|it| self.lift_chat_mute(it.character))).await?;
+                0
             }
             Action::Move { x, y, z, map, .. } => {
                 result["was_online"] = json!(subject.named()?.present);
@@ -275,40 +273,6 @@ impl Api {
         Ok(json!({ "characters": characters, "users": Value::from_iter(users.iter().map(user)), "warning": warning }))
     }
 
-    async fn list(&self, which: Which, after: &str) -> Answer<Value> {
-        let filter = match which {
-            Which::Online => PlayerFilter::Online,
-            Which::Banned => PlayerFilter::Banned,
-            Which::Muted => PlayerFilter::Muted,
-        };
-        if after.len() > ORDER_TEXT_MAX_BYTES
-            || filter == PlayerFilter::Online && !after.is_empty() && after.parse::<u64>().is_err()
-        {
-            return Err(ProblemCode::Malformed.because("`after` must be the `next` of this list's previous page"));
-        }
-        let (now_ms, began) = (self.backend.now_ms(), Instant::now());
-        let row = |ListedPlayer { character, account }| {
-            let (it, account) = (character.unwrap_or_default(), account.unwrap_or_default());
-            let (id, name) = (it.character != 0).then_some((it.character, it.name)).unzip();
-            json!({
-                "id": id,
-                "name": name,
-                "account": it.account,
-                "online": it.present,
-                "region": it.present.then_some(it.region),
-                "ban": SanctionView::of(&account.ban, now_ms),
-                "mute": SanctionView::of(&account.mute, now_ms),
-            })
-        };
-        let (mut players, mut next) = (Vec::new(), Some(after.to_owned()));
-        while let Some(after) = next.take_if(|_| players.len() < LIST_UNTIL.0 && began.elapsed() < LIST_UNTIL.1) {
-            let page = self.backend.players(PlayerQuery { filter: filter.into(), after }).await?;
-            players.extend(page.players.into_iter().map(row));
-            next = Some(page.next).filter(|next| !next.is_empty());
-        }
-        Ok(json!({ "players": players, "next": next }))
-    }
-
     /// All that this world and the realm store about an account, except its secrets.
     pub(crate) async fn export(&self, account: String) -> Answer<Value> {
         let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
@@ -318,6 +282,25 @@ impl Api {
             all["characters"][at]["services"] = self.service_parts(character.character).await?;
         }
         Ok(all)
+    }
+
+    async fn show(&self, mut subject: Subject) -> Answer<Value> {
+        let now_ms = self.backend.now_ms();
+        let mut warning = None;
+        if in_force(&subject.record.mute, now_ms).is_none()
+            && let Some(character) = subject.named.as_ref().or(subject.characters.first())
+        {
+            // An outage of the services must not prevent this action.
+            match self.chat_mute_of(character.character).await {
+                Ok(mute) => subject.record.mute = mute.map(|mute| mute.sanction(now_ms)),
+                Err(down) => warning = Some(format!("a `chat.mute` would not be shown: {}", down.error)),
+            }
+        }
+        let mut shown = self.dossiers(&subject, false).await?;
+        if shown["warning"].is_null() {
+            shown["warning"] = json!(warning);
+        }
+        Ok(shown)
     }
 
     /// An export is complete or fails. Otherwise only the named character is read in detail.

@@ -27,6 +27,8 @@ mod data;
 mod delivery;
 pub mod drill;
 mod error;
+#[doc(hidden)]
+pub mod examples;
 pub mod filters;
 pub mod goods;
 pub mod instances;
@@ -51,6 +53,8 @@ pub use marchland_maps::{LevelFile, LevelObject, Reader as MapReader};
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;
 pub use marchland_region_core::{Audience, Item, Pcg, Walk};
+#[doc(hidden)]
+pub use marchland_types::behaviour::Change;
 pub use marchland_types::exact::Exact;
 pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
@@ -75,7 +79,7 @@ pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 
 /// The version of this layer's behaviour that new worlds get. An existing world keeps its own until its next upgrade.
-pub const BEHAVIOUR: u32 = 5;
+pub const BEHAVIOUR: u32 = marchland_types::behaviour::LATEST;
 
 /// What most rules need.
 pub mod prelude {

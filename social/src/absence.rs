@@ -1,5 +1,6 @@
 //! Keeps a party member's place for a short time after it has left the world, so that it can rejoin after a disconnect.
 
+use marchland::Change;
 use marchland::prelude::*;
 
 use crate::groups::{GroupKind, Memberships, PARTY_MAX, PARTY_WAITS};
@@ -31,7 +32,10 @@ pub(crate) fn register(app: &mut App) {
 }
 
 fn report(ctx: &mut Ctx<'_>, who: Entity, is_away: bool) -> Result {
-    let (2.., Ok(seat)) = (ctx.behaviour(), Memberships::need(ctx, who, GroupKind::Party)) else { return Ok(()) };
+    if !ctx.in_force(Change::PartyAttendance) {
+        return Ok(());
+    }
+    let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
     let (id, number) = (ctx.character(who)?.id, ctx.get_mut::<Memberships>(who)?.next_ticket());
     ctx.send(To::key(attend, seat.key), Attendance { id, is_away, number })
 }

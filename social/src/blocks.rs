@@ -1,14 +1,14 @@
-//! Extends a character's blocks, and its `chat.mute`, to whole accounts.
+//! Extends a character's blocks to whole accounts.
 //!
 //! The key of each character has its own list of blocked accounts, and a copy of each sibling's. No reply and no list
 //! depends on those, because that would reveal which characters share an account: what they stop is dropped silently.
 
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, Reindex};
+use marchland::{Change, CharacterEvent, Fate, Reindex};
 
-use crate::chat::Muted;
 use crate::contacts::{ACCOUNT_BLOCKS_MAX, Contacts, Relation};
 use crate::history;
+use crate::mutes::{self, Mute};
 
 /// An account has at most 32 live characters, and as many deleted ones.
 const LISTS_MAX: usize = 64;
@@ -22,14 +22,6 @@ struct List {
     accounts: BTreeMap<CharacterId, u64>,
 }
 
-/// The newest `chat.mute` of any character of the account. It is a row and a message.
-#[derive(Message, Clone, Copy)]
-#[message(name = "SocialAccountMute")]
-pub(crate) struct Mute {
-    pub(crate) ordered: Time,
-    pub(crate) until: Time,
-}
-
 /// From a sibling that signs in, and may be new.
 #[derive(Message)]
 #[message(name = "SocialCatchUp")]
@@ -38,7 +30,13 @@ struct CatchUp {
 }
 
 pub(crate) fn register(app: &mut App) {
-    app.serve(store).serve(mute).serve(catch_up).serve(reindex).rows::<List>().rows::<Mute>().on_character_event(hear);
+    app.serve(store)
+        .serve(mutes::spread)
+        .serve(catch_up)
+        .serve(reindex)
+        .rows::<List>()
+        .rows::<Mute>()
+        .on_character_event(hear);
 }
 
 pub(crate) fn siblings(cx: &ServiceCtx<'_>) -> Result<Vec<CharacterId>> {
@@ -64,7 +62,7 @@ pub(crate) fn check_room(cx: &ServiceCtx<'_>) -> Result {
 /// Makes the character's own list match its contacts.
 pub(crate) fn update(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts) -> Result {
     let owner = cx.key_character()?;
-    let Some(me) = cx.standing(owner)?.filter(|_| cx.behaviour() >= 3) else { return Ok(()) };
+    let Some(me) = cx.standing(owner)?.filter(|_| cx.in_force(Change::AccountBlocks)) else { return Ok(()) };
     let mut accounts = cx.row::<List>(owner)?.map(|list| list.accounts).unwrap_or_default();
     accounts.extract_if(.., |id, _| contacts.relation(*id) != Relation::Blocked).for_each(|(id, _)| cx.untrack(id));
     for id in contacts.blocked() {
@@ -96,31 +94,20 @@ fn store(cx: &mut ServiceCtx<'_>, _: &mut Contacts, list: List) -> Result {
     before.symmetric_difference(&after).try_for_each(|account| cx.mute_account(me, *account, after.contains(account)))
 }
 
-pub(crate) fn mute(cx: &mut ServiceCtx<'_>, _: &mut Contacts, new: Mute) -> Result {
-    if cx.row::<Mute>(())?.is_some_and(|old| old.ordered > new.ordered) {
-        return Ok(());
-    }
-    cx.put_row((), &new)?;
-    // The original comes from the character's region, which has applied it.
-    if cx.caller().is_ok() {
-        return siblings(cx)?.into_iter().try_for_each(|sibling| cx.submit(mute, sibling, new));
-    }
-    cx.send(cx.key_character()?, Muted { until: new.until }.or_drop())
-}
-
 pub(crate) fn signed_in(cx: &mut ServiceCtx<'_>) -> Result {
     let sibling = cx.key_character()?;
     siblings(cx)?.into_iter().try_for_each(|other| cx.submit(catch_up, other, CatchUp { sibling }))
 }
 
 fn catch_up(cx: &mut ServiceCtx<'_>, _: &mut Contacts, CatchUp { sibling }: CatchUp) -> Result {
-    if let Some(running) = cx.row::<Mute>(())?.filter(|it| it.until > cx.now()) {
-        cx.submit(mute, sibling, running)?;
+    if let Some(running) = mutes::running(cx)? {
+        cx.submit(mutes::spread, sibling, running)?;
     }
     cx.row::<List>(cx.key_character()?)?.map_or(Ok(()), |list| cx.submit(store, sibling, list))
 }
 
 fn reindex(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, _: Reindex) -> Result {
+    mutes::reindex(cx)?;
     if contacts.blocked().is_empty() { Ok(()) } else { update(cx, contacts) }
 }
 
@@ -138,7 +125,7 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, event: CharacterEvent)
                 store(cx, contacts, List { accounts: BTreeMap::new(), ..list })?;
             }
             contacts.blocked().into_iter().for_each(|other| cx.untrack(other));
-            cx.remove_row::<Mute>(()).and_then(|()| history::forget(cx))
+            mutes::forget(cx).and_then(|()| history::forget(cx))
         }
         Fate::Erased { with_account } => {
             if is_blocked || is_asked {

@@ -7,13 +7,14 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use marchland::prelude::*;
-use marchland::{CharacterChanged, Reindex, Staff};
+use marchland::{Change, CharacterChanged, Reindex, Staff};
 
 use crate::contacts::{Contacts, friends, unless_blocked};
 use crate::groups::{GroupKind, Memberships};
+use crate::mutes::{self, Muted, check_unmuted};
 use crate::names::{self, CHANNELS, Claim, key_of_name};
 use crate::rosters::Roster;
-use crate::{ByName, blocks, check_text, find_live, history, reports};
+use crate::{ByName, check_text, find_live, history, reports};
 
 /// The text of one line.
 pub const LINE_MAX_BYTES: usize = 256;
@@ -104,17 +105,6 @@ pub struct LineRemoved {
     pub number: u64,
 }
 
-#[derive(Message)]
-struct ChatMute {
-    minutes: u32,
-}
-
-#[derive(Component)]
-#[component(name = "SocialMuted")]
-pub(crate) struct Muted {
-    pub(crate) until: Time,
-}
-
 /// The world's channel, or a named one.
 #[derive(Message, Default)]
 #[message(name = "SocialChannel")]
@@ -201,7 +191,7 @@ impl Plugin for Chat {
     fn build(self, app: &mut App) {
         app.requires(friends).plugin(rate_limit("chat.say", self.rate.0, self.rate.1)).setting(self.clone());
         app.check_names(move |name| self.check_name(name));
-        app.route("chat.say", say).route("chat.history", history).character_command("chat.mute", mute);
+        app.route("chat.say", say).route("chat.history", history).plugin(mutes::register_command);
         for (route, is_wanted) in [("chat.join", true), ("chat.leave", false)] {
             app.route(route, move |ctx, _, ByName { name }| {
                 Ok(forward(listen, key_of_name(ctx.behaviour(), "#", &name)?, Listen { is_wanted }))
@@ -216,7 +206,7 @@ impl Plugin for Chat {
 
 fn moderation(app: &mut App) {
     app.plugin(names::register).plugin(reports::register).serve(evict).serve(reindex).serve(history::expire);
-    app.on(|ctx, who, muted: Muted| ctx.insert(who, muted));
+    app.plugin(mutes::register);
     app.track_all::<Channel>(|_| vec![WORLD.into()]).on_character_event(history::hear::<Channel>);
     app.on_character_export("chat", history::export::<Channel>).on_character_export("chat", history::export::<Roster>);
     app.on_character_export("chat", history::export::<Contacts>);
@@ -229,14 +219,6 @@ fn moderation(app: &mut App) {
     });
 }
 
-fn mute(ctx: &mut Ctx<'_>, who: Entity, ChatMute { minutes }: ChatMute) -> Result {
-    let (ordered, until) = (ctx.now(), ctx.now() + Duration::from_mins(minutes.into()));
-    if ctx.behaviour() >= 3 {
-        ctx.submit(blocks::mute, ctx.character(who)?.id, blocks::Mute { ordered, until })?;
-    }
-    ctx.insert(who, Muted { until })
-}
-
 /// For a route of your own that shows a player's text to others, such as an emote or a sign. It applies mutes and the
 /// word filter, and returns the text to show. It also calls [`Ctx::speak_for`], and keeps the text for reports.
 pub fn screen(ctx: &mut Ctx<'_>, who: Entity, text: &str) -> Result<String> {
@@ -246,12 +228,6 @@ pub fn screen(ctx: &mut Ctx<'_>, who: Entity, text: &str) -> Result<String> {
         Ok(()) | Err(Error::Congested) => Ok(line.text),
         Err(error) => Err(error),
     }
-}
-
-pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
-    ctx.check_unmuted(who)?;
-    let muted_for = ctx.get::<Muted>(who).map_or(Duration::ZERO, |muted| muted.until - ctx.now());
-    muted_for.is_zero().or_refuse(format!("you are muted for {} more minutes", muted_for.as_secs().div_ceil(60)))
 }
 
 /// The key of a channel with a history.
@@ -362,7 +338,7 @@ fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: 
     }
     let is_new = channel.members == 0;
     channel.members += u64::from(cx.subscribe(id)?);
-    if cx.behaviour() < 3 {
+    if !cx.in_force(Change::GroupNames) {
         return Ok(Forward::reply(()));
     }
     if is_new {

@@ -9,7 +9,7 @@
 //! Whatever one player sends to another passes the receiver's key, which is where blocks apply.
 
 use marchland::prelude::*;
-use marchland::{CharacterChanged, Presence};
+use marchland::{Change, CharacterChanged, Presence};
 
 use crate::{ByName, blocks, find, find_live, history};
 
@@ -182,7 +182,7 @@ fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish 
     (other.id != me).or_refuse("that is your own name")?;
     let (id, was) = (other.id, contacts.relation(other.id));
     // The character that set the block may be deleted.
-    if wish == Wish::Unblock && cx.caller().is_ok() && cx.behaviour() >= 3 {
+    if wish == Wish::Unblock && cx.caller().is_ok() && cx.in_force(Change::AccountBlocks) {
         for sibling in blocks::siblings(cx)? {
             cx.send(To::key(relate, sibling), Relate { name: name.clone(), wish }.or_drop())?;
         }
@@ -274,7 +274,7 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, News { from, what, reg
 /// Offline friends are not told of moves. They ask when they sign in.
 fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -> Result {
     let was_offline = std::mem::replace(&mut contacts.region, presence.region.unwrap_or(0)) == 0;
-    if was_offline && cx.behaviour() >= 3 {
+    if was_offline && cx.in_force(Change::AccountBlocks) {
         unless_congested(blocks::signed_in(cx))?;
     }
     let is_told = |contact: &&Contact| contact.relation == Relation::Friend && (was_offline || contact.region != 0);
@@ -301,7 +301,7 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
         return Ok(());
     }
     let Some(contact) = contacts.all.iter_mut().find(|contact| contact.id == change.id) else { return Ok(()) };
-    if contact.relation == Relation::Blocked && cx.behaviour() >= 3 {
+    if contact.relation == Relation::Blocked && cx.in_force(Change::AccountBlocks) {
         // See `blocks.rs`.
         return Ok(());
     }

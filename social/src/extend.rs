@@ -5,7 +5,7 @@ use marchland::prelude::*;
 use crate::contacts::{Contacts, Relation};
 use crate::groups::{GroupKind, GroupRank, Memberships};
 use crate::rosters::Roster;
-use crate::{Chat, blocks, chat};
+use crate::{Chat, blocks, mutes};
 
 /// Marks a game that has block lists.
 pub(crate) struct HasBlocks;
@@ -16,7 +16,7 @@ pub fn screen_text(ctx: &Ctx<'_>, author: Entity, text: &str, max_bytes: usize) 
     if text.trim().is_empty() {
         return Ok(String::new());
     }
-    chat::check_unmuted(ctx, author)?;
+    mutes::check_unmuted(ctx, author)?;
     let screen = |line: &str| match ctx.setting::<Chat>() {
         Ok(chat) if !line.trim().is_empty() => chat.filtered(line, max_bytes),
         _ => Ok(line.to_owned()),

@@ -4,13 +4,14 @@
 //! given back if the roster refuses. Each attempt has its own ticket, so a late message about an earlier seat in the
 //! same group changes nothing.
 
+use marchland::Change;
 use marchland::prelude::*;
 
 use crate::contacts::friends;
 use crate::names::key_of_name;
 use crate::rosters::{self, Act, Action, Join, Seated};
 use crate::switching::{self, Switch};
-use crate::{ByName, Chat, absence, chat, check_text, guild_tools};
+use crate::{ByName, Chat, absence, check_text, guild_tools, mutes};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -217,7 +218,10 @@ pub fn parties(app: &mut App) {
     });
     app.extend(switching::register).plugin(absence::register).on_left(|ctx, who| {
         // Behaviour 1 does not wait for absent members.
-        let (1, Ok(seat)) = (ctx.behaviour(), Memberships::need(ctx, who, GroupKind::Party)) else { return Ok(()) };
+        if ctx.in_force(Change::PartyAttendance) {
+            return Ok(());
+        }
+        let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
         Memberships::give_up(ctx, who, &seat)?;
         ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave })
     });
@@ -238,8 +242,11 @@ pub fn guilds(app: &mut App) {
         check_unmuted(ctx, who).and_then(|()| act(ctx, who, GroupKind::Guild, Action::Invite { name }))
     });
     app.route("guild.set_motd", |ctx, who, GuildMotd { mut text }| {
-        check_text(&text, MOTD_MAX_BYTES).and_then(|()| chat::check_unmuted(ctx, who))?;
-        if let (3.., Ok(chat), false) = (ctx.behaviour(), ctx.setting::<Chat>(), text.is_empty()) {
+        check_text(&text, MOTD_MAX_BYTES).and_then(|()| mutes::check_unmuted(ctx, who))?;
+        if ctx.in_force(Change::ScreenedText)
+            && !text.is_empty()
+            && let Ok(chat) = ctx.setting::<Chat>()
+        {
             text = chat.filtered(&text, MOTD_MAX_BYTES)?;
         }
         act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
@@ -249,7 +256,7 @@ pub fn guilds(app: &mut App) {
 
 /// A guild's name is a player's text, and an invitation carries it to another player.
 fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
-    if ctx.behaviour() >= 3 { chat::check_unmuted(ctx, who) } else { Ok(()) }
+    if ctx.in_force(Change::ScreenedText) { mutes::check_unmuted(ctx, who) } else { Ok(()) }
 }
 
 /// Lets parties enter the template whose parameters are `P`. See [`lead_party`]. A character that leaves the party
@@ -259,7 +266,7 @@ pub fn party_instances<P: Message>(app: &mut App) {
         let Some(party) = ctx.instance().map(|instance| instance.id.clone()).filter(|id| is_party_key(id)) else {
             return Ok(());
         };
-        if ctx.behaviour() < 2 || ctx.parameters::<P>().is_err() {
+        if !ctx.in_force(Change::PartyAttendance) || ctx.parameters::<P>().is_err() {
             return Ok(());
         }
         // Looking again and again also covers a member that was kicked on its way in.
@@ -291,7 +298,10 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     let [accept, leave, kick, promote, info] = routes;
     app.route(accept, move |ctx, who, GroupAccept { key }| {
         key.starts_with(kind.word()).or_refuse("you are not invited")?;
-        if let (3.., GroupKind::Party, Ok(old)) = (ctx.behaviour(), kind, Memberships::need(ctx, who, kind)) {
+        if ctx.in_force(Change::PartySwitching)
+            && kind == GroupKind::Party
+            && let Ok(old) = Memberships::need(ctx, who, kind)
+        {
             return ctx.get_mut::<Memberships>(who)?.switch(old.key, key);
         }
         let seat = Memberships::take(ctx, who, kind, key)?;

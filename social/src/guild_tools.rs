@@ -1,5 +1,6 @@
 //! What reaches a guild by its name: search, requests to join, and the commands of game masters.
 
+use marchland::Change;
 use marchland::Staff;
 use marchland::prelude::*;
 
@@ -78,13 +79,17 @@ struct List {
 struct Disband;
 
 pub(crate) fn register(app: &mut App) {
-    app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| match cx.behaviour() {
-        3.. => Ok(forward(show, GUILDS, ByName { name: cx.key().to_owned() })),
-        old => Ok(forward(rosters::info, key_of_name(old, "guild ", cx.key())?, ())),
+    app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| {
+        if cx.in_force(Change::GroupNames) {
+            return Ok(forward(show, GUILDS, ByName { name: cx.key().to_owned() }));
+        }
+        Ok(forward(rosters::info, key_of_name(cx.behaviour(), "guild ", cx.key())?, ()))
     });
-    let expel = |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, ByName { name }| match cx.behaviour() {
-        3.. => by_name(cx.key(), Errand::Expel { name }),
-        old => Ok(forward(rosters::expel, key_of_name(old, "guild ", cx.key())?, ByName { name })),
+    let expel = |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, ByName { name }| {
+        if cx.in_force(Change::GroupNames) {
+            return by_name(cx.key(), Errand::Expel { name });
+        }
+        Ok(forward(rosters::expel, key_of_name(cx.behaviour(), "guild ", cx.key())?, ByName { name }))
     };
     app.serve(rosters::expel).service_command("guild.expel", expel).open_to(Staff::GameMaster, "guild.expel");
     app.open_to(Staff::Viewer, "guild.show").read_only("guild.show").extend(extension);

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate};
+use marchland::{Change, CharacterEvent, Fate};
 
 use crate::chat::{ChatLine, EVIDENCE_KEPT, HISTORY_MAX, LineRemoved, WORLD};
 use crate::contacts::Contacts;
@@ -58,7 +58,7 @@ pub(crate) fn append(cx: &mut ServiceCtx<'_>, mut line: ChatLine) -> Result<Chat
 /// Stores a line in its speaker's key. A whisper names its receiver by id, which outlasts renames and erasure.
 pub(crate) fn keep_evidence(cx: &mut ServiceCtx<'_>, line: &ChatLine, to: Option<CharacterId>) -> Result {
     let line = ChatLine { to: to.map(|id| format!("id:{id}")).unwrap_or_default(), ..line.clone() };
-    match cx.behaviour() >= 3 && append(cx, line)?.number == 1 {
+    match cx.in_force(Change::ChatEvidence) && append(cx, line)?.number == 1 {
         true => cx.at(cx.now() + EVIDENCE_KEPT, expire, Expire),
         false => Ok(()),
     }

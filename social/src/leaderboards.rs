@@ -2,7 +2,7 @@
 //! no work, and happens even while the world is down.
 
 use marchland::prelude::*;
-use marchland::{CharacterChanged, Staff};
+use marchland::{Change, CharacterChanged, Staff};
 
 use crate::ranking::{Position, Ranked, Ranking};
 use crate::seasons;
@@ -235,7 +235,7 @@ fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, mut new: Score) -> Res
             cx.at(time, delete, Delete)?;
         }
     }
-    if cx.behaviour() >= 3 && !seasons::admits(cx, &mut new.character)? {
+    if cx.in_force(Change::TrackedCharacters) && !seasons::admits(cx, &mut new.character)? {
         return Ok(());
     }
     let old = cx.row::<Position>(new.character.id)?;

@@ -25,6 +25,7 @@ pub mod guild_tools;
 mod history;
 pub mod leaderboards;
 pub mod matchmaking;
+mod mutes;
 pub mod names;
 mod ranking;
 pub mod reports;
@@ -33,6 +34,7 @@ mod rosters;
 mod seasons;
 mod switching;
 
+use marchland::Change;
 use marchland::prelude::*;
 
 pub use crate::chat::Chat;
@@ -58,7 +60,7 @@ fn check_text(text: &str, max_bytes: usize) -> Result {
 
 /// It also takes `id:7`, which still finds a character that has changed its name.
 fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
-    let id = name.strip_prefix("id:").and_then(|id| id.parse().ok()).filter(|_| cx.behaviour() >= 3);
+    let id = name.strip_prefix("id:").and_then(|id| id.parse().ok()).filter(|_| cx.in_force(Change::IdsAsNames));
     let found = match (cx.find(name.trim())?, id) {
         (None, Some(id)) => cx.character(CharacterId(id))?,
         (found, _) => found,

@@ -3,6 +3,7 @@
 //! All queues share one key, so a character can wait in only one, and one log decides between a cancellation and a
 //! match.
 
+use marchland::Change;
 use marchland::prelude::*;
 
 use crate::absence;
@@ -198,7 +199,7 @@ impl Plugin for Matchmaking {
 fn add_party(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ticket: Ticket) -> Result<Forward<()>> {
     let leader = cx.caller()?.id;
     let mut members = roster.led_by(leader).or_refuse("only the leader of the party can join a queue")?;
-    if cx.behaviour() >= 2 {
+    if cx.in_force(Change::PartyAttendance) {
         members.retain(|member| *member != leader);
         members = [vec![leader], absence::present(cx, members)?].concat();
     }

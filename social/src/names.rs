@@ -3,6 +3,7 @@
 //! One key lists all guilds, and another all channels. A new group first takes its own key, so that its founder's next
 //! call finds it. It then claims its name here, and is dissolved if that looks like another one.
 
+use marchland::Change;
 use marchland::engine::hash;
 use marchland::names::{Name, compose, fold, skeletons};
 use marchland::prelude::*;
@@ -89,7 +90,8 @@ pub(crate) fn key_of_name(behaviour: u32, prefix: &str, name: &str) -> Result<St
     if name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word) {
         return Ok(format!("{prefix}{}", name.to_lowercase()));
     }
-    (behaviour >= 3)
+    Change::GroupNames
+        .is_in(behaviour)
         .or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes of letters, digits and single spaces"))?;
     // The other rules depend on the version of Unicode, so regions, whose logs must replay, leave them to services.
     let name = compose(name);
@@ -153,7 +155,7 @@ pub(crate) fn record(cx: &mut ServiceCtx<'_>, _: &mut Names, Record { key, name 
 /// Tells a list the present name of the current key.
 pub(crate) fn announce(cx: &mut ServiceCtx<'_>, list: &str, name: Option<&str>) -> Result {
     let news = Record { key: cx.key().to_owned(), name: name.map(str::to_owned) };
-    if cx.behaviour() >= 3 { cx.submit(record, list, news) } else { Ok(()) }
+    if cx.in_force(Change::GroupNames) { cx.submit(record, list, news) } else { Ok(()) }
 }
 
 pub(crate) fn search(

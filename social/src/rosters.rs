@@ -1,5 +1,6 @@
 //! The service behind parties and guilds. Each group is one key, and its members are that key's subscribers.
 
+use marchland::Change;
 use marchland::CharacterChanged;
 use marchland::prelude::*;
 
@@ -149,7 +150,7 @@ impl Roster {
         self.announce(cx, change, &member)?;
         cx.unsubscribe(member.character.id)?;
         Notes::change(cx, |notes| _ = notes.deleted.remove(&member.character.id))?;
-        if !self.is_guild && cx.behaviour() >= 2 {
+        if !self.is_guild && cx.in_force(Change::PartyAttendance) {
             absence::forget(cx, member.character.id)?;
             matchmaking::withdraw_party_of(cx, member.character.id)?;
         }
@@ -207,7 +208,7 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
     let (character, entity) = (cx.caller()?.clone(), cx.caller_entity()?);
     let mut member = Member { character, entity, rank: GroupRank::Member, ticket: seat.ticket };
     let id = member.character.id;
-    let claims_name = founds.is_some() && seat.kind == GroupKind::Guild && cx.behaviour() >= 3;
+    let claims_name = founds.is_some() && seat.kind == GroupKind::Guild && cx.in_force(Change::GroupNames);
     match founds {
         Some(name) => {
             roster.members.is_empty().or_refuse("a guild with this name exists")?;
@@ -297,7 +298,7 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         Action::SetMotd { text } => {
             need(GroupRank::Officer)?;
             roster.motd = text;
-            if cx.behaviour() >= 3 {
+            if cx.in_force(Change::TrackedCharacters) {
                 cx.track(actor.character.id)?;
                 Notes::change(cx, |notes| notes.motd_by = Some(actor.character.id))?;
             }

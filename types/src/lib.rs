@@ -5,6 +5,8 @@
 //! [`planted!`] is for its tests), how text files are read ([`text`]), and how commands print ([`output`]).
 
 pub mod areas;
+#[doc(hidden)]
+pub mod behaviour;
 pub mod era;
 pub mod exact;
 pub mod ids;

@@ -18,6 +18,7 @@ use futures::future::{join_all, try_join_all};
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{Changes, GroupStatus, InspectRequest, StatusReply};
 use marchland_proto::role::ReplicaRole;
+use marchland_types::behaviour::Change;
 use marchland_types::{GroupId, GroupKind, NodeId};
 use tokio::time::{Instant, timeout};
 
@@ -147,7 +148,7 @@ pub(super) async fn attempt(
     let Chain { length, began_ms, .. } = parent.chain.unwrap_or(Chain { began_ms: taken_ms, ..Chain::default() });
     let bytes = account_bytes + groups.iter().map(|state| state.bytes).sum::<u64>();
     let is_recent = |node: &StatusReply| {
-        node.groups.iter().any(|replica| replica.behaviour > 1)
+        node.groups.iter().any(|replica| Change::VersionedFormats.is_in(replica.behaviour))
             || node.roster.as_ref().is_some_and(|roster| roster.era != 0)
             || node.placement.as_ref().is_some_and(|table| table.get(GroupId::realm()).is_some())
     };

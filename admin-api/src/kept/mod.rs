@@ -11,6 +11,7 @@ use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::{
     KeptStatus, OperateReply, OutsideCall, ServiceOutcome, ServiceRequest, StatusReply, service_request,
 };
+use marchland_types::behaviour::Change;
 use marchland_types::{GroupId, GroupKind};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -150,7 +151,9 @@ impl Listing {
         let groups = replicas.clone().filter(|it| it.kept.map(count) > Some(0)).map(|it| GroupId(it.group));
         let regions = groups.filter(|it| it.kind() == Some(GroupKind::Region)).map(|it| Keeper::Region(it.serial()));
         let services = nodes.iter().any(|node| node.service_groups > Some(0)).then_some(Keeper::Services);
-        replicas.any(|it| it.behaviour > 1).then(|| Self { keepers: regions.chain(services).collect(), state })
+        replicas
+            .any(|it| Change::KeptMessages.is_in(it.behaviour))
+            .then(|| Self { keepers: regions.chain(services).collect(), state })
     }
 
     /// Appends the page at `all.next`, or without that the first page.

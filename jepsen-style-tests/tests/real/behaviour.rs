@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
+use marchland::BEHAVIOUR;
 use marchland_jepsen::cluster::Cluster;
 use serde_json::{Value, json};
 
@@ -30,8 +31,8 @@ pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.until_well(&cluster, 3).await?;
 
     let upgraded = desk.admin("world upgrade").await?;
-    ensure!(upgraded["changed"] == 2 && upgraded["raised_behaviour"] == 5, "{upgraded}");
-    has_behaviour(&cluster, 5).await?;
+    ensure!(upgraded["changed"] == 2 && upgraded["raised_behaviour"] == BEHAVIOUR, "{upgraded}");
+    has_behaviour(&cluster, BEHAVIOUR.into()).await?;
     let notices = desk.admin("health").await?["notices"].take();
     ensure!(notices == json!([]), "{notices}");
     desk.refuses("world upgrade", "no reachable node has newer rules").await?;
@@ -45,9 +46,9 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--upgrade"])?;
     APP.unpack(&scene.binary, &cluster.data()).await?;
     cluster.start().await?;
-    has_behaviour(&cluster, 5).await?;
+    has_behaviour(&cluster, BEHAVIOUR.into()).await?;
     cluster.stop().await?;
-    Ok(Outcome::Shown("behaviour 5, with the same rules".into()))
+    Ok(Outcome::Shown(format!("behaviour {BEHAVIOUR}, with the same rules")))
 }
 
 /// Replays the stored regions from their genesis, and returns the number of hashes that match.

@@ -201,6 +201,11 @@ async fn game_masters(desk: &Desk<'_>, cluster: &Cluster, ada: &Patron) -> anyho
         anyhow::Ok(Vec::from_iter(page["players"].as_array().context("no list")?.iter().map(|it| it["name"].clone())))
     };
     ensure!(listed("online").await?.contains(&json!("Ada")), "Ada is not listed as online");
+    desk.run(&format!(r#"{master} service call chat.mute {{"minutes":60}} --character Ada"#)).await?;
+    cluster.until("both characters are listed as muted", async || Ok(listed("muted").await? == ["Ada", "Bo"])).await?;
+    ensure!(desk.admin("player show Bo").await?["mute"]["reason"] == "chat.mute", "the mute is not shown");
+    desk.run(&format!("{master} player unmute Bo")).await?;
+    cluster.until("the mute is lifted", async || Ok(listed("muted").await?.is_empty())).await?;
     desk.run(&format!("{master} player kick Ada --reason afk")).await?;
     is_thrown_out(&mut client, Code::Kicked, "afk").await?;
 

@@ -8,8 +8,9 @@ use marchland_accounts::{Backend, Refusal};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::realm_client::RealmClient as RealmGrpc;
 use marchland_proto::cluster::{
-    AccountReply, AccountRequest, CharacterExport, CharacterQuery, OperateReply, OperateRequest, PlayerPage,
-    PlayerQuery, ServiceOutcome, ServiceRequest, WorldStatus, account_request, character_query, service_request,
+    AccountReply, AccountRequest, CharacterExport, CharacterQuery, OperateReply, OperateRequest, OutsideCall,
+    PlayerPage, PlayerQuery, ServiceOutcome, ServiceReply, ServiceRequest, WorldStatus, account_request,
+    character_query, service_request,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
@@ -151,6 +152,11 @@ impl<S: Seams> Backend for NodeBackend<S> {
             reply if reply.outcome() == ServiceOutcome::Done => Ok(reply.body),
             reply => Err((Code::Unavailable, format!("the services cannot export their part: {}", reply.body))),
         }
+    }
+
+    async fn call_service(&self, call: OutsideCall) -> Result<ServiceReply, Refusal> {
+        let request = ServiceRequest { what: Some(service_request::What::Call(call)) };
+        Ok(self.ask(What::Service(request)).await?.service.unwrap_or_default())
     }
 
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier> {

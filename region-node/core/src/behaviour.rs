@@ -3,6 +3,8 @@
 //! A rebuild keeps a game's rules but may correct the layer below them. Old logs must still replay, so a region keeps
 //! its version until a logged upgrade raises it. See [`Game::behaviour`](crate::Game::behaviour).
 
+use marchland_types::behaviour::Change;
+
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::game::Game;
@@ -18,7 +20,7 @@ pub(crate) const VERSIONED_ENTRY_FORMAT: u32 = 2;
 /// old build must read them during a rolling upgrade.
 #[must_use]
 pub fn entry_format(behaviour: u32) -> u32 {
-    if behaviour > 1 { VERSIONED_ENTRY_FORMAT } else { ENTRY_FORMAT }
+    if Change::VersionedFormats.is_in(behaviour) { VERSIONED_ENTRY_FORMAT } else { ENTRY_FORMAT }
 }
 
 /// A state or an entry needs a later release of the framework.

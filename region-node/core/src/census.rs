@@ -2,6 +2,7 @@
 
 use marchland_proto::storage::{Genesis, Neighbour};
 use marchland_types::MapEpoch;
+use marchland_types::behaviour::Change;
 
 use crate::channel::Body;
 use crate::game::Game;
@@ -55,7 +56,9 @@ impl<G: Game> Region<G> {
             model: Genesis {
                 rules_version: self.rules_version(),
                 content_hash: self.content_hash(),
-                behaviour: Some(world.behaviour()).filter(|version| *version > 1).unwrap_or_default(),
+                behaviour: Some(world.behaviour())
+                    .filter(|version| Change::VersionedFormats.is_in(*version))
+                    .unwrap_or_default(),
                 ..self.genesis_entry()?.clone()
             },
             map_epoch: world.map().0,

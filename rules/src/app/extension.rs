@@ -10,6 +10,7 @@ use crate::{Ctx, Entity, Result, code_of};
 
 type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
 pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
+pub(crate) type MuteCheck = fn(&Ctx<'_>, Entity) -> Result;
 
 #[derive(Default)]
 pub(crate) struct Extensions {
@@ -34,6 +35,13 @@ impl App {
     #[doc(hidden)]
     pub fn filter_speech(&mut self, action: u32, filter: ActionFilter) -> &mut Self {
         self.speech.insert(action, filter);
+        self
+    }
+
+    /// For Marchland's own plugins: adds a mute to those that [`Ctx::check_unmuted`] checks.
+    #[doc(hidden)]
+    pub fn check_mutes(&mut self, check: MuteCheck) -> &mut Self {
+        self.mute_checks.push(check);
         self
     }
 

@@ -65,6 +65,17 @@ pub(crate) struct Hooks {
 
 impl App {
     /// Handles a message that an entity receives from [`Ctx::send`], or from a timer.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.on(|ctx, victim, Bite { damage }| {
+    ///     let health = ctx.get_mut::<Health>(victim)?;
+    ///     health.left = health.left.saturating_sub(damage);
+    ///     Ok(())
+    /// });
+    /// # });
+    /// ```
     pub fn on<M: Message>(
         &mut self,
         handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
@@ -74,6 +85,7 @@ impl App {
 
     /// Gives an entity back any message of this type that it sent without a refund, and that could not be handled.
     /// Prefer [`Message::or_undo`], because this also runs for messages of the type that were free.
+    #[doc(hidden)]
     pub fn on_returned<M: Message>(
         &mut self,
         handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
@@ -109,6 +121,16 @@ impl App {
     }
 
     /// Like [`App::every_tick`], but once per `period`. Use a timer for work that must also happen without players.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.every(Duration::from_secs(60), |ctx| {
+    ///     let at = ctx.spawn_point();
+    ///     ctx.spawn(at, Wolf).map(drop)
+    /// });
+    /// # });
+    /// ```
     pub fn every<F>(&mut self, period: Duration, system: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
@@ -123,6 +145,16 @@ impl App {
     }
 
     /// Runs a system on every tick for each entity that has the component, in a transaction of its own.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.each::<Wolf>(|ctx, wolf| match ctx.nearest_with::<Health>(wolf, 1.0) {
+    ///     Some(prey) => ctx.send(prey, Bite { damage: 1 }),
+    ///     None => Ok(()),
+    /// });
+    /// # });
+    /// ```
     pub fn each<C: Component>(
         &mut self,
         system: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
@@ -200,6 +232,13 @@ impl App {
     }
 
     /// Runs just before a character leaves the world.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.on_left(|ctx, who| ctx.scale_speed(who, "sprint", 1.0));
+    /// # });
+    /// ```
     pub fn on_left(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
         self.hooks.left.push(EntityHook::new(hook));
         self

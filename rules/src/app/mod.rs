@@ -60,6 +60,7 @@ pub struct App {
     pub(crate) unhashed: BTreeSet<u32>,
     pub(crate) extensions: extension::Extensions,
     pub(crate) speech: BTreeMap<u32, extension::ActionFilter>,
+    pub(crate) mute_checks: Vec<extension::MuteCheck>,
     pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
     pub(crate) retired: Vec<&'static str>,
@@ -189,6 +190,13 @@ impl App {
     }
 
     /// Uses a Tiled map, or a `.level` from Godot. New characters appear at the objects of its layer `spawn`.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.map(content!("content/map.tmx"));
+    /// # });
+    /// ```
     pub fn map(&mut self, map: Content) -> &mut Self {
         self.map = Some(map);
         self
@@ -216,6 +224,17 @@ impl App {
     /// Spawns an entity for each map object whose class or layer is `selector`, once in the world's life. An object
     /// that is added later is spawned by the upgrade. Moving or deleting an object does not affect its entity.
     /// It also applies to [further maps](App::maps).
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// # app.map(content!("content/map.tmx"));
+    /// app.map_object("wolves", |object| {
+    ///     let left = object.property_or("health", 30)?;
+    ///     Ok((Wolf, Health { left }))
+    /// });
+    /// # });
+    /// ```
     pub fn map_object<B: Bundle>(
         &mut self,
         selector: &'static str,
@@ -244,6 +263,13 @@ impl App {
 
     /// Keeps a plugin's settings for its handlers, which read them by type with [`Ctx::setting`]. A later value of the
     /// same type replaces an earlier one. A change is not detected, so raise the [version](App::version) with it.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.setting(Difficulty { damage: 10 });
+    /// # });
+    /// ```
     pub fn setting<T: Any + Send + Sync>(&mut self, value: T) -> &mut Self {
         self.settings.insert(0, Box::new(value));
         self
@@ -262,6 +288,14 @@ impl App {
     }
 
     /// Registers a component. The methods that name a component's type register it too.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.component::<Wolf>();
+    /// app.on_world_created(|ctx| ctx.spawn(Vec2::new(10.0, 10.0), Wolf).map(drop));
+    /// # });
+    /// ```
     pub fn component<C: Component>(&mut self) -> &mut Self {
         let register = |registry: &mut Registry| {
             registry.add_on_ghosts::<Stored<C>>(if C::ON_GHOSTS { OnGhosts::Value } else { OnGhosts::Presence });
@@ -280,6 +314,13 @@ impl App {
     }
 
     /// Gives the default of a component to every character that lacks it, including existing ones.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.every_character::<Health>();
+    /// # });
+    /// ```
     pub fn every_character<C: Component + Default>(&mut self) -> &mut Self {
         let equip = EntityHook::new(|ctx, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) });
         self.hooks.equip.push(EntityHook { name: type_name::<C>(), ..equip });
@@ -301,6 +342,14 @@ impl App {
     }
 
     /// Registers an event, which rules send to clients with [`Ctx::tell`].
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.event::<Howl>();
+    /// app.route("howl", |ctx, who, _: ()| ctx.tell(To::near(who), Howl));
+    /// # });
+    /// ```
     pub fn event<E: Message>(&mut self) -> &mut Self {
         if self.claim::<E>() {
             self.events.insert(E::CODE, TypeInfo::of::<E>());

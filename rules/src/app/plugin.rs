@@ -46,6 +46,17 @@ fn name_of<P>() -> &'static str {
 
 impl App {
     /// Adds a plugin. Hooks, systems and filters run in the order in which they are added.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// fn inn(app: &mut App) {
+    ///     app.route("inn.rest", |ctx, who, _: ()| ctx.insert(who, Health { left: 100 }));
+    /// }
+    ///
+    /// app.plugin(inn).plugin(cooldown("inn.*", Duration::from_secs(60)));
+    /// # });
+    /// ```
     pub fn plugin<P: Plugin>(&mut self, plugin: P) -> &mut Self {
         self.plugins.added.push(name_of::<P>());
         let outer = self.plugins.current.replace(name_of::<P>());

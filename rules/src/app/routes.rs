@@ -90,6 +90,17 @@ impl App {
     /// region, and the call runs there.
     ///
     /// To let a service reply, return [`forward`](crate::forward).
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// fn rest(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
+    ///     ctx.insert(who, Health { left: 100 })
+    /// }
+    ///
+    /// app.route("inn.rest", rest);
+    /// # });
+    /// ```
     pub fn route<Request: Message, Reply: Answer>(
         &mut self,
         name: &'static str,
@@ -162,6 +173,14 @@ impl App {
 
     /// Adds a command that an operator runs on an online character: `marchland admin call NAME JSON --character Ada`.
     /// In a game with services, `admin service call` and the studio's website can also run it for an offline one.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// // marchland admin call heal --character Ada
+    /// app.character_command("heal", |ctx, who, _: ()| ctx.insert(who, Health { left: 100 }));
+    /// # });
+    /// ```
     pub fn character_command<Request: Message, Reply: Message>(
         &mut self,
         name: &'static str,

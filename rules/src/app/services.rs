@@ -33,11 +33,25 @@ impl App {
 
     /// Adds a handler to a service. The service is the type of the state: each key has its own value, which starts as
     /// the default. A handler runs exactly once for each message, and has no effect if it fails.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// fn post(_: &mut ServiceCtx, board: &mut Board, _: Notice) -> Result {
+    ///     board.posted += 1;
+    ///     Ok(())
+    /// }
+    ///
+    /// app.serve(post);
+    /// app.route("board.post", |_, _, notice: Notice| Ok(forward(post, "town", notice)));
+    /// # });
+    /// ```
     pub fn serve<S: Message + Default, M: Message, A: Answer>(&mut self, handler: impl Handler<S, M, A>) -> &mut Self {
         self.add_handler(Selector::of::<S, M>(), handler)
     }
 
     /// Like [`App::on_returned`], for the messages that this service's keys send. Prefer [`Message::or_undo`].
+    #[doc(hidden)]
     pub fn serve_returned<S: Message + Default, M: Message>(&mut self, handler: impl Handler<S, M, ()>) -> &mut Self {
         self.add_handler(Selector { is_returned: true, ..Selector::of::<S, M>() }, handler)
     }
@@ -103,6 +117,18 @@ impl App {
     }
 
     /// Registers a type of [rows](crate::ServiceCtx::rows).
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// fn post(cx: &mut ServiceCtx, board: &mut Board, notice: Notice) -> Result {
+    ///     board.posted += 1;
+    ///     cx.put_row(board.posted, &notice)
+    /// }
+    ///
+    /// app.rows::<Notice>().serve(post);
+    /// # });
+    /// ```
     pub fn rows<R: Message>(&mut self) -> &mut Self {
         self.services().store::<R>(Role::Message);
         self.services.rows.insert(R::CODE);

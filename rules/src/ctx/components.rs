@@ -12,6 +12,14 @@ use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy, Wall, Wa
 
 impl Ctx<'_> {
     /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// let cub = ctx.spawn(ctx.position(wolf)?, (Wolf, Health { left: 5 }))?;
+    /// assert!(ctx.has::<Wolf>(cub));
+    /// # Ok(()) });
+    /// ```
     pub fn spawn<B: Bundle>(&mut self, at: Vec2, components: B) -> Result<Entity> {
         self.spawn_3d(self.on_ground(at)?, components)
     }
@@ -29,6 +37,14 @@ impl Ctx<'_> {
     }
 
     /// Removes an entity with its components and timers. Its items and other goods are burned.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// ctx.despawn(wolf)?;
+    /// assert!(!ctx.exists(wolf));
+    /// # Ok(()) });
+    /// ```
     pub fn despawn(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
         self.removals += 1;
@@ -36,6 +52,13 @@ impl Ctx<'_> {
     }
 
     /// Adds or replaces a component, or a tuple of them.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.insert(who, Health { left: 100 })?;
+    /// # Ok(()) });
+    /// ```
     pub fn insert<B: Bundle>(&mut self, entity: Entity, components: B) -> Result {
         self.local(entity)?;
         self.attempt(|ctx| ctx.add(entity, components))
@@ -66,12 +89,27 @@ impl Ctx<'_> {
     }
 
     /// Whether an entity or a ghost has a component.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// ctx.has::<Wolf>(wolf).or_refuse("that is not a wolf")?;
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn has<C: Component>(&self, entity: Entity) -> bool {
         self.raw.has_component(entity, C::CODE)
     }
 
     /// A component. On a ghost it must be [`Component::ON_GHOSTS`], and can be about 150 ms old.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// let is_wounded = ctx.get::<Health>(wolf)?.left < 50;
+    /// # assert!(is_wounded);
+    /// # Ok(()) });
+    /// ```
     #[inline]
     pub fn get<C: Component>(&self, entity: Entity) -> Result<&C> {
         match self.raw.get::<Stored<C>>(entity) {
@@ -87,6 +125,13 @@ impl Ctx<'_> {
     }
 
     /// A component, to be changed in place. Clients receive the change when the handler succeeds.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.get_mut::<Health>(who)?.left += 10;
+    /// # Ok(()) });
+    /// ```
     #[inline]
     pub fn get_mut<C: Component>(&mut self, entity: Entity) -> Result<&mut C> {
         let slot = self.raw.slot_of(entity).filter(|slot| self.raw.get_at::<Stored<C>>(*slot).is_some());

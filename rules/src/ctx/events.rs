@@ -20,6 +20,14 @@ impl Ctx<'_> {
     /// | a character's entity, in this region or near it | survives reconnects, and ends with the session |
     /// | a character's id or name | waits while it is offline, and is repeated until a session acknowledges it |
     /// | any other [`Recipients`] | reaches those who are connected |
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// ctx.tell(who, Howl)?;
+    /// ctx.tell(To::near(wolf), Howl)?;
+    /// # Ok(()) });
+    /// ```
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
         let speaker = self.speaker.and_then(|who| self.character_id(who));
         let draft = match to.into().0 {

@@ -13,7 +13,7 @@ use crate::data::Stored;
 use crate::limits::{DASH_MAX, SPEED_FACTORS_MAX, SPEED_MAX};
 use crate::service::mail::check_key;
 use crate::time::millis;
-use crate::{Entity, Error, Message, Result, Time};
+use crate::{Change, Entity, Error, Message, Result, Time};
 
 /// Keeps the product of all factors finite, so that a factor of 0 always roots.
 const FACTOR_MAX: f32 = 100.0;
@@ -54,12 +54,20 @@ impl Ctx<'_> {
     /// Sets a character's own speed, as a multiple of [`App::max_speed`](crate::App::max_speed). In a world before
     /// [behaviour](crate::BEHAVIOUR) 4, more than 1 counts as 1. For effects that overlap, use [`Ctx::scale_speed`].
     pub fn set_speed(&mut self, character: Entity, share: f32) -> Result {
-        let share = within(share, if self.behaviour() >= 4 { FACTOR_MAX } else { 1.0 });
+        let share = within(share, if self.in_force(Change::FasterSpeeds) { FACTOR_MAX } else { 1.0 });
         self.speed_mut(character).map(|speed| speed.share = share)
     }
 
     /// Multiplies a character's speed by a factor with a name, such as 1.6 for "sprint" or 0 for "root". It replaces
     /// the factor of the same name, and 1 removes it. The character keeps its factors while it is offline.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.scale_speed(who, "sprint", 1.6)?;
+    /// assert_eq!(ctx.speed(who)?, 8.0);
+    /// # Ok(()) });
+    /// ```
     pub fn scale_speed(&mut self, character: Entity, name: &str, factor: f32) -> Result {
         self.put_factor(character, name, factor, None)
     }

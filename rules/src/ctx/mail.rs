@@ -122,6 +122,14 @@ impl Ctx<'_> {
     /// If the handler fails or the receiver is gone, the sender gets the refund that it attached with
     /// [`Message::or_undo`]. A message without one is kept for operators.
     ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// ctx.send(wolf, Bite { damage: 10 })?;
+    /// ctx.send("Ada", Heal)?;
+    /// # Ok(()) });
+    /// ```
+    ///
     /// # Errors
     /// [`Error::NoEntity`] for an entity that is neither in this region nor near it, and [`Error::Congested`] if the
     /// receiver's group has not been taking messages for some time. Nothing is sent then.

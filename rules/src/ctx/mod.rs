@@ -31,7 +31,7 @@ use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Refund;
 use crate::delivery::kept::Kept;
 use crate::rules::{Account, Rules};
-use crate::{CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
+use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
 
 /// One region of the world, as a handler sees it.
 ///
@@ -98,6 +98,14 @@ impl<'a> Ctx<'a> {
     }
 
     /// The time of this tick. It follows the servers' clocks, and never goes back.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, _| {
+    /// let ready_at = ctx.now() + Duration::from_secs(30);
+    /// assert!(ctx.now() < ready_at);
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn now(&self) -> Time {
         Time::from_unix_ms(self.raw.now_ms())
@@ -115,7 +123,22 @@ impl<'a> Ctx<'a> {
         self.raw.behaviour()
     }
 
+    /// For Marchland's own plugins: whether this world's behaviour includes a change.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_force(&self, change: Change) -> bool {
+        change.is_in(self.behaviour())
+    }
+
     /// The region's random generator, which is the same on every replica.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, _| {
+    /// let roll = 1 + ctx.random().below(6);
+    /// assert!((1..=6).contains(&roll));
+    /// # Ok(()) });
+    /// ```
     pub fn random(&mut self) -> &mut Pcg {
         self.raw.random(FRAMEWORK_CODE)
     }
@@ -126,16 +149,39 @@ impl<'a> Ctx<'a> {
     }
 
     /// The value that [`App::setting`](crate::App::setting) keeps.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// let damage = ctx.setting::<Difficulty>()?.damage;
+    /// ctx.send(who, Bite { damage })?;
+    /// # Ok(()) });
+    /// ```
     pub fn setting<T: Any>(&self) -> Result<&'a T> {
         self.rules.setting()
     }
 
     /// A character's name. Other entities have an empty one.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// assert_eq!(ctx.name(who)?, "Ada");
+    /// # Ok(()) });
+    /// ```
     pub fn name(&self, entity: Entity) -> Result<&str> {
         Ok(&self.raw.entity(entity).ok_or(Error::NoEntity(entity))?.identity.name)
     }
 
     /// The id of the character that an entity is, if it is one.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// assert!(ctx.character_id(who).is_some());
+    /// assert!(ctx.character_id(wolf).is_none());
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn character_id(&self, entity: Entity) -> Option<CharacterId> {
         self.raw.character_of(entity)
@@ -148,10 +194,16 @@ impl<'a> Ctx<'a> {
         Ok(&account.0.id)
     }
 
-    /// Refuses if a game master has muted a character's account, with the reason. A route that shows a player's text
-    /// to others should call it.
+    /// Refuses with the reason if a character's account is muted, by `player mute` or `chat.mute`. A route that shows a
+    /// player's text to others should call it.
     pub fn check_unmuted(&self, character: Entity) -> Result {
-        self.raw.muted(character).map_or(Ok(()), |notice| crate::refuse(notice.to_owned()))
+        if let Some(notice) = self.raw.muted(character) {
+            return crate::refuse(notice.to_owned());
+        }
+        if !self.in_force(Change::UnifiedMutes) {
+            return Ok(());
+        }
+        self.rules.app.mute_checks.iter().try_for_each(|check| check(self, character))
     }
 
     /// Whether an entity is in this region or near it.

@@ -10,7 +10,7 @@ use marchland_region_core::{RESTORE_COMMAND, Restorable, Writer};
 use super::transaction::{Touch, settle_component};
 use crate::limits::{MESSAGE_MAX_BYTES, REFUNDS_MAX_BYTES};
 use crate::schema::{Scalar, Type};
-use crate::{App, Ctx, Entity, Message, OrRefuse, Result, SeenBy, code_of, refuse};
+use crate::{App, Change, Ctx, Entity, Message, OrRefuse, Result, SeenBy, code_of, refuse};
 
 /// A command has no refunds, so its letter has their room too.
 pub(crate) const ARGUMENTS_MAX_BYTES: usize = MESSAGE_MAX_BYTES + REFUNDS_MAX_BYTES;
@@ -30,7 +30,7 @@ pub(crate) fn register(app: &mut App) {
 }
 
 pub(crate) fn needs_upgrade(command: &str, behaviour: u32) -> bool {
-    command == RESTORE_COMMAND && behaviour < 5
+    command == RESTORE_COMMAND && !Change::RestoredComponents.is_in(behaviour)
 }
 
 pub(crate) fn restorable(app: &App, code: u32) -> Restorable {

@@ -73,6 +73,15 @@ impl Ctx<'_> {
     }
 
     /// The id and name of a character in this region.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// // Unlike an entity, an id reaches a character that is far away or offline.
+    /// let id = ctx.character(who)?.id;
+    /// ctx.send(id, Heal)?;
+    /// # Ok(()) });
+    /// ```
     pub fn character(&self, entity: Entity) -> Result<Character> {
         self.local(entity)?;
         let id = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;

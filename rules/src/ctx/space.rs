@@ -10,7 +10,7 @@ use marchland_types::exact::Exact;
 
 use super::Ctx;
 use crate::data::Stored;
-use crate::{Component, Entity, Error, MapObject, Result, Walk};
+use crate::{Change, Component, Entity, Error, MapObject, Result, Walk};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
 const PATH_WITHIN_M: f32 = 50.0;
@@ -27,6 +27,14 @@ impl<'a> Ctx<'a> {
     }
 
     /// Where an entity or a ghost is.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// let towards_wolf = ctx.position(wolf)? - ctx.position(who)?;
+    /// ctx.face(who, towards_wolf)?;
+    /// # Ok(()) });
+    /// ```
     #[inline]
     pub fn position(&self, entity: Entity) -> Result<Vec2> {
         self.raw.position(entity).map(flat).ok_or(Error::NoEntity(entity))
@@ -38,6 +46,13 @@ impl<'a> Ctx<'a> {
     }
 
     /// The distance between two entities. In a level it includes height, and is over 10 m if a floor is between them.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// (ctx.distance(who, wolf)? < 3.0).or_refuse("too far away")?;
+    /// # Ok(()) });
+    /// ```
     pub fn distance(&self, a: Entity, b: Entity) -> Result<f32> {
         let (a, b) = (self.position_3d(a)?.into(), self.position_3d(b)?.into());
         Ok(self.raw.separation(a, b).unwrap_or_else(|| flat(a).distance(flat(b))))
@@ -92,6 +107,14 @@ impl<'a> Ctx<'a> {
     }
 
     /// The nearest other entity or ghost within a radius that has a component.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// let target = ctx.nearest_with::<Wolf>(who, 3.0).or_refuse("no wolf is near")?;
+    /// ctx.send(target, Bite { damage: 10 })?;
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn nearest_with<C: Component>(&self, to: Entity, radius: f32) -> Option<Entity> {
         self.raw.nearest_with::<Stored<C>>(self.raw.position(to)?, radius, |near, _| near != to)
@@ -100,6 +123,14 @@ impl<'a> Ctx<'a> {
     /// The nearest other entity or ghost within a radius whose component passes a test.
     ///
     /// The component must be [`Component::ON_GHOSTS`], or the result would depend on where the borders are.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// let patient = ctx.nearest_where(who, 10.0, |health: &Health| health.left < 50);
+    /// ctx.send(patient.or_refuse("nobody is wounded")?, Heal)?;
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn nearest_where<C: Component>(&self, to: Entity, radius: f32, test: impl Fn(&C) -> bool) -> Option<Entity> {
         const { assert!(C::ON_GHOSTS, "`nearest_where` reads across borders; add `#[component(on_ghosts)]`") };
@@ -125,9 +156,17 @@ impl<'a> Ctx<'a> {
     /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.
     ///
     /// After [`Ctx::lead_out`], the place is one of the world.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// let home = ctx.spawn_point();
+    /// ctx.teleport(who, home)?;
+    /// # Ok(()) });
+    /// ```
     pub fn teleport(&mut self, entity: Entity, to: Vec2) -> Result {
         self.local(entity)?;
-        if self.is_led_out(entity) && self.behaviour() >= 2 {
+        if self.is_led_out(entity) && self.in_force(Change::TeleportOnWayOut) {
             return self.lead_out_to(entity, to);
         }
         self.teleport_3d(entity, self.on_ground(to)?)
@@ -143,6 +182,16 @@ impl<'a> Ctx<'a> {
     }
 
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// // In a system, so that it runs on every tick:
+    /// if ctx.walk_towards(wolf, ctx.position(who)?, 3.0)? == Walk::NoPath {
+    ///     ctx.tell(To::near(wolf), Howl)?;
+    /// }
+    /// # Ok(()) });
+    /// ```
     pub fn walk_towards(&mut self, entity: Entity, target: Vec2, speed: f32) -> Result<Walk> {
         self.walk_towards_3d(entity, self.best_guess(target), speed)
     }

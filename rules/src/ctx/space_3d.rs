@@ -12,7 +12,7 @@ use crate::app::{EntityHook, Named};
 use crate::data::Stored;
 use crate::map::at_zero;
 use crate::rules::run_hooks;
-use crate::{App, Entity, Error, Result, Walk};
+use crate::{App, Change, Entity, Error, Result, Walk};
 
 /// A hit is this far before the surface, so that it is clear on which side it is.
 const SHORT_M: f32 = 0.05;
@@ -171,7 +171,7 @@ impl Ctx<'_> {
     /// Like [`Ctx::teleport`]. A character falls from a position in the air.
     pub fn teleport_3d(&mut self, entity: Entity, to: Vec3) -> Result {
         self.local(entity)?;
-        if self.is_led_out(entity) && self.behaviour() >= 2 {
+        if self.is_led_out(entity) && self.in_force(Change::TeleportOnWayOut) {
             return self.lead_out_to_3d(entity, to);
         }
         let to = self.on_map(to)?;

@@ -57,6 +57,13 @@ fn key_of(timer: &Timer) -> Option<u64> {
 impl Ctx<'_> {
     /// Delivers a message to an entity after a delay of game time. The timer crosses borders with the entity, ends with
     /// it, and pauses while the character is offline or the world is down.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.after(Duration::from_secs(10), who, Heal)?;
+    /// # Ok(()) });
+    /// ```
     pub fn after<M: Message>(&mut self, delay: Duration, entity: Entity, message: M) -> Result {
         let body = self.encode_message(&message)?;
         self.add_timer(entity, M::CODE, delay, Entry { body: body.into(), at: None, running: None })
@@ -71,6 +78,14 @@ impl Ctx<'_> {
 
     /// Delivers a message to an entity on a schedule. It replaces the entity's timer with the same key and type of
     /// message. The timer crosses borders with the entity, and ends with it.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// let each_second = Schedule::every(Duration::from_secs(1));
+    /// ctx.start_timer(who, "poison", each_second, Bite { damage: 1 })?;
+    /// # Ok(()) });
+    /// ```
     pub fn start_timer<M: Message>(
         &mut self,
         entity: Entity,

@@ -6,7 +6,7 @@ use marchland_types::limits::PRIORITY_ALWAYS;
 use super::Ctx;
 use crate::data::Stored;
 use crate::map::wall::HIDDEN_WALL;
-use crate::{Audience, Entity, Error, Result, Wall};
+use crate::{Audience, Change, Entity, Error, Result, Wall};
 
 impl Ctx<'_> {
     /// Limits which players see an entity, and get the events [near](crate::To::near) it. Rules still find it, so
@@ -47,7 +47,7 @@ impl Ctx<'_> {
     #[doc(hidden)]
     #[must_use]
     pub fn notices(&self, character: Entity, entity: Entity) -> bool {
-        self.behaviour() < 4 || self.can_see(character, entity)
+        !self.in_force(Change::PluginAudiences) || self.can_see(character, entity)
     }
 
     /// Sets whether every player in range sees an entity, however crowded it is. See also [`Ctx::pin`].

@@ -4,7 +4,9 @@ use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page
 use super::{Carrier, Parcel};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
 use crate::service::mail::{Content, Draft, Mail};
-use crate::{App, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
+use crate::{
+    App, Change, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time,
+};
 
 /// The commands take any key, and pass themselves on to the store's.
 #[derive(Message, Default)]
@@ -108,7 +110,7 @@ impl Kept {
 
 impl Carrier for ServiceCtx<'_> {
     fn keeps_messages(&self) -> bool {
-        self.behaviour() >= 2
+        self.in_force(Change::KeptMessages)
     }
 
     fn rules_and_time(&self) -> (&Rules, Time) {

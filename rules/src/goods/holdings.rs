@@ -61,6 +61,14 @@ impl<'a> Ctx<'a> {
     }
 
     /// The goods on an entity, or those that are still [enclosed](Place::Enclosed) in the current message.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// let everything = ctx.goods(who)?;
+    /// ctx.transfer(who, wolf, everything, "theft")?;
+    /// # Ok(()) });
+    /// ```
     pub fn goods(&self, at: impl Into<Place>) -> Result<Goods> {
         match at.into() {
             Place::Entity(entity) => Ok(self.assets()?.held(self.holdings(entity), self.items(entity)?)),
@@ -70,6 +78,13 @@ impl<'a> Ctx<'a> {
     }
 
     /// How much of an asset an entity holds.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// (ctx.balance(who, "gold")? >= 50).or_refuse("only the rich may enter")?;
+    /// # Ok(()) });
+    /// ```
     pub fn balance(&self, entity: Entity, asset: &str) -> Result<u64> {
         self.assets()?.get(asset).and(self.goods(entity)).map(|held| held.count(asset))
     }

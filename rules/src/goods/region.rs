@@ -39,7 +39,14 @@ impl Moves {
 }
 
 impl Ctx<'_> {
-    /// Creates goods on an entity: `ctx.mint(who, ("gold", 5), "quest")`. It is a refusal if they do not fit.
+    /// Creates goods on an entity. It is a refusal if they do not fit.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.mint(who, ("gold", 5), "quest")?;
+    /// # Ok(()) });
+    /// ```
     pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
         self.check_ledger()?;
         self.moving(|ctx| ctx.create(goods.into()).and_then(|new| ctx.deposit(to, new, cause)))
@@ -62,6 +69,13 @@ impl Ctx<'_> {
     }
 
     /// Destroys goods. It is a refusal if any are missing.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// ctx.burn(who, ("gold", 30), "repair")?;
+    /// # Ok(()) });
+    /// ```
     pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &'static str) -> Result {
         self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
             let lines = shipment.arrive(&Party::Nowhere, ctx.last_order(), cause, ctx.now());
@@ -72,6 +86,13 @@ impl Ctx<'_> {
 
     /// Moves goods from an entity or from the current message to an entity. It is a refusal if any are missing, or if
     /// they do not fit.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, wolf| {
+    /// ctx.transfer(who, wolf, ("gold", 20), "theft")?;
+    /// # Ok(()) });
+    /// ```
     pub fn transfer(
         &mut self,
         from: impl Into<Place>,

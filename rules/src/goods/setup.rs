@@ -27,6 +27,14 @@ pub(crate) struct Setup {
 impl App {
     /// Declares the game's currencies, stacks and unique items, with one [`Asset`] per row of a table. It turns on
     /// services and the ledger, and gives every character a [`Wallet`].
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_app(|app| {
+    /// app.assets(content!("content/assets.csv"));
+    /// app.on_character_created(|ctx, who| ctx.mint(who, ("gold", 10), "welcome"));
+    /// # });
+    /// ```
     pub fn assets(&mut self, file: Content) -> &mut Self {
         if std::mem::replace(&mut self.table::<Asset>(file).goods.is_on, true) {
             return self;

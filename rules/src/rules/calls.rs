@@ -15,7 +15,7 @@ use crate::data::Stored;
 use crate::delivery::kept;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::schema::Origin;
-use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
+use crate::{Change, CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// How often one call may move its character. A second move helps when the other entity crossed at the same time. A
 /// call that needs entities in two regions would otherwise move forever.
@@ -117,7 +117,7 @@ impl Rules {
             return Ok(ctx.attempt(|ctx| code(ctx)).map(|()| Bytes::new())?);
         }
         let mut order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
-        if ctx.behaviour() >= 3 {
+        if ctx.in_force(Change::WholeFloatsAsIntegers) {
             crate::schema::json::make_integers(&mut order.arguments);
         }
         let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };

@@ -28,7 +28,7 @@ use crate::instances::host::Hosted;
 use crate::instances::visit::Visit;
 use crate::map::areas::Inside;
 use crate::service::to_json;
-use crate::{Ctx, Entity, SavedCharacter};
+use crate::{Change, Ctx, Entity, SavedCharacter};
 
 const MAX_SPEED: f32 = 5.0;
 /// Ticks between two attempts to deliver held messages and missed changes.
@@ -290,11 +290,12 @@ impl Game for Rules {
     }
 
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
-        let exists = !self.app.extensions.codes.contains(&action.code) || raw.behaviour() >= 3;
+        let exists = !self.app.extensions.codes.contains(&action.code) || Change::Extensions.is_in(raw.behaviour());
         match (self.app.routes.get(&action.code).filter(|_| exists), self.wrapped()) {
             (Some(route), _) => self.with_ctx(raw, |ctx| self.call_route(ctx, who, route, action.body)),
             (None, Some(game))
-                if let Some(filter) = self.app.speech.get(&action.code).filter(|_| raw.behaviour() >= 3) =>
+                if let Some(filter) =
+                    self.app.speech.get(&action.code).filter(|_| Change::ScreenedText.is_in(raw.behaviour())) =>
             {
                 let filter = |ctx: &mut Ctx<'_>| Ok((filter(ctx, who, action.body)?, ctx.muting(who)?));
                 let (body, muting) = self.with_ctx(raw, |ctx| ctx.attempt_as(Some(who), filter))?;

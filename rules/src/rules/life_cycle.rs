@@ -6,7 +6,7 @@ use marchland_region_core::{Entrance, Ground};
 use super::Rules;
 use super::record::record;
 use crate::app::{EntityHook, System};
-use crate::{Ctx, Entity, Message, Wall};
+use crate::{Change, Ctx, Entity, Message, Wall};
 
 pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
     for system in systems {
@@ -91,7 +91,7 @@ impl Rules {
     }
 
     pub(super) fn redraw(&self, ctx: &mut Ctx<'_>, before: Option<[Vec2; 2]>) {
-        if ctx.raw.tick().0 == 1 && ctx.behaviour() >= 4 {
+        if ctx.raw.tick().0 == 1 && ctx.in_force(Change::FirstTickRedraw) {
             // Other regions may have begun under the first map. All must use that one, or objects are lost or doubled.
             before.inspect(|_| self.create(ctx, before));
             record(ctx).is_redrawn_at_once = true;

@@ -12,7 +12,7 @@ use super::Rules;
 use crate::app::TypeInfo;
 use crate::data::Stored;
 use crate::schema::{Notes, Origin, Queue, QueuedType, Refused, Role, StoredType};
-use crate::{Ctx, Message, Vec2};
+use crate::{Change, Ctx, Message, Vec2};
 
 /// What a region remembers about the rules that it has had.
 #[derive(Message, Default)]
@@ -61,7 +61,7 @@ pub(super) fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
 impl Ctx<'_> {
     /// How to read JSON that may have been stored before an upgrade.
     pub(crate) fn stored_json(&self) -> Origin {
-        if self.behaviour() >= 2 { Origin::Stored } else { Origin::Caller }
+        if self.in_force(Change::DetailedSchema) { Origin::Stored } else { Origin::Caller }
     }
 }
 
@@ -110,7 +110,7 @@ impl Rules {
     }
 
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
-        let has_detail = ctx.behaviour() >= 2;
+        let has_detail = ctx.in_force(Change::DetailedSchema);
         let record = record(ctx);
         if let Some(level) = self.land.level_3d().filter(|_| record.level_bounds.is_empty()) {
             record.level_bounds = level.bounds().map(Vec2::from).into();

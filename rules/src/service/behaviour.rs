@@ -8,7 +8,7 @@ use marchland_region_core::service::{MESSAGE_CODE, Query, Space};
 
 use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx, decode, encode};
-use crate::{Bytes, Ctx, Message, Result};
+use crate::{Bytes, Change, Ctx, Message, Result};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandBehaviour")]
@@ -16,7 +16,7 @@ struct Behaviour {
     version: u32,
 }
 
-/// For Marchland's own plugins: every key that has a state gets this once, when its world reaches behaviour 3.
+/// For Marchland's own plugins: every key that has a state gets this when its world gains a change that adds an index.
 #[doc(hidden)]
 #[derive(Message)]
 #[message(name = "MarchlandReindex")]
@@ -28,6 +28,8 @@ struct Sweep {
     from: Bytes,
 }
 
+/// The changes that must index existing keys.
+const INDEXED: [Change; 2] = [Change::TrackedCharacters, Change::UnifiedMutes];
 /// About a thousand keys a second in each group.
 const REINDEXED_AT_ONCE: usize = 64;
 
@@ -39,7 +41,8 @@ pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(reindex).built_in(|cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
         let before = known.version;
         known.version = before.max(version);
-        if before < 3 && version >= 3 { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
+        let is_gained = |change: &Change| !change.is_in(before) && change.is_in(version);
+        if INDEXED.iter().any(is_gained) { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
     });
 }
 
@@ -65,7 +68,8 @@ impl ServiceCtx<'_> {
     pub(super) fn read_behaviour(&self) -> u32 {
         let stored = self.record(&record_key()).ok().flatten().and_then(|record| decode::<Behaviour>(&record).ok());
         // A message from an upgraded group can overtake the announcement.
-        stored.map_or(1 + u32::from(self.mail.fallback.is_some()), |stored| stored.version)
+        let implied = if self.mail.fallback.is_some() { Change::KeptMessages.since() } else { 1 };
+        stored.map_or(implied, |stored| stored.version)
     }
 }
 
@@ -73,7 +77,7 @@ impl Ctx<'_> {
     pub(crate) fn announce_behaviour(&mut self) {
         let version = self.behaviour();
         let body = Bytes::from(Mail::new::<Behaviour, _>("", &Behaviour { version }).encode());
-        for number in (1..=self.rules.app.services.groups).filter(|_| version > 1) {
+        for number in (1..=self.rules.app.services.groups).filter(|_| Change::KeptMessages.is_in(version)) {
             let message = GameMessage { code: MESSAGE_CODE, body: body.clone(), ..GameMessage::default() };
             // All other messages leave an eighth of the channel free.
             let _ = self.raw.post(GroupId::service(self.raw.world(), number), message);

@@ -9,7 +9,7 @@ use marchland_region_core::service::{Query, Space, subscriptions_key};
 use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx, encode};
 use crate::limits::ROWS_READ_MAX;
-use crate::{Bytes, CharacterId, Message, Result};
+use crate::{Bytes, Change, CharacterId, Message, Result};
 
 /// A character was renamed or erased. See [`App::on_character_changed`](crate::App::on_character_changed).
 #[derive(Message, Clone, Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl ServiceCtx<'_> {
     /// [export](crate::App::on_character_export). If the character is already erased, that event comes again.
     pub fn track(&mut self, id: CharacterId) -> Result {
         let key = tracked_key(id, &self.mail.to.bytes());
-        if self.behaviour() < 3 || self.record(&key)?.is_some() {
+        if !self.in_force(Change::TrackedCharacters) || self.record(&key)?.is_some() {
             return Ok(());
         }
         if !self.is_erased(id)? {
@@ -168,7 +168,7 @@ impl ServiceCtx<'_> {
             Some(to) => Fate::Renamed { from: news.old_name.clone(), to },
         };
         let keys = self.keys_of(own, id, &self.watchers::<CharacterChanged>())?;
-        if self.behaviour() >= 3 {
+        if self.in_force(Change::TrackedCharacters) {
             spread(self, &mut News, Spread { event: CharacterEvent { id, fate }, group: own.0, after: None })?;
         } else if name.is_none() {
             self.write(subscriptions_key(id), None);

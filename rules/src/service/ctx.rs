@@ -19,7 +19,8 @@ use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
 use crate::{
-    CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Recipients, Result, Rules, Sendable, Table, Target, Time,
+    Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Recipients, Result, Rules, Sendable, Table,
+    Target, Time,
 };
 
 /// One key of a service, as its handler sees it.
@@ -63,6 +64,13 @@ impl<'a> ServiceCtx<'a> {
     #[must_use]
     pub fn behaviour(&self) -> u32 {
         self.behaviour
+    }
+
+    /// For Marchland's own plugins: whether this world's behaviour includes a change.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_force(&self, change: Change) -> bool {
+        change.is_in(self.behaviour())
     }
 
     /// The key whose state the handler has.

@@ -22,7 +22,7 @@ use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
 use crate::delivery::{Fallback, Sender};
 use crate::goods::line::Shipment;
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
-use crate::{CharacterId, Error, Message, Result, code_of};
+use crate::{Change, CharacterId, Error, Message, Result, code_of};
 
 pub(crate) const OFFLINE: Error = Error::Undeliverable("the character is offline");
 const UNKNOWN: Error = Error::Undeliverable("there is no such character");
@@ -166,7 +166,7 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
         // The letter has them now.
         cx.moves.enclosed = Default::default();
     }
-    if cx.behaviour() >= 3 && matches!(letter.content, Content::Event) && !letter.is_transient {
+    if cx.in_force(Change::TrackedCharacters) && matches!(letter.content, Content::Event) && !letter.is_transient {
         letter.author = cx.caller().ok().map(|caller| caller.id).filter(|id| *id != character);
         letter.author.map_or(Ok(()), |author| cx.track(author))?;
         home.authors.extend(letter.author.filter(|_| home.authors.len() < WINDOW as usize));

@@ -16,7 +16,7 @@ use crate::delivery::target::{Encoded, Terms};
 use crate::goods::{Goods, Place};
 use crate::limits::{KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schedule::Running;
-use crate::{CharacterId, Entity, Error, Message, Result, Rules};
+use crate::{Change, CharacterId, Entity, Error, Message, Result, Rules};
 
 /// A character, as services know it.
 #[derive(Message, Clone, Debug, PartialEq, Eq)]
@@ -381,7 +381,7 @@ impl Rules {
             Draft::Sealed(mail) => Ok(mail),
             Draft::ToKey(mail, name, handler) => {
                 check(&mail.body, name, self.app.services.handlers.contains_key(&mail.selector()), "serve")?;
-                if let Some(handler) = handler.filter(|_| behaviour >= 2) {
+                if let Some(handler) = handler.filter(|_| Change::CheckedHandlers.is_in(behaviour)) {
                     self.app.services.check_handler(mail.selector(), handler)?;
                 }
                 check_key(&mail.to.key)?;

@@ -20,7 +20,7 @@ use crate::ctx::restore;
 use crate::delivery::{Carrier, kept};
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schema::json::{make_integers, rename};
-use crate::{CharacterId, Error, Message, Result, Rules};
+use crate::{Change, CharacterId, Error, Message, Result, Rules};
 
 /// Long enough for the caller to fetch it.
 const QUERY_KEPT: Duration = Duration::from_secs(60);
@@ -149,7 +149,7 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
         Ok(mail) => mail,
         Err(unknown) => return Ok(reply(ServiceOutcome::NotFound, unknown)),
     };
-    let is_for_character = matches!(call.target, Some(Target::Character(_))) && cx.behaviour() >= 3;
+    let is_for_character = matches!(call.target, Some(Target::Character(_))) && cx.in_force(Change::TrackedCharacters);
     let character = mail.to.key.parse().ok().filter(|_| is_for_character).map(CharacterId);
     character.map_or(Ok(()), |id| cx.track(id))?;
     cx.post(mail)?;
@@ -186,7 +186,8 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
                 return unknown("service command");
             };
             if needs_upgrade(cx, &name) {
-                return Ok(Err(format!("{name:?} needs behaviour 3: run `marchland admin world upgrade`")));
+                let needed = Change::Extensions.since();
+                return Ok(Err(format!("{name:?} needs behaviour {needed}: run `marchland admin world upgrade`")));
             }
             check_key(key)?;
             if cx.keeps_messages() {
@@ -224,7 +225,7 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
 }
 
 fn needs_upgrade(cx: &ServiceCtx<'_>, name: &str) -> bool {
-    cx.behaviour() < 3 && cx.rules.app.extensions.codes.contains(&crate::code_of(name))
+    !cx.in_force(Change::Extensions) && cx.rules.app.extensions.codes.contains(&crate::code_of(name))
 }
 
 fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {

@@ -11,6 +11,7 @@ mod dungeons;
 mod groups;
 mod leaderboards;
 mod matchmaking;
+mod mutes;
 mod names;
 mod reports;
 

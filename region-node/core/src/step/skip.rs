@@ -10,6 +10,7 @@ use marchland_proto::storage::{
     ChannelMessage, DeadLetter, RegionEntry, SessionInputs, SkipEntry, SkippedEntry, StoredInput, TickEntry,
     region_entry, stored_input,
 };
+use marchland_types::behaviour::Change;
 use marchland_types::limits::INPUTS_PER_TICK_MAX;
 use marchland_types::{GroupId, LogIndex};
 use prost::Message as _;
@@ -155,7 +156,9 @@ impl<G: Game> Region<G> {
 
     fn report_skipped(&mut self, message: &ChannelMessage, effects: &mut Effects<G>) {
         let returned = if let Some(Body::Moved(moved)) = &message.body { moved.message.as_deref() } else { None };
-        if let (2.., Some(Body::Game(letter))) = (self.world.behaviour(), &returned.unwrap_or(message).body) {
+        if Change::KeptMessages.is_in(self.world.behaviour())
+            && let Some(Body::Game(letter)) = &returned.unwrap_or(message).body
+        {
             let _ = self.handle(effects, Handler::Letter(GroupId(message.from_group), letter.code), |game, ctx| {
                 game.skipped(ctx, letter.code, &letter.body);
                 Ok::<_, std::convert::Infallible>(())

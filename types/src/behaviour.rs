@@ -1,0 +1,92 @@
+//! Named changes in how Marchland's own rules behave.
+//!
+//! Old logs must replay to the same hashes, so a world gets a change only with a logged upgrade, which raises its
+//! behaviour. Only this file knows which behaviour brings which change. A release adds at most one behaviour.
+
+/// The behaviour that new worlds get.
+pub const LATEST: u32 = 6;
+
+/// A change that is in force from some behaviour on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Change {
+    /// Entries, checkpoints and backups have formats that releases without behaviours refuse.
+    VersionedFormats,
+    /// Every message is handled, returned or kept.
+    KeptMessages,
+    /// A message is refused unless its handler is the one that the service has registered.
+    CheckedHandlers,
+    /// A region records its stored types in detail, and reads stored JSON leniently.
+    DetailedSchema,
+    /// After `lead_out`, a teleport chooses the place in the world.
+    TeleportOnWayOut,
+    /// Parties notice absent members. A member who leaves also leaves the party's queue and instance.
+    PartyAttendance,
+
+    /// The routes and commands that `App::extend` adds exist.
+    Extensions,
+    /// A command accepts `5.0` as an integer.
+    WholeFloatsAsIntegers,
+    /// Services track the characters that they store, for renames, exports and erasure.
+    TrackedCharacters,
+    /// Mutes, blocks and the word filter cover all of a player's text.
+    ScreenedText,
+    /// Blocks and `chat.mute` cover whole accounts.
+    AccountBlocks,
+    /// Local lines and whispers are kept as evidence for reports.
+    ChatEvidence,
+    /// Guilds and channels follow the rules for characters' names, and are indexed by name.
+    GroupNames,
+    /// The social plugins accept `id:7` in place of a name.
+    IdsAsNames,
+    /// A character that accepts an invitation leaves its previous party.
+    PartySwitching,
+
+    /// `set_speed` accepts more than 1.
+    FasterSpeeds,
+    /// The built-in plugins respect audiences.
+    PluginAudiences,
+    /// A region whose borders move in its first tick creates its objects under the first map.
+    FirstTickRedraw,
+
+    /// Game masters can restore components from a backup.
+    RestoredComponents,
+
+    /// `Ctx::check_unmuted` and the `player` commands cover `chat.mute`.
+    UnifiedMutes,
+    /// The demo's leaderboard counts only ore, instead of all items.
+    DemoCountsOre,
+}
+
+impl Change {
+    /// The first behaviour that has this change.
+    #[must_use]
+    pub const fn since(self) -> u32 {
+        match self {
+            Self::VersionedFormats
+            | Self::KeptMessages
+            | Self::CheckedHandlers
+            | Self::DetailedSchema
+            | Self::TeleportOnWayOut
+            | Self::PartyAttendance => 2,
+            Self::Extensions
+            | Self::WholeFloatsAsIntegers
+            | Self::TrackedCharacters
+            | Self::ScreenedText
+            | Self::AccountBlocks
+            | Self::ChatEvidence
+            | Self::GroupNames
+            | Self::IdsAsNames
+            | Self::PartySwitching => 3,
+            Self::FasterSpeeds | Self::PluginAudiences | Self::FirstTickRedraw => 4,
+            Self::RestoredComponents => 5,
+            Self::UnifiedMutes | Self::DemoCountsOre => 6,
+        }
+    }
+
+    /// Whether a world with this behaviour has the change.
+    #[must_use]
+    pub const fn is_in(self, behaviour: u32) -> bool {
+        behaviour >= self.since()
+    }
+}
