@@ -54,7 +54,9 @@ pub use error::{NodeError, OtherShape, SettingsError};
 pub use game::{play, served};
 pub use leadership::handover::HandedOver;
 pub use lifecycle::{Node, signals};
-pub use process::{NodeArgs, ServeAny, keep_files_private, main, main_any, map_report, note, open_files};
+pub use process::{
+    NodeArgs, ServeAny, keep_files_private, main, main_any, main_with_version, map_report, note, open_files,
+};
 pub use settings::{Member, NodeSettings};
 
 #[cfg(test)]

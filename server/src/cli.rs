@@ -14,7 +14,7 @@ use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
-#[command(name = "marchland", version, about, max_term_width = 100)]
+#[command(name = "marchland", version = crate::VERSION, about, max_term_width = 100)]
 #[command(after_help = "Example: marchland up --bots 200")]
 struct Cli {
     #[command(subcommand)]
@@ -29,7 +29,7 @@ enum Command {
     /// Create a new game project that is ready to build, run and test.
     New(new::NewArgs),
     /// Copy this version of Marchland into the game in the current folder, to update it.
-    Vendor,
+    Vendor(new::VendorArgs),
     /// Run the game in the current folder, and rebuild and reload it on every change.
     Dev(dev::DevArgs),
     /// Play the game in the current folder on a new cluster while its nodes are killed and paused, and check it.
@@ -77,7 +77,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
     report(match arguments::parse::<Cli>(std::env::args_os(), &[]).command {
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
-        Command::Vendor => new::vendor(embedded).map(|()| ExitCode::SUCCESS),
+        Command::Vendor(args) => new::vendor_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Drill { args, demo: true, .. } => command::run_drill(args, &demo::Demo, " --demo"),
         Command::Drill { args, release, bin, .. } => block_on(async {

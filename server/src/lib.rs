@@ -22,6 +22,7 @@ pub mod dev;
 mod fork;
 #[cfg(feature = "demo")]
 mod generate;
+mod help;
 pub mod new;
 #[cfg(feature = "demo")]
 mod preview;
@@ -35,3 +36,8 @@ pub use marchland_drill as drill;
 pub use marchland_node as node;
 pub use marchland_node::{config, seams, served, signals};
 pub use marchland_up::{self as up, cluster};
+
+/// The release and the commit of this build, as in `0.2.0 (abc1234)`, or only the release if the commit is unknown.
+///
+/// In a game, the commit is the one that its copy of Marchland came from.
+pub const VERSION: &str = env!("MARCHLAND_VERSION");

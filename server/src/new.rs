@@ -8,16 +8,15 @@ use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use marchland_os::{canonicalize, is_valid_on_windows};
-use marchland_types::output::println;
+use marchland_types::output::{eprintln, println};
+use marchland_vendor::{ADDON, Addon, FOLDER};
 
 use self::templates::{HILLS, MEADOW};
-pub use self::vendor::{Embedded, vendor};
+pub use self::vendor::{Embedded, VendorArgs, vendor, vendor_with};
 use crate::schema::{class_name, file_stem};
 
 /// Stands in the template for the folder with Marchland's sources.
 const SOURCES: &str = "MARCHLAND";
-/// The Godot addon: in a game's folder, and in `clients` of the sources.
-const ADDON: &str = "godot/addons/marchland";
 
 /// Options of `marchland new`.
 #[derive(Args, Debug)]
@@ -57,22 +56,18 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
         }
         None => None,
     };
-    let written = linked.as_deref().map_or(Ok(vendor::FOLDER.into()), in_manifest)?;
+    let written = linked.as_deref().map_or(Ok(FOLDER.into()), in_manifest)?;
     std::fs::create_dir(&args.folder).with_context(|| format!("cannot create folder {}", args.folder.display()))?;
-    if linked.is_none() {
-        vendor::unpack(embedded, &args.folder)?;
+    match &linked {
+        Some(sources) => copy_addon(sources, &args.folder)?,
+        None => vendor::plan(embedded, &args.folder, Addon::Install)?.apply()?,
     }
     for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files() {
         let text = str::from_utf8(bytes).ok().filter(|_| !path.ends_with(".level"));
         let content = text.map_or(bytes.to_vec(), |text| text_for(text, template, name, &written).into());
         write(&args.folder.join(path_for(path, template, name)), &content)?;
     }
-    let sources = linked.unwrap_or_else(|| args.folder.join(vendor::FOLDER));
-    copy_addon(&sources, &args.folder)?;
-    // The versions that Marchland is tested with.
-    if let Ok(lock) = std::fs::read(sources.join("Cargo.lock")) {
-        write(&args.folder.join("Cargo.lock"), &lock)?;
-    }
+    update_lock_file(&args.folder, &linked.unwrap_or_else(|| args.folder.join(FOLDER)));
     let folder = args.folder.display();
     let quote = if folder.to_string().contains(' ') { "\"" } else { "" };
     println!(
@@ -87,6 +82,15 @@ fn in_manifest(sources: &Path) -> anyhow::Result<String> {
     ensure!(are_sources(sources), "{} does not contain the Marchland sources", sources.display());
     let path = sources.to_str().context("the path to the Marchland sources is not valid UTF-8")?;
     Ok(path.replace(MAIN_SEPARATOR, "/").replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// A failure is only a warning, because the game is complete without it.
+fn update_lock_file(game: &Path, sources: &Path) {
+    if let Err(error) = marchland_vendor::update_lock_file(game, sources) {
+        eprintln!(
+            "warning: run `cargo update --workspace` in the game's folder before you build with --locked: {error}"
+        );
+    }
 }
 
 fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {

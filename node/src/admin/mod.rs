@@ -113,6 +113,8 @@ pub struct NodeAdmin<C> {
     pub(crate) divergences: Divergences,
     /// A checksum of the running executable.
     executable: u32,
+    /// The release, followed by the commit if the binary knows it.
+    pub(crate) version: &'static str,
     pub(crate) schedule: OnceLock<backups::Schedule>,
     pub(crate) clock: NodeClock<C>,
     pub(crate) members: Members,
@@ -156,6 +158,7 @@ impl<C: Clock> NodeAdmin<C> {
             last_backup: LastBackup::default(),
             divergences: Divergences::default(),
             executable: settings.build,
+            version: env!("CARGO_PKG_VERSION"),
             schedule: OnceLock::new(),
             started: clock.monotonic(),
             clock: NodeClock::new(clock, &members),

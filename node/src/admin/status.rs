@@ -44,7 +44,7 @@ impl<C: Clock> NodeAdmin<C> {
             executable: facts.executable,
             divergences: facts.divergences,
             node: self.node.0,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: self.version.to_owned(),
             uptime_ms: self.clock.monotonic().saturating_sub(self.started).as_millis() as u64,
             groups,
             clients: self.edge.get().map_or(0, |e| e.stats().clients as u32),

@@ -106,6 +106,15 @@ pub fn main<G: Game>(args: NodeArgs, serve: Serve<G>) -> anyhow::Result<ExitCode
 /// # Errors
 /// Whatever stands in its way, for a person to read.
 pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
+    main_with_version(args, serve, env!("CARGO_PKG_VERSION"))
+}
+
+/// [`main_any`], with the version for the node's status. It is an argument so that a new commit does not recompile
+/// this crate.
+///
+/// # Errors
+/// As for [`main_any`].
+pub fn main_with_version(args: NodeArgs, serve: ServeAny<'_>, version: &'static str) -> anyhow::Result<ExitCode> {
     let config = NodeConfig::load_with_environment(&args.config)?;
     // Only the game knows the limits of its worlds.
     let serve = &|world: &WorldConfig| {
@@ -147,7 +156,7 @@ pub fn main_any(args: NodeArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode>
     give_memory_back();
     let _traces = traces::start(&config).context("cannot start the export of traces")?;
     let runtime = runtime().context("cannot start the runtime")?;
-    let code = runtime.block_on(run(&args, config.clone(), serve, failures));
+    let code = runtime.block_on(run(&args, config.clone(), serve, failures, version));
     // Whatever still runs has had its time.
     runtime.shutdown_timeout(Duration::from_secs(1));
     match code {
@@ -202,7 +211,13 @@ fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures: Failures) -> anyhow::Result<ExitCode> {
+async fn run(
+    args: &NodeArgs,
+    config: NodeConfig,
+    serve: ServeAny<'_>,
+    failures: Failures,
+    version: &'static str,
+) -> anyhow::Result<ExitCode> {
     let file = &args.config;
     // One request waits at most: the files are read after the last one in any case.
     let (read_again, asked) = std::sync::mpsc::sync_channel(1);
@@ -233,6 +248,7 @@ async fn run(args: &NodeArgs, config: NodeConfig, serve: ServeAny<'_>, failures:
     let (number, data) = (config.node, settings.data.clone());
     let mut admin = NodeAdmin::new(&settings, seams.clock());
     (admin.failures, admin.http_address) = (failures, http.local_addr().ok());
+    admin.version = version;
     let admin = Arc::new(admin);
     note::recall_peers(file, &config, &admin.members);
     admin.set_certificates(certificates::certificates(&config)?);

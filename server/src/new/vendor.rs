@@ -3,24 +3,44 @@
 //! The game's repository then builds on any machine and in a container, and installing another Marchland does not
 //! change it.
 
+use std::io::{IsTerminal, stderr, stdin};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
-use marchland_types::output::println;
+use clap::Args;
+use marchland_types::output::{eprintln, println};
+use marchland_vendor::{ADDON, Addon, Conflicts, FOLDER, Update};
 
-use super::{are_sources, copy_addon, write};
+use super::{are_sources, update_lock_file};
+use crate::VERSION;
 
 /// The path and content of each source file.
 pub type Embedded<'a> = &'a [(&'a str, &'a [u8])];
 
-/// The copy's folder in a game. It is not below `vendor`, where `cargo vendor` would delete it.
-pub(super) const FOLDER: &str = "marchland";
+/// Without checksums, hundreds of files differ only because they are older. Known edits are all listed.
+const UNKNOWN_LISTED_MAX: usize = 20;
+
+/// Options of `marchland vendor`.
+#[derive(Args, Debug, Default)]
+pub struct VendorArgs {
+    /// Replace edited files without asking.
+    #[arg(long)]
+    force: bool,
+}
+
+/// Runs `marchland vendor` without options.
+///
+/// # Errors
+/// As for [`vendor_with`].
+pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
+    vendor_with(&VendorArgs::default(), files)
+}
 
 /// Runs `marchland vendor`.
 ///
 /// # Errors
-/// There is no game in the current folder, it still has a copy, or a file cannot be written.
-pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
+/// There is no game in the current folder, edits would be lost without consent, or a file cannot be written.
+pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()> {
     let game = Path::new(".");
     let manifest = marchland_types::text::read(&game.join("Cargo.toml"));
     let manifest = manifest.context("cannot read Cargo.toml: run this command in a game's folder")?;
@@ -33,18 +53,20 @@ pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
     let name = manifest.get("package").and_then(|it| it.get("name")?.as_str()).unwrap_or_default();
     let is_engine = are_sources(game) || name.starts_with("marchland");
     ensure!(!engine.is_empty() && !is_engine, "this is not the top folder of a game that depends on Marchland");
-    ensure!(
-        !game.join(FOLDER).read_dir().is_ok_and(|mut files| files.next().is_some()),
-        "the folder {FOLDER} exists: delete it first, unless you have changed something in it"
-    );
-    unpack(files, game)?;
-    println!("Copied Marchland {} to {FOLDER}.", env!("CARGO_PKG_VERSION"));
-    if game.join(super::ADDON).is_dir() {
-        copy_addon(&game.join(FOLDER), game)?;
-        println!("Updated {}.", super::ADDON);
+    let addon = if game.join(ADDON).is_dir() { Addon::Install } else { Addon::Skip };
+    let update = plan(files, game, addon)?;
+    if !args.force {
+        confirm(update.conflicts())?;
+    }
+    update.apply()?;
+    println!("Copied Marchland {VERSION} to {FOLDER}.");
+    if addon == Addon::Install {
+        println!("Updated {ADDON}.");
     }
     let is_in_copy = |path: &str| game.join(path).starts_with(game.join(FOLDER));
-    if !engine.iter().all(|it| it.get("path").and_then(toml::Value::as_str).is_some_and(is_in_copy)) {
+    if engine.iter().all(|it| it.get("path").and_then(toml::Value::as_str).is_some_and(is_in_copy)) {
+        update_lock_file(game, &game.join(FOLDER));
+    } else {
         println!(
             "To use the copy, change Cargo.toml:\n\n  [workspace]\n  exclude = [\"{FOLDER}\"]\n\n  [dependencies]\n  \
              marchland = {{ path = \"{FOLDER}/sdk\" }}"
@@ -53,7 +75,37 @@ pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) fn unpack(files: Embedded<'_>, game: &Path) -> anyhow::Result<()> {
+pub(super) fn plan(files: Embedded<'_>, game: &Path, addon: Addon) -> anyhow::Result<Update> {
     ensure!(!files.is_empty(), "this binary does not contain the Marchland sources");
-    files.iter().try_for_each(|(name, content)| write(&game.join(FOLDER).join(name), content))
+    Ok(Update::plan(game, marchland_vendor::select(files)?, VERSION, addon)?)
+}
+
+/// Fails unless nothing would be lost, or the user agrees to lose it.
+fn confirm(conflicts: &Conflicts) -> anyhow::Result<()> {
+    let (heading, paths, listed_max) = match conflicts {
+        Conflicts::None => return Ok(()),
+        Conflicts::Edited(paths) => ("These files were edited, and would be replaced or removed:", paths, usize::MAX),
+        Conflicts::Unknown(paths) => (
+            "This game has no checksums of its copy of Marchland, so edits cannot be told from older code.\n\
+             These files differ from the new version, and would be replaced or removed:",
+            paths,
+            UNKNOWN_LISTED_MAX,
+        ),
+    };
+    eprintln!("{heading}");
+    for path in paths.iter().take(listed_max) {
+        eprintln!("  {path}");
+    }
+    if paths.len() > listed_max {
+        eprintln!("  and {} more", paths.len() - listed_max);
+    }
+    ensure!(
+        stdin().is_terminal() && stderr().is_terminal(),
+        "nothing was changed: commit or save any edits, then run `marchland vendor --force`"
+    );
+    eprintln!("Discard any edits to these files? [y/N]");
+    let mut answer = String::new();
+    stdin().read_line(&mut answer).context("cannot read the answer")?;
+    ensure!(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()), "nothing was changed");
+    Ok(())
 }

@@ -24,18 +24,30 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     let sources = home.join(moved).join("marchland");
 
     let mut cargo = Command::new(env!("CARGO"));
-    let tree = cargo.args(["tree", "--offline", "--all-features"]).current_dir(home.join(moved)).output().unwrap();
+    let tree =
+        cargo.args(["tree", "--locked", "--offline", "--all-features"]).current_dir(home.join(moved)).output().unwrap();
     assert!(tree.status.success(), "{}", String::from_utf8_lossy(&tree.stderr));
     let tree = String::from_utf8(tree.stdout).unwrap();
     assert!(tree.contains(&format!("({})", sources.join("server").display())), "{tree}");
     assert!(!tree.contains("marchland-embed"), "a game compiles the macro:\n{tree}");
 
+    let version = format!("{}\n", marchland_server::VERSION);
+    assert_eq!(std::fs::read_to_string(sources.join("VERSION")).unwrap(), version);
+    assert_eq!(String::from_utf8(run(home, ".", &["--version"]).stdout).unwrap(), format!("marchland {version}"));
+    assert!(!sources.join("jepsen-style-tests").exists());
+
     let files = [sources.join("types/src/lib.rs"), home.join(moved).join("godot/addons/marchland/plugin.cfg")];
     let read = || files.each_ref().map(|file| std::fs::read_to_string(file).unwrap());
     let original = read();
     files.iter().for_each(|file| std::fs::write(file, "mine").unwrap());
-    assert!(String::from_utf8_lossy(&run(home, moved, &["vendor"]).stderr).contains("delete it first"));
+    let refused = run(home, moved, &["vendor"]);
+    let refusal = String::from_utf8_lossy(&refused.stderr);
+    for expected in ["marchland/types/src/lib.rs", "godot/addons/marchland/plugin.cfg", "--force"] {
+        assert!(!refused.status.success() && refusal.contains(expected), "{refusal}");
+    }
     assert_eq!(read(), ["mine"; 2]);
+    assert!(run(home, moved, &["vendor", "--force"]).status.success());
+    assert_eq!(read(), original);
     std::fs::remove_dir_all(&sources).unwrap();
     let vendor = || {
         let output = run(home, moved, &["vendor"]);
