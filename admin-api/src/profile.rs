@@ -1,13 +1,13 @@
 //! An operator's profile, `admin.toml`: where a cluster's worlds are, and which credentials to present.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use futures::future::BoxFuture;
 use futures::future::join_all;
 use marchland_discovery::{DiscoveryConfig, Source};
-use marchland_os::{self as os, Process};
+use marchland_os::{self as os, Access, Process};
 use marchland_proto::net::{ClusterSecurity, TlsFiles, TokioTransport};
 use marchland_types::{output, text};
 use serde::{Deserialize, Serialize};
@@ -112,9 +112,7 @@ impl Profile {
 
     /// Replaces the file in one step.
     pub fn save(&self) -> io::Result<()> {
-        let new = self.path.with_extension("toml.new");
-        fs::write(&new, self.to_toml()?)?;
-        fs::rename(new, &self.path)
+        os::replace_file(&self.path, self.to_toml()?.as_bytes(), Access::Public)
     }
 
     /// A path that is relative to the profile.

@@ -4,10 +4,13 @@
 //!
 //! - `unix.rs` and `windows.rs`: files, signals and child processes.
 //! - `linux.rs` and `desktop.rs`: the process table, and tuning that only production nodes need.
+//!
+//! `files.rs` renames, removes and replaces files on every system.
 
 #[cfg_attr(unix, path = "unix.rs")]
 #[cfg_attr(windows, path = "windows.rs")]
 mod family;
+mod files;
 #[cfg_attr(target_os = "linux", path = "linux.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "desktop.rs")]
 mod kernel;
@@ -22,7 +25,7 @@ use std::path::{Path, PathBuf};
 // On Windows, the standard library's result starts with `\\?\`, which many programs reject.
 pub use dunce::canonicalize;
 pub use family::*;
-pub use fs2::available_space;
+pub use files::*;
 pub use kernel::*;
 
 /// Production nodes and benchmarks need Linux.

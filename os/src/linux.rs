@@ -10,9 +10,11 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use rustix::process::{Pid, Resource, getrlimit, setpriority_process};
+use rustix::thread::{CpuSet, gettid, sched_setaffinity};
+use rustix::time::{ClockId, clock_gettime};
 use socket2::SockRef;
 
-use crate::family::{check, open_file_limit};
 use crate::{Descriptor, Process, Usage};
 
 /// The processes that this user may inspect.
@@ -33,7 +35,7 @@ pub fn usage() -> Usage {
 }
 
 fn descriptors() -> Option<(u64, u64)> {
-    let limit = open_file_limit().ok()?.rlim_cur;
+    let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     match fs::read_dir("/proc/self/fd") {
         // The folder itself is open while it is read.
         Ok(all) => Some((all.count().saturating_sub(1) as u64, limit)),
@@ -43,40 +45,30 @@ fn descriptors() -> Option<(u64, u64)> {
 }
 
 fn cpu_s() -> Option<f64> {
-    let mut used = std::mem::MaybeUninit::<libc::rusage>::zeroed();
-    // SAFETY: the call fills the structure, for which all zeros are valid too.
-    let used = unsafe { (libc::getrusage(libc::RUSAGE_SELF, used.as_mut_ptr()) == 0).then(|| used.assume_init()) }?;
-    let seconds = |time: libc::timeval| time.tv_sec as f64 + time.tv_usec as f64 / 1e6;
-    Some(seconds(used.ru_utime) + seconds(used.ru_stime))
+    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok().map(|used| used.as_secs_f64())
 }
 
 fn resident_bytes() -> Option<u64> {
     let pages: u64 = fs::read_to_string("/proc/self/statm").ok()?.split(' ').nth(1)?.parse().ok()?;
-    // SAFETY: a plain call.
-    Some(pages * u64::try_from(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).ok()?)
+    Some(pages * rustix::param::page_size() as u64)
 }
 
 /// The kernel's id of this thread.
 #[must_use]
 pub fn thread_id() -> i32 {
-    // SAFETY: a plain system call.
-    unsafe { libc::gettid() }
+    gettid().as_raw_pid()
 }
 
 /// Lowers a thread's priority. 19 is the lowest.
 pub fn set_niceness(thread: i32, niceness: i32) -> io::Result<()> {
-    // SAFETY: a plain system call. A thread that has ended is not found.
-    check(unsafe { libc::setpriority(libc::PRIO_PROCESS, thread as libc::id_t, niceness) })
+    Ok(setpriority_process(Pid::from_raw(thread), niceness)?)
 }
 
 /// Restricts a thread to some processors. 0 is the calling thread.
 pub fn pin_thread(thread: i32, cpus: &[usize]) -> io::Result<()> {
-    // SAFETY: `set` is plain data that outlives the call.
-    unsafe {
-        let mut set: libc::cpu_set_t = std::mem::zeroed();
-        cpus.iter().for_each(|cpu| libc::CPU_SET(*cpu, &mut set));
-        check(libc::sched_setaffinity(thread, size_of_val(&set), &set))
-    }
+    let mut set = CpuSet::new();
+    cpus.iter().for_each(|cpu| set.set(*cpu));
+    Ok(sched_setaffinity(Pid::from_raw(thread), &set)?)
 }
 
 /// Restricts a child to one processor.

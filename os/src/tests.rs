@@ -85,3 +85,15 @@ fn files_and_folders_are_locked_once_and_files_are_read_at_offsets() {
     assert_eq!(&read, b"\0ab");
     assert_eq!(file.read_exact_at(&mut read, 4).unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
 }
+
+#[test]
+fn the_system_reports_space_limits_and_usage() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(available_space(&folder).unwrap() > 0);
+    check_writable(folder.path()).unwrap();
+    assert_eq!(check_writable(&folder.path().join("missing")).unwrap_err().kind(), io::ErrorKind::NotFound);
+    let limit = raise_open_file_limit().unwrap();
+    let usage = usage();
+    assert!(usage.cpu_s.is_some() && usage.resident_bytes > Some(0), "{usage:?}");
+    assert!(usage.descriptors.is_none_or(|(open, most)| open > 0 && most == limit), "{usage:?}");
+}

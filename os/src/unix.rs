@@ -1,11 +1,9 @@
 //! Files, signals and child processes on Linux and macOS.
 
-use std::ffi::{CString, c_int};
 use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
 use std::io;
 use std::os::fd::AsFd;
 pub use std::os::fd::BorrowedFd as Descriptor;
-use std::os::unix::ffi::OsStrExt;
 pub use std::os::unix::fs::FileExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
@@ -13,6 +11,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 pub use libc::{EMFILE, ENFILE, SIGCONT, SIGHUP, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1};
+use rustix::process::{self, Pid, Resource, Rlimit};
 
 use crate::{Access, IS_LINUX};
 
@@ -21,8 +20,15 @@ pub const OPEN_URL: &[&str] = if cfg!(target_os = "macos") { &["open"] } else { 
 /// The id of the process that a child must not outlive. Only macOS needs it.
 pub(crate) const PARENT_VARIABLE: &str = "MARCHLAND_PARENT_PID";
 
-pub(crate) fn check(code: c_int) -> io::Result<()> {
-    if code == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+/// Whether an error code means that another process has the file open. Only on Windows is that an obstacle.
+#[must_use]
+pub fn is_held_open(_: i32) -> bool {
+    false
+}
+
+/// Like [`is_held_open`], but includes codes that have permanent causes too.
+pub(crate) fn may_be_held_open(_: i32) -> bool {
+    false
 }
 
 /// Options for writing, which give a new file this access from its first moment.
@@ -46,8 +52,7 @@ pub fn set_access(path: &Path, access: Access) -> io::Result<()> {
 
 /// Makes all files that this process creates from now on private. Call it before starting threads.
 pub fn keep_files_private() {
-    // SAFETY: a plain call that cannot fail.
-    unsafe { libc::umask(0o077) };
+    process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
 }
 
 /// Whether the file's owner may run it.
@@ -64,9 +69,13 @@ pub fn is_shared(folder: &Path) -> bool {
 
 /// Fails if this process may not write to the folder. It changes nothing.
 pub fn check_writable(folder: &Path) -> io::Result<()> {
-    let name = CString::new(folder.as_os_str().as_bytes())?;
-    // SAFETY: `name` is a C string that outlives the call.
-    check(unsafe { libc::access(name.as_ptr(), libc::W_OK) })
+    Ok(rustix::fs::access(folder, rustix::fs::Access::WRITE_OK)?)
+}
+
+/// The bytes that an unprivileged user can still write to the file system of `path`.
+pub fn available_space(path: impl AsRef<Path>) -> io::Result<u64> {
+    let system = rustix::fs::statvfs(path.as_ref())?;
+    Ok(system.f_bavail.saturating_mul(system.f_frsize))
 }
 
 /// The disk space of a file, which is less than its length if it is sparse.
@@ -106,23 +115,17 @@ pub fn descriptor(socket: &impl AsFd) -> Descriptor<'_> {
     socket.as_fd()
 }
 
-pub(crate) fn open_file_limit() -> io::Result<libc::rlimit> {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: `limit` is valid for writes for the whole call.
-    check(unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) }).map(|()| limit)
-}
-
 /// Raises the soft limit on open files as far as possible, and returns it.
 pub fn raise_open_file_limit() -> io::Result<u64> {
-    let mut limit = open_file_limit()?;
+    let limit = process::getrlimit(Resource::Nofile);
+    let current = limit.current.unwrap_or(u64::MAX);
+    let maximum = limit.maximum.unwrap_or(u64::MAX);
     // macOS reports no hard limit, but may refuse more than its OPEN_MAX.
-    let highest = if IS_LINUX { limit.rlim_max } else { limit.rlim_max.min(10_240) };
-    if limit.rlim_cur < highest {
-        limit.rlim_cur = highest;
-        // SAFETY: `limit` is valid for reads for the whole call.
-        check(unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &limit) })?;
+    let highest = if IS_LINUX { maximum } else { maximum.min(10_240) };
+    if current < highest {
+        process::setrlimit(Resource::Nofile, Rlimit { current: Some(highest), ..limit })?;
     }
-    Ok(limit.rlim_cur)
+    Ok(current.max(highest))
 }
 
 /// Runs `main` with the 8 MiB of stack that a main thread has on Unix.
@@ -146,7 +149,7 @@ pub fn stop_with_parent(command: &mut Command, signal: i32) {
     #[cfg(target_os = "linux")]
     // SAFETY: the call is async-signal-safe.
     unsafe {
-        command.pre_exec(move || check(libc::prctl(libc::PR_SET_PDEATHSIG, signal)));
+        command.pre_exec(move || Ok(process::set_parent_process_death_signal(Some(named_signal(signal)?))?));
     }
     if !IS_LINUX {
         let _ = signal;
@@ -176,8 +179,12 @@ pub fn block_signals(blocks: bool) -> io::Result<()> {
 
 /// Sends a signal to a child that has not been waited for, so that the id is still its own.
 pub fn send_signal(pid: u32, signal: i32) -> io::Result<()> {
-    // SAFETY: a plain system call.
-    check(unsafe { libc::kill(pid as i32, signal) })
+    let pid = i32::try_from(pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
+    Ok(process::kill_process(pid, named_signal(signal)?)?)
+}
+
+fn named_signal(number: i32) -> rustix::io::Result<process::Signal> {
+    process::Signal::from_named_raw(number).ok_or(rustix::io::Errno::INVAL)
 }
 
 /// Receives a signal, which no longer ends the process. A process may have one listener for each signal.

@@ -6,18 +6,21 @@
 use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
+use std::os::windows::ffi::OsStrExt;
 use std::os::windows::fs::{FileExt as _, OpenOptionsExt};
 pub use std::os::windows::io::BorrowedSocket as Descriptor;
 use std::os::windows::io::{AsRawHandle, AsSocket, HandleOrNull, OwnedHandle};
 use std::os::windows::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, ExitCode};
-use std::ptr::null;
+use std::ptr::{null, null_mut};
 use std::sync::Once;
 
 use windows_sys::Win32::Foundation::{
-    ERROR_NO_SYSTEM_RESOURCES, ERROR_SHARING_VIOLATION, ERROR_TOO_MANY_OPEN_FILES, HANDLE,
+    ERROR_ACCESS_DENIED, ERROR_LOCK_VIOLATION, ERROR_NO_SYSTEM_RESOURCES, ERROR_SHARING_VIOLATION,
+    ERROR_TOO_MANY_OPEN_FILES, HANDLE,
 };
+use windows_sys::Win32::Storage::FileSystem::GetDiskFreeSpaceExW;
 use windows_sys::Win32::System::Console::{CTRL_CLOSE_EVENT, SetConsoleCtrlHandler};
 use windows_sys::Win32::System::{JobObjects as jobs, Threading as threading};
 
@@ -74,6 +77,15 @@ fn transfer(size: usize, if_stuck: io::ErrorKind, mut step: impl FnMut(usize) ->
     Ok(())
 }
 
+pub fn is_held_open(code: i32) -> bool {
+    [ERROR_SHARING_VIOLATION, ERROR_LOCK_VIOLATION].contains(&code.cast_unsigned())
+}
+
+/// Access is denied to a folder with an open file in it, and to an open file that a rename would replace.
+pub(crate) fn may_be_held_open(code: i32) -> bool {
+    is_held_open(code) || code.cast_unsigned() == ERROR_ACCESS_DENIED
+}
+
 pub fn write_options(_: Access) -> OpenOptions {
     File::options().write(true).clone()
 }
@@ -100,6 +112,17 @@ pub fn is_shared(folder: &Path) -> bool {
 /// Access lists are not evaluated.
 pub fn check_writable(folder: &Path) -> io::Result<()> {
     folder.metadata().map(drop)
+}
+
+pub fn available_space(path: impl AsRef<Path>) -> io::Result<u64> {
+    // The call takes only folders, and a network share's name must end with a separator.
+    let path = std::path::absolute(path)?;
+    let folder = path.parent().filter(|_| path.is_file()).unwrap_or(&path).join("");
+    let name = Vec::from_iter(folder.as_os_str().encode_wide().chain([0]));
+    let mut available = 0;
+    // SAFETY: `name` ends with a zero, both outlive the call, and the other results are optional.
+    check(unsafe { GetDiskFreeSpaceExW(name.as_ptr(), &mut available, null_mut(), null_mut()) })?;
+    Ok(available)
 }
 
 pub fn allocated_bytes(file: &Metadata) -> u64 {

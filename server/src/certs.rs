@@ -242,7 +242,7 @@ fn put(path: &Path, text: &str, access: Access) -> anyhow::Result<()> {
 
 /// Whoever reads the file meanwhile finds all of the old one or all of the new one.
 fn replace(path: &Path, text: &str, access: Access) -> anyhow::Result<()> {
-    let new = path.with_extension(format!("{}.new", path.extension().unwrap_or_default().to_string_lossy()));
-    put(&new, text, access)?;
-    std::fs::rename(&new, path).with_context(|| format!("cannot replace {}", path.display()))
+    os::replace_file(path, text.as_bytes(), access).with_context(|| format!("cannot replace {}", path.display()))?;
+    println!("created {}", path.display());
+    Ok(())
 }

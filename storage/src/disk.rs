@@ -18,14 +18,16 @@ pub use read_only::{ReadOnlyDisk, ReadOnlyFile};
 pub use real::{LOCK_FILE, RealDisk, RealFile};
 pub use sim::{Refusal, SimCounters, SimDisk, SimFile};
 
-/// Whether an error is a refusal that passes: no room, no quota left, no descriptor free. Nothing is broken, and the
-/// same will be taken later, written anew: what a refused sync should have written may be gone, though it can still be
-/// read. Every other error is a fault.
+/// Whether an error is a refusal that passes: no room, no quota left, no descriptor free, or a file that another
+/// process holds open on Windows. Nothing is broken, and the same will be taken later, written anew: what a refused
+/// sync should have written may be gone, though it can still be read. Every other error is a fault.
 #[must_use]
 pub fn is_refusal(error: &io::Error) -> bool {
     // Planted: whatever the system does not do is a fault, and ends a group or the node.
     let passes = !planted!("refusal-taken-for-fault");
-    passes && (is_full(error) || matches!(at_path::os_error(error), Some(marchland_os::EMFILE | marchland_os::ENFILE)))
+    let is_busy =
+        |code| matches!(code, marchland_os::EMFILE | marchland_os::ENFILE) || marchland_os::is_held_open(code);
+    passes && (is_full(error) || at_path::os_error(error).is_some_and(is_busy))
 }
 
 /// Whether an error means that there is no room.

@@ -50,7 +50,8 @@ impl Store for Folder {
         let part = self.0.join(CHUNKS).join("part");
         let mut file = os::write_options(Access::Private).create(true).truncate(true).open(&part)?;
         let written = file.write_all(bytes).and_then(|()| file.sync_data());
-        written.and_then(|()| fs::rename(&part, self.0.join(name))).inspect_err(|_| drop(fs::remove_file(&part)))
+        drop(file);
+        written.and_then(|()| os::rename(&part, self.0.join(name))).inspect_err(|_| drop(os::remove_file(&part)))
     }
 
     fn commit(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
@@ -64,7 +65,7 @@ impl Store for Folder {
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        match fs::remove_file(self.0.join(name)) {
+        match os::remove_file(self.0.join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             // A manifest must not come back after its chunks are gone.
             Ok(()) if !name.starts_with(CHUNKS) => os::sync_folder(&self.0),

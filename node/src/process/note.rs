@@ -149,7 +149,7 @@ pub fn take_away(file: &Path, config: &NodeConfig) -> anyhow::Result<()> {
     if config.world.exists {
         bail!("{} declares that the world exists: remove `exists` from its [world] section", file.display());
     }
-    match std::fs::remove_file(path(file)) {
+    match marchland_os::remove_file(path(file)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(error).with_context(|| format!("cannot remove {}", path(file).display()))
         }

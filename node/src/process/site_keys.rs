@@ -154,7 +154,7 @@ impl Source {
         let written = serde_json::to_vec(&kept).map_err(io::Error::other);
         if let Err(error) = written.and_then(|bytes| replace_file(&RealDisk, &self.kept, &bytes)) {
             // A restart must not bring withdrawn keys back. If this fails too, the warning names the file.
-            let _ = std::fs::remove_file(&self.kept);
+            let _ = marchland_os::remove_file(&self.kept);
             let path = self.kept.display();
             tracing::warn!(
                 %path, %error,

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use marchland_os as os;
+
 use super::UNFINISHED;
 
 /// A folder as it was before a restore.
@@ -48,9 +50,9 @@ impl FolderBefore {
         // The marker goes last, so that no node starts from what a crash leaves here.
         new.sort_by_key(|path| path.ends_with(UNFINISHED));
         for path in new {
-            if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }?;
+            if path.is_dir() { os::remove_dir_all(path) } else { os::remove_file(path) }?;
         }
-        self.absent.iter().filter(|path| path.exists()).try_for_each(fs::remove_dir)
+        self.absent.iter().filter(|path| path.exists()).try_for_each(os::remove_dir)
     }
 }
 

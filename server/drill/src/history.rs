@@ -220,7 +220,7 @@ impl Recorder {
         file.set_len(0)?;
         let is_log = |name: &str| name.starts_with("node-") && name.ends_with(".log");
         for log in entries.iter().filter(|entry| entry.file_name().to_str().is_some_and(is_log)) {
-            std::fs::remove_file(log.path())?;
+            marchland_os::remove_file(log.path())?;
         }
         let recording = Recording { history: History::default(), file: BufWriter::new(file), failure: None };
         let recorder = Self { began: Instant::now(), recording: Arc::new(Mutex::new(recording)) };

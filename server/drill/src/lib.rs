@@ -124,7 +124,7 @@ pub async fn run(
     };
     let (recorder, data) = (Recorder::create(&args.out, plan)?, args.out.join("cluster"));
     if data.exists() {
-        std::fs::remove_dir_all(&data).with_context(|| format!("cannot remove {}", data.display()))?;
+        marchland_os::remove_dir_all(&data).with_context(|| format!("cannot remove {}", data.display()))?;
     }
     let asked =
         Asked { data, replicas: Some(NODES), grid: Some(grid), base_port: Some(free_base_port()?), ..Asked::default() };

@@ -129,6 +129,6 @@ impl NodeFolder {
             path.parent().map(create_dir).transpose()?;
             write(&path, bytes, true)?;
         }
-        std::fs::rename(partial, folder).with_context(|| format!("cannot create {}", folder.display()))
+        marchland_os::rename(partial, folder).with_context(|| format!("cannot create {}", folder.display()))
     }
 }

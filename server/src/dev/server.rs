@@ -55,7 +55,7 @@ impl Server {
         let copy = self.data.join(&name);
         // A file that is being run cannot be written to.
         if copy.exists() {
-            std::fs::remove_file(&copy).with_context(|| format!("cannot remove {}", copy.display()))?;
+            os::remove_file(&copy).with_context(|| format!("cannot remove {}", copy.display()))?;
         }
         std::fs::copy(program, &copy)
             .with_context(|| format!("cannot copy {} to {}", program.display(), copy.display()))?;
@@ -74,7 +74,7 @@ impl Server {
     async fn start(&mut self, program: &Path) -> anyhow::Result<bool> {
         let ready = self.data.join("ready.json");
         if ready.exists() {
-            std::fs::remove_file(&ready).with_context(|| format!("cannot remove {}", ready.display()))?;
+            os::remove_file(&ready).with_context(|| format!("cannot remove {}", ready.display()))?;
         }
         let mut command = Command::new(program);
         command.args(["up", "--upgrade", "--data"]).arg(self.data.join("world")).arg("--ready-file").arg(&ready);

@@ -2,8 +2,9 @@
 //!
 //! Only a cluster that this process created and that was never ready is removed. Its folder held nothing before.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+
+use marchland_os as os;
 
 use super::claim::Claim;
 use super::layout::Claimed;
@@ -41,11 +42,11 @@ impl Drop for FirstStart {
     // The error that led here is the one to report, and most of these paths may never have been written.
     fn drop(&mut self) {
         for entry in self.cluster.iter().flat_map(|(entries, _)| entries) {
-            let _ = fs::remove_file(entry).or_else(|_| fs::remove_dir_all(entry));
+            let _ = if entry.is_dir() { os::remove_dir_all(entry) } else { os::remove_file(entry) };
         }
         for folder in &self.created {
             // Fails unless it is empty.
-            let _ = fs::remove_dir(folder);
+            let _ = os::remove_dir(folder);
         }
     }
 }

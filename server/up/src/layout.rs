@@ -218,11 +218,15 @@ pub fn check_demo(world: &WorldConfig) -> Result<(), String> {
     if world.animals > ANIMALS_MAX {
         return Err(format!("world.animals must be at most {ANIMALS_MAX}"));
     }
-    let features = [("economy", world.economy), ("instances", world.instances), ("movement", world.movement)];
-    if let Some((name, _)) = features.into_iter().find(|(_, is_on)| *is_on && !world.social) {
-        return Err(format!("world.{name} needs world.social"));
-    }
-    Ok(())
+    features_of(world).check().map_err(|error| error.to_string())
+}
+
+/// The demo's features that a world's configuration turns on.
+#[cfg(feature = "demo")]
+#[must_use]
+pub fn features_of(world: &WorldConfig) -> frontier::Features {
+    let &WorldConfig { social, instances, economy, movement, .. } = world;
+    frontier::Features { social, instances, economy, movement }
 }
 
 /// Whether `name` has the form that `up` gives to its clusters.
@@ -369,7 +373,10 @@ impl Layout {
 }
 
 /// What may lie in a folder whose cluster was never finished: its maker died between the lock and `cluster.toml`.
-const BEGUN: [&str; 3] = [LOCK_FILE, "cluster.new", "lost+found"];
+fn is_begun(name: &std::ffi::OsStr) -> bool {
+    // Release 0.1 called its temporary file `cluster.new`.
+    [LOCK_FILE, "cluster.new", "lost+found"].iter().any(|begun| name == *begun) || os::is_part_of(name, "cluster.toml")
+}
 
 impl Claimed {
     /// Takes the folder for this process, and finds out which cluster it is or will be.
@@ -382,7 +389,7 @@ impl Claimed {
             create_dir(&asked.data)?;
             let entries = std::fs::read_dir(&asked.data).and_then(Iterator::collect::<Result<Vec<_>, _>>);
             let entries = entries.map_err(|e| at(&asked.data, e))?;
-            if entries.iter().any(|entry| !BEGUN.iter().any(|begun| entry.file_name() == *begun)) {
+            if entries.iter().any(|entry| !is_begun(&entry.file_name())) {
                 return Err(LayoutError::NotOurs { path: asked.data });
             }
         }
@@ -608,16 +615,8 @@ pub fn create_dir(path: &Path) -> Result<(), LayoutError> {
 
 /// Writes a whole file or none of it; `private` ones are readable by their owner alone.
 pub fn write(path: &Path, bytes: &[u8], private: bool) -> Result<(), LayoutError> {
-    use std::io::Write;
-    let temporary = path.with_extension("new");
-    let put = || {
-        let access = if private { Access::Private } else { Access::Public };
-        let mut file = os::write_options(access).create(true).truncate(true).open(&temporary)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)
-    };
-    put().map_err(|e| at(path, e))
+    let access = if private { Access::Private } else { Access::Public };
+    os::replace_file(path, bytes, access).map_err(|e| at(path, e))
 }
 
 /// 32 random bytes in hex, made once.

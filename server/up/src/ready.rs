@@ -1,6 +1,6 @@
 //! The ready file and the profile: how scripts and `admin` find a running cluster.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -83,12 +83,7 @@ impl ReadyFile {
 
     /// Writes the file, for its owner alone, since it has the admin token. A reader sees the old one or the new one.
     pub fn write(&self, path: &Path) -> io::Result<()> {
-        let temporary = path.with_extension("tmp");
-        // One that was left behind may be readable by others, and would stay so.
-        let _ = std::fs::remove_file(&temporary);
-        let mut file = os::write_options(Access::Private).create_new(true).open(&temporary)?;
-        file.write_all(&serde_json::to_vec_pretty(self).map_err(io::Error::other)?)?;
-        std::fs::rename(&temporary, path)
+        os::replace_file(path, &serde_json::to_vec_pretty(self).map_err(io::Error::other)?, Access::Private)
     }
 
     /// Reads a file that `up` wrote.

@@ -61,11 +61,11 @@ impl Disk for RealDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        fs::rename(from, to).map_err(|error| at(Path::new(&format!("{} -> {}", from.display(), to.display())))(error))
+        os::rename(from, to).map_err(|error| at(Path::new(&format!("{} -> {}", from.display(), to.display())))(error))
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        fs::remove_file(path).map_err(at(path))
+        os::remove_file(path).map_err(at(path))
     }
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
