@@ -9,6 +9,8 @@ var folder := ""
 var fault := Fault.NONE
 ## Locations, by the path that is redirected.
 var redirects := {}
+## Error statuses for the next requests.
+var refusals: Array[int] = []
 ## The heads of all requests.
 var heard := ""
 var url := ""
@@ -37,6 +39,8 @@ func _process(_delta: float) -> void:
 
 
 func _response(head: String) -> String:
+	if refusals:
+		return "%d No\r\nRetry-After: 0\r\nContent-Length: 0\r\n\r\n" % refusals.pop_front()
 	var path := head.get_slice(" ", 1)
 	if path in redirects:
 		return "307 Moved\r\nlocation: %s\r\nContent-Length: 0\r\n\r\n" % redirects[path]

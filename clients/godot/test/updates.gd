@@ -12,6 +12,7 @@ var _folder := ""
 func _initialize() -> void:
 	var tests: Array[Callable] = [
 		_a_download_survives_breaks_stalls_and_chunks,
+		_a_throttled_request_is_repeated_but_a_refused_one_is_not,
 		_the_next_start_finishes_a_download,
 		_a_download_continues_beyond_four_gibibytes,
 		_redirects_are_followed_but_not_forever,
@@ -77,6 +78,13 @@ func _a_download_survives_breaks_stalls_and_chunks() -> void:
 	_check("gzip" not in _site.heard, "compression is not offered")
 
 
+func _a_throttled_request_is_repeated_but_a_refused_one_is_not() -> void:
+	_site.refusals = [408, 429]
+	await _release("one")
+	_site.refusals = [403]
+	await _update("Cannot fetch")
+
+
 func _the_next_start_finishes_a_download() -> void:
 	_write("game/downloads/" + "intact".sha256_text() + ".marchland", "int")
 	await _release("intact")
@@ -133,6 +141,10 @@ func _a_damaged_installation_is_repaired() -> void:
 	for path in ["game/current", version + "/data/pack"]:
 		_write(path, "damaged")
 	await _release("one")
+	var pack := _folder + version + "/data/pack"
+	FileAccess.set_unix_permissions(pack, 0x1ed)
+	await _release("one")
+	_check(FileAccess.get_unix_permissions(pack) == 0x1ed, "a player's chmod stays")
 
 
 func _the_players_files_move_to_the_new_version_or_are_kept() -> void:

@@ -22,14 +22,14 @@ pub fn retire(dir: &Path, old: &Path, new: &Path, manifest: &Manifest) -> io::Re
         let path = old.join(&file.path);
         let is_plain = obstacle(old, &file.path).is_none() && path.exists();
         if is_plain && (installed.is_some() || files::matches(&path, file)) {
-            fs::remove_file(path)?;
+            os::remove_file(path)?;
         }
     }
     drain(old, Path::new(""), installed.is_some().then_some(new))?;
     if old.exists() {
         set_aside(dir, old)?;
     }
-    if record.exists() { fs::remove_file(record) } else { Ok(()) }
+    if record.exists() { os::remove_file(record) } else { Ok(()) }
 }
 
 /// Moves files to `new` if their path is free there, and removes empty folders.
@@ -42,11 +42,11 @@ fn drain(old: &Path, below: &Path, new: Option<&Path>) -> io::Result<()> {
             drain(old, &path, new)?;
         } else if let Some(new) = new.filter(|new| obstacle(new, &path).is_none() && !new.join(&path).exists()) {
             fs::create_dir_all(new.join(below))?;
-            fs::rename(entry.path(), new.join(path))?;
+            os::rename(entry.path(), new.join(path))?;
         }
     }
     let is_empty = fs::read_dir(&folder)?.next().is_none();
-    if is_empty { fs::remove_dir(folder) } else { Ok(()) }
+    if is_empty { os::remove_dir(folder) } else { Ok(()) }
 }
 
 /// The first part of a file's path that has the wrong type. A link always counts, since it could leave the folder.
@@ -63,7 +63,7 @@ pub fn set_aside(dir: &Path, path: &Path) -> io::Result<()> {
     let free = (1_u64..).map(|number| dir.join("kept").join(number.to_string())).find(|folder| !folder.exists());
     let folder = free.expect("the numbers do not run out");
     fs::create_dir_all(&folder)?;
-    fs::rename(path, folder.join(path.file_name().unwrap_or_default()))?;
+    os::rename(path, folder.join(path.file_name().unwrap_or_default()))?;
     println!("files that are not part of this version were moved to {}", folder.display());
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Hashes files, and replaces them atomically.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
 
@@ -33,17 +33,15 @@ pub fn matches(path: &Path, file: &Entry) -> bool {
     path.metadata().is_ok_and(|found| found.len() == file.size) && hashed().is_ok_and(|(_, hash)| hash == file.sha256)
 }
 
-/// After a crash, the file has either its old content or the new one.
-pub fn replace(path: &Path, bytes: &[u8], access: Access) -> anyhow::Result<()> {
-    let write = || {
-        let part = path.with_added_extension("part");
-        let mut file = File::create(&part)?;
-        os::set_access(&part, access)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        drop(file);
-        fs::rename(part, path)?;
-        path.parent().map_or(Ok(()), os::sync_folder)
-    };
-    write().with_context(|| format!("cannot write {}", path.display()))
+/// After a crash, the file has either its old content or the new one. Every user can read it, because a web server
+/// often runs as another user.
+pub fn replace(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
+    os::publish_file(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// [`replace`] for a secret, which only its owner can read.
+pub fn replace_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
+    let written = os::replace_file(path, bytes, Access::Private);
+    let synced = written.and_then(|()| path.parent().map_or(Ok(()), os::sync_folder));
+    synced.with_context(|| format!("cannot write {}", path.display()))
 }

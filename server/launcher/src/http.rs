@@ -16,7 +16,40 @@ pub const STALL_TIMEOUT: Duration = Duration::from_secs(20);
 /// Consecutive attempts without progress.
 const ATTEMPTS_MAX: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The pause after a 429 without a number of seconds in `Retry-After`.
+const THROTTLED_PAUSE: Duration = Duration::from_secs(5);
+/// A player is waiting, so a longer `Retry-After` is cut to this.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
 const MANIFEST_MAX_BYTES: u64 = 64 << 20;
+
+/// A failed attempt.
+struct Failure {
+    error: Error,
+    /// The pause that the server asked for.
+    retry_after: Option<Duration>,
+}
+
+impl<E: Into<Error>> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Self { error: error.into(), retry_after: None }
+    }
+}
+
+impl Failure {
+    fn of_response<B>(response: &Response<B>) -> Self {
+        let seconds = response.headers().get("retry-after").and_then(|value| value.to_str().ok()?.parse().ok());
+        let asked = seconds.map(|seconds| Duration::from_secs(seconds).min(PAUSE_MAX));
+        let is_throttled = response.status() == StatusCode::TOO_MANY_REQUESTS;
+        let retry_after = asked.or(is_throttled.then_some(THROTTLED_PAUSE));
+        Self { error: Error::StatusCode(response.status().as_u16()), retry_after }
+    }
+
+    /// A request may be repeated after 408 (RFC 9110, 15.5.9) and 429 (RFC 6585, section 4).
+    fn is_final(&self) -> bool {
+        !matches!(self.error, Error::StatusCode(408 | 429))
+            && matches!(self.error, Error::StatusCode(400..500) | Error::BodyExceedsLimit(_))
+    }
+}
 
 /// Trusts the same authorities as a server: the system's and Mozilla's.
 pub fn agent(stall_timeout: Duration) -> Agent {
@@ -36,7 +69,7 @@ pub fn agent(stall_timeout: Duration) -> Agent {
 pub fn manifest(agent: &Agent, url: &str) -> anyhow::Result<Vec<u8>> {
     let attempt = || {
         let body = get(agent, url, Some(("cache-control", "no-cache")))?.into_body();
-        body.into_with_config().limit(MANIFEST_MAX_BYTES).read_to_vec()
+        Ok(body.into_with_config().limit(MANIFEST_MAX_BYTES).read_to_vec()?)
     };
     retry(url, || 0, attempt)
 }
@@ -56,28 +89,39 @@ pub fn resume(agent: &Agent, url: &str, part: &Path, size: u64, bar: &ProgressBa
         file.seek(SeekFrom::Start(from))?;
         bar.set_position(done + from);
         io::copy(&mut bar.wrap_read(response.into_body().into_reader().take(size.saturating_sub(from))), &mut file)?;
-        if length() < size { Err(Error::Io(io::ErrorKind::UnexpectedEof.into())) } else { Ok(()) }
+        if length() < size { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) } else { Ok(()) }
     })
 }
 
-fn get(agent: &Agent, url: &str, header: Option<(&str, &str)>) -> Result<Response<Body>, Error> {
+fn get(agent: &Agent, url: &str, header: Option<(&str, &str)>) -> Result<Response<Body>, Failure> {
     let mut request = agent.get(url).header("accept-encoding", "identity");
     if let Some((name, value)) = header {
         request = request.header(name, value);
     }
-    request.config().timeout_global(None).http_status_as_error(true).build().call()
+    let response = request.config().timeout_global(None).build().call()?;
+    if response.status().is_client_error() || response.status().is_server_error() {
+        return Err(Failure::of_response(&response));
+    }
+    Ok(response)
 }
 
-fn retry<T>(url: &str, progress: impl Fn() -> u64, mut attempt: impl FnMut() -> Result<T, Error>) -> anyhow::Result<T> {
+fn retry<T>(
+    url: &str,
+    progress: impl Fn() -> u64,
+    mut attempt: impl FnMut() -> Result<T, Failure>,
+) -> anyhow::Result<T> {
     let mut failures = 0;
     loop {
-        let (before, result) = (progress(), attempt());
+        let before = progress();
+        let failure = match attempt() {
+            Ok(value) => return Ok(value),
+            Err(failure) => failure,
+        };
         failures = if progress() > before { 0 } else { failures + 1 };
-        let is_final = matches!(result, Ok(_) | Err(Error::StatusCode(400..500) | Error::BodyExceedsLimit(_)));
-        if is_final || failures == ATTEMPTS_MAX {
-            return result.with_context(|| format!("cannot fetch {url}"));
+        if failure.is_final() || failures == ATTEMPTS_MAX {
+            return Err(failure.error).with_context(|| format!("cannot fetch {url}"));
         }
-        std::thread::sleep(RETRY_PAUSE * failures);
+        std::thread::sleep(failure.retry_after.unwrap_or(RETRY_PAUSE * failures));
     }
 }
 
@@ -87,6 +131,21 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
+
+    #[test]
+    fn only_temporary_statuses_are_retried_after_the_pause_that_the_server_asks_for() {
+        for (status, header, is_final, pause_s) in [
+            (404, "", true, None),
+            (408, "", false, None),
+            (429, "2", false, Some(2)),
+            (429, "Fri, 31 Dec 1999 23:59:59 GMT", false, Some(5)),
+            (503, "86400", false, Some(60)),
+        ] {
+            let response = Response::builder().status(status).header("retry-after", header).body(()).unwrap();
+            let failure = Failure::of_response(&response);
+            assert_eq!((failure.is_final(), failure.retry_after), (is_final, pause_s.map(Duration::from_secs)));
+        }
+    }
 
     #[test]
     fn a_body_that_stalls_times_out() {

@@ -3,7 +3,6 @@
 use std::io::{IsTerminal, stdin};
 
 use anyhow::{Context, bail, ensure};
-use marchland_os::Access;
 use marchland_types::output::println;
 use marchland_types::text::{self, printable};
 use ring::rand::SystemRandom;
@@ -80,7 +79,7 @@ fn device(args: &LauncherArgs) -> anyhow::Result<String> {
     let path = args.dir.join("device");
     if !path.exists() {
         let secret = ring::rand::generate::<[u8; 16]>(&SystemRandom::new()).ok().context("no random numbers")?;
-        files::replace(&path, files::hex(&secret.expose()).as_bytes(), Access::Private)?;
+        files::replace_private(&path, files::hex(&secret.expose()).as_bytes())?;
     }
     Ok(text::read(&path)?.trim().to_owned())
 }

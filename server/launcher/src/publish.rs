@@ -6,18 +6,29 @@
 //! ```
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use marchland_os::{self as os, Access};
+use marchland_os as os;
 use marchland_types::output::println;
 
 use crate::files::{copy_hashed, matches, replace};
 use crate::manifest::{Entry, FORMAT, Manifest};
 use crate::signature::{PrivateKey, is_signed};
+
+const PROGRAM_STARTS: [&[u8]; 6] = [
+    b"#!",
+    b"\x7fELF",
+    // Mach-O with 32 and 64 bits.
+    b"\xce\xfa\xed\xfe",
+    b"\xcf\xfa\xed\xfe",
+    // Universal Mach-O with 32-bit and 64-bit offsets.
+    b"\xca\xfe\xba\xbe",
+    b"\xca\xfe\xba\xbf",
+];
 
 /// Arguments of `marchland manifest`.
 #[derive(Args, Clone, Debug)]
@@ -62,6 +73,14 @@ fn list(folder: &Path, prefix: &str, parents: &[&Path], found: &mut Vec<String>)
     Ok(())
 }
 
+/// Also looks at the content, because Godot exports for every system from Windows, where files have no Unix mode.
+fn is_program(mut file: &File) -> io::Result<bool> {
+    let mut start = Vec::new();
+    file.take(4).read_to_end(&mut start)?;
+    file.rewind()?;
+    Ok(os::is_executable(&file.metadata()?) || PROGRAM_STARTS.iter().any(|magic| start.starts_with(magic)))
+}
+
 /// Runs `marchland manifest`.
 pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: ManifestArgs) -> anyhow::Result<()> {
     let start = start.replace('\\', "/").trim_start_matches("./").to_owned();
@@ -95,12 +114,12 @@ pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: Manife
     for path in paths {
         let (source, mut copy) =
             (File::open(game.join(&path)).with_context(|| format!("cannot read {path}"))?, File::create(&part)?);
-        let executable = path == start || os::is_executable(&source.metadata()?);
+        let executable = path == start || is_program(&source).with_context(|| format!("cannot read {path}"))?;
         let (size, sha256) = copy_hashed(source, &mut copy).with_context(|| format!("cannot copy {path}"))?;
         copy.sync_all()?;
         drop(copy);
         new_bytes += if store.join(&sha256).exists() { 0 } else { size };
-        fs::rename(&part, store.join(&sha256))?;
+        os::rename(&part, store.join(&sha256))?;
         files.push(Entry { path, size, sha256, executable });
     }
     let previous = Manifest::parse(&previous, None).ok();
@@ -115,8 +134,7 @@ pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: Manife
     if let Some(key) = key {
         text = key.sign(&text)?;
     }
-    // A web server often runs as another user.
-    replace(&path, text.as_bytes(), Access::Public)?;
+    replace(&path, text.as_bytes())?;
     println!("{}: {} files, {new_bytes} new bytes", path.display(), manifest.files.len());
     Ok(())
 }

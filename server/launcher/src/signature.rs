@@ -10,13 +10,15 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use marchland_types::text;
 use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_SHA256, RsaKeyPair, UnparsedPublicKey};
+use spki::der::Decode;
+use spki::der::asn1::UintRef;
+use spki::{ObjectIdentifier, SubjectPublicKeyInfoRef};
 
 const BEFORE: &str = "{\"signature\":\"";
 const AFTER: &str = "\",";
-/// ring takes the key without its SubjectPublicKeyInfo header, whose length is the same for all supported key sizes.
-const KEY_HEADER_BYTES: usize = 24;
-/// The object identifier `rsaEncryption`, at byte 8 of that header.
-const RSA_OID: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01";
+/// `rsaEncryption` in RFC 8017, appendix A.1.
+const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
+const MODULUS_MIN_BYTES: usize = 2048 / 8;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SignatureError {
@@ -54,7 +56,7 @@ pub struct PublicKey(UnparsedPublicKey<Vec<u8>>);
 impl PublicKey {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let der = read_pem(path)?;
-        let key = der.get(KEY_HEADER_BYTES..).filter(|_| der[8..].starts_with(RSA_OID));
+        let key = rsa_public_key(&der);
         let key = key.with_context(|| format!("{} is not a public RSA key of at least 2048 bits", path.display()))?;
         Ok(Self(UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, key.to_vec())))
     }
@@ -67,9 +69,17 @@ impl PublicKey {
     }
 }
 
+/// The `RSAPublicKey` inside a `SubjectPublicKeyInfo`, which is the form that ring takes.
+fn rsa_public_key(der: &[u8]) -> Option<&[u8]> {
+    let info = SubjectPublicKeyInfoRef::from_der(der).ok().filter(|info| info.algorithm.oid == RSA)?;
+    let key = info.subject_public_key.as_bytes()?;
+    let [modulus, _exponent] = Vec::<UintRef<'_>>::from_der(key).ok()?[..] else { return None };
+    (modulus.as_bytes().len() >= MODULUS_MIN_BYTES).then_some(key)
+}
+
 fn read_pem(path: &Path) -> anyhow::Result<Vec<u8>> {
-    let pem = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let base64 = pem.split("-----").nth(2).map(|body| body.split_whitespace().collect::<String>());
-    let der = base64.and_then(|base64| BASE64_STANDARD.decode(base64).ok());
-    der.with_context(|| format!("{} is not a PEM file", path.display()))
+    let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    // The parser's error could quote a part of a private key.
+    let block = pem::parse(text).ok().with_context(|| format!("{} is not a PEM file", path.display()))?;
+    Ok(block.into_contents())
 }

@@ -65,14 +65,14 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
     let Version { id, text, manifest } = newer.unwrap_or(offered);
     let versions = os::canonicalize(dir.join("versions"))?;
     let (folder, others) = (versions.join(&id), other_versions(&versions, &id)?);
-    replace(&dir.join("manifests").join(&id), &text, Access::Public)?;
+    replace(&dir.join("manifests").join(&id), &text)?;
     let fetched = fill(agent, address.rsplit_once('/').unwrap_or_default().0, dir, &folder, &others, &manifest)?;
     let current = dir.join("current");
     if current.exists() && !fs::read_to_string(&current).is_ok_and(|text| is_id(&text)) {
         cleanup::set_aside(dir, &current)?;
     }
-    replace(&current, id.as_bytes(), Access::Public)?;
-    replace(&dir.join(SITE), address.as_bytes(), Access::Public)?;
+    replace(&current, id.as_bytes())?;
+    replace(&dir.join(SITE), address.as_bytes())?;
 
     // The game can start without the cleanup, and the next start tries it again.
     let retired = others.iter().map(|old| cleanup::retire(dir, old, &folder, &manifest));
@@ -86,7 +86,7 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
 
 fn remove_parts(dir: &Path) -> io::Result<()> {
     let paths = fs::read_dir(dir.join("downloads"))?.flatten().map(|entry| entry.path());
-    paths.filter(|path| path.extension().is_some_and(|it| it == PART_EXTENSION)).try_for_each(fs::remove_file)
+    paths.filter(|path| path.extension().is_some_and(|it| it == PART_EXTENSION)).try_for_each(os::remove_file)
 }
 
 fn is_id(name: &str) -> bool {
@@ -128,10 +128,14 @@ fn fill(
                 fetched.push(file.size);
             }
             File::options().write(true).open(&part)?.sync_all()?;
+            os::set_access(&part, Access::Public)?;
             target.parent().map_or(Ok(()), fs::create_dir_all)?;
-            fs::rename(&part, &target).with_context(|| format!("cannot write {}", target.display()))?;
+            os::rename(&part, &target).with_context(|| format!("cannot write {}", target.display()))?;
         }
-        os::set_access(&target, if file.executable { Access::Executable } else { Access::Public })?;
+        // Other files keep their mode, because a player may have had to make one executable.
+        if file.executable {
+            os::set_access(&target, Access::Executable)?;
+        }
         by_hash.insert(&file.sha256, target);
         bar.set_position(done + file.size);
     }
@@ -148,7 +152,7 @@ fn download(agent: &Agent, site: &str, file: &Entry, part: &Path, bar: &Progress
         if matches(part, file) {
             return Ok(());
         }
-        fs::remove_file(part)?;
+        os::remove_file(part)?;
         ensure!(is_resumed, "the server's copy of {} does not match the manifest", file.path);
         bar.set_position(done);
     }

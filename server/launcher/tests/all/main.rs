@@ -14,6 +14,17 @@ fn one_start_installs_over_a_link_that_keeps_breaking() {
 }
 
 #[test]
+fn a_throttled_or_timed_out_request_is_repeated_but_a_refused_one_is_not() {
+    let studio = Studio::new();
+    for status in [408, 429] {
+        studio.serve(Server::RefusesOnce(status));
+        studio.release("one");
+    }
+    studio.serve(Server::RefusesOnce(403));
+    fails(studio.launch(""), "403");
+}
+
+#[test]
 fn the_next_start_finishes_a_download() {
     for (server, on_disk, on_site) in [
         // This succeeds only if the first bytes are not fetched again.
@@ -134,7 +145,14 @@ fn a_launcher_with_a_key_accepts_only_its_signature() {
     studio.publish("one", Some("ours")).unwrap();
     studio.launch("--public-key public").unwrap();
     studio.launch("").unwrap();
-    fails(studio.launch("--public-key ours"), "not a public RSA key");
+    for command in ["genrsa -out short 1024", "rsa -in short -pubout -out weak"] {
+        studio.run("openssl", command).unwrap();
+    }
+    for key in ["ours", "weak"] {
+        fails(studio.launch(&format!("--public-key {key}")), "not a public RSA key");
+    }
+    write(studio.at("noted"), &format!("----- Our key -----\n{}", read(studio.at("public"))).replace('\n', "\r\n"));
+    studio.launch("--public-key noted").unwrap();
     write(studio.at("site/manifest.json"), &read(studio.at("site/manifest.json")).replace("data/", "other/"));
     fails(studio.launch("--public-key public"), "was changed");
     fails(studio.publish("one", None), "add --private-key");
@@ -174,6 +192,23 @@ mod unix {
             assert_eq!(studio.release(next).join("start").metadata().unwrap().permissions().mode() & 0o777, 0o755);
             assert_eq!(read(studio.at("outside/pack")), "mine");
         }
+    }
+
+    #[test]
+    fn programs_exported_without_modes_are_executable_and_a_players_chmod_stays() {
+        let studio = Studio::new();
+        let programs: [(_, &[u8]); 4] =
+            [("sh", b"#!/bin/sh"), ("elf", b"\x7fELF."), ("mac", b"\xcf\xfa\xed\xfe."), ("fat", b"\xca\xfe\xba\xbe.")];
+        programs.iter().for_each(|(name, content)| fs::write(studio.at("export").join(name), content).unwrap());
+        let folder = studio.release("#");
+        let mode = |name: &str| folder.join(name).metadata().unwrap().permissions().mode() & 0o777;
+        for (name, content) in programs {
+            assert_eq!((mode(name), &*fs::read(folder.join(name)).unwrap()), (0o755, content), "{name}");
+        }
+        assert_eq!(mode("data/pack"), 0o644);
+        fs::set_permissions(folder.join("data/pack"), PermissionsExt::from_mode(0o755)).unwrap();
+        studio.launch("").unwrap();
+        assert_eq!(mode("data/pack"), 0o755);
     }
 
     #[test]

@@ -18,6 +18,8 @@ pub enum Server {
     BreaksEvery(usize),
     /// Sends no file beyond this offset.
     FailsAt(usize),
+    /// Answers the next request with this status, and is `Plain` after that.
+    RefusesOnce(u16),
 }
 
 pub struct Studio {
@@ -36,7 +38,11 @@ impl Studio {
         let (site, server) = (studio.at("site"), studio.server.clone());
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                respond(stream, &site, *server.lock().unwrap()).ok();
+                let mut server = server.lock().unwrap();
+                respond(stream, &site, *server).ok();
+                if matches!(*server, Server::RefusesOnce(_)) {
+                    *server = Server::Plain;
+                }
             }
         });
         write(studio.at("export/start"), "program");
@@ -85,6 +91,12 @@ impl Studio {
 
 fn respond(mut stream: TcpStream, site: &Path, mut server: Server) -> io::Result<()> {
     let head: Vec<_> = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|it| !it.is_empty()).collect();
+    if let Server::RefusesOnce(status) = server {
+        return write!(
+            stream,
+            "HTTP/1.1 {status} No\r\nconnection: close\r\nretry-after: 0\r\ncontent-length: 0\r\n\r\n"
+        );
+    }
     let path = &head[0].split(' ').nth(1).unwrap()[1..];
     if path.ends_with(".json") {
         assert!(head.contains(&"cache-control: no-cache".into()));
@@ -94,7 +106,7 @@ fn respond(mut stream: TcpStream, site: &Path, mut server: Server) -> io::Result
     let (status, from) = range.filter(|_| server != Server::IgnoresRanges).map_or((200, 0), |from| (206, from));
     let body = fs::read(site.join(path))?;
     let to = match server {
-        Server::Plain | Server::IgnoresRanges => body.len(),
+        Server::Plain | Server::IgnoresRanges | Server::RefusesOnce(_) => body.len(),
         Server::BreaksEvery(bytes) => from + bytes,
         Server::FailsAt(offset) => offset,
     };
