@@ -218,18 +218,12 @@ impl<W: Write> Output for Json<W> {
 
 /// A moment as people write it, in UTC.
 fn utc(ms: u64) -> String {
-    let (days, of_day) = (ms / 86_400_000, ms % 86_400_000);
-    // Civil date of a day since 1970, by eras of 400 years that begin in March.
-    let shifted = days + 719_468;
-    let (era, of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let from_march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * from_march + 2) / 5 + 1;
-    let month = if from_march < 10 { from_march + 3 } else { from_march - 9 };
-    let year = year_of_era + era * 400 + u64::from(month <= 2);
-    let (h, m, s, rest) = (of_day / 3_600_000, of_day / 60_000 % 60, of_day / 1000 % 60, of_day % 1000);
-    format!("{year:04}-{month:02}-{day:02}T{h:02}:{m:02}:{s:02}.{rest:03}Z")
+    // A damaged log can hold a time beyond the calendar's last year.
+    let Ok(moment) = time::UtcDateTime::from_unix_timestamp_nanos(i128::from(ms) * 1_000_000) else {
+        return format!("{ms} ms");
+    };
+    let (hour, minute, second, millisecond) = moment.as_hms_milli();
+    format!("{}T{hour:02}:{minute:02}:{second:02}.{millisecond:03}Z", moment.date())
 }
 
 #[cfg(test)]
@@ -242,6 +236,7 @@ mod tests {
         assert_eq!(utc(951_782_399_999), "2000-02-28T23:59:59.999Z");
         assert_eq!(utc(951_782_400_000), "2000-02-29T00:00:00.000Z");
         assert_eq!(utc(1_795_238_705_123), "2026-11-21T05:25:05.123Z");
+        assert_eq!(utc(u64::MAX), "18446744073709551615 ms");
     }
 
     #[test]
