@@ -42,8 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The oldest Ubuntu, so that its binaries need no newer glibc than players have.
-        system: [ubuntu-22.04, windows-latest, macos-latest]
+        system: [ubuntu-latest, windows-latest, macos-latest]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 120
     env:
@@ -61,10 +60,15 @@ jobs:
       - run: python3 deploy/test/desktop.py target/debug
       - if: github.ref_type == 'tag'
         run: |
-          cargo build --locked --profile dist -p marchland-server
-          cargo build --locked --profile dist -p marchland-launcher
+          # Static on Linux, so that the binaries do not need the runner's version of glibc.
+          static=$([ "$RUNNER_OS" != Linux ] || echo -Ctarget-feature=+crt-static)
+          cargo rustc --locked --profile dist -p marchland-server --bin marchland -- $static
+          cargo rustc --locked --profile dist -p marchland-launcher --bin marchland-launcher -- $static
+          python3 packaging/notices marchland-server >marchland-notices.txt
+          python3 packaging/notices marchland-launcher >marchland-launcher-notices.txt
           suffix=$([ "$RUNNER_OS" != Windows ] || echo .exe)
-          tar -czf marchland.tar.gz LICENSE -C target/dist "marchland$suffix" "marchland-launcher$suffix"
+          tar -czf marchland.tar.gz LICENSE marchland{,-launcher}-notices.txt \
+            -C target/dist "marchland$suffix" "marchland-launcher$suffix"
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v4
         with:
