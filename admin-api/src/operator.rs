@@ -54,7 +54,7 @@ impl Operator {
     /// Why this operator may not do something, such as "changes require".
     pub(crate) fn lacks_admin(&self, what_requires: &str) -> String {
         format!(
-            "{} is a {}: {what_requires} the admin role",
+            "{} is a {}: {what_requires} the admin role (`certs operator --role operator`)",
             self.name,
             if self.moderates { "game master" } else { "viewer" }
         )

@@ -93,7 +93,7 @@ impl AdminService {
     fn commander<M>(&self, request: &Request<M>, what: &'static str) -> Result<Operator, Status> {
         let operator = self.viewer(request)?;
         if !operator.gives_orders {
-            tracing::warn!(%operator, order = what, "audit: refused, viewers cannot make changes");
+            tracing::warn!(%operator, order = what, "audit: refused, the role does not allow changes");
             return Err(Status::permission_denied(operator.lacks_admin(&format!("{what} requires"))));
         }
         Ok(operator)

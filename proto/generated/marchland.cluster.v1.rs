@@ -444,7 +444,7 @@ pub struct VerifyNote {
 }
 /// Asks a replica for its state hash after an entry. Earlier releases know only `tick`, and suspect their own state if
 /// their hash after it is not `hash`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CompareRequest {
     #[prost(uint64, tag = "1")]
     pub group: u64,
@@ -458,6 +458,9 @@ pub struct CompareRequest {
     /// the caller has diverged, and looks for the right state
     #[prost(bool, tag = "5")]
     pub is_repair: bool,
+    /// the caller's, for the receiver to keep too
+    #[prost(message, optional, tag = "6")]
+    pub finding: ::core::option::Option<DivergenceReport>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CompareReply {
@@ -515,6 +518,9 @@ pub struct DivergenceReport {
     /// the state that players had seen could not be reached
     #[prost(bool, tag = "7")]
     pub may_have_undone: bool,
+    /// that reports; the region's other voters keep copies
+    #[prost(uint32, tag = "8")]
+    pub node: u32,
 }
 /// Also the content of the file `divergences` in a data folder.
 #[derive(Clone, PartialEq, ::prost::Message)]

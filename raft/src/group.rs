@@ -664,7 +664,8 @@ impl Group {
             let matched = status.matched.iter().find(|(id, _)| *id == to).and_then(|(_, matched)| *matched);
             let last = status.last.map_or(0, |last| last.0);
             if matched.is_none_or(|matched| matched.0 + CAUGHT_UP < last) {
-                return Err(self.refused(format!("replica {to} is at {matched:?} of {last}")));
+                let matched = matched.unwrap_or_default();
+                return Err(self.refused(format!("replica {to} is at entry {matched} of {last}")));
             }
             let quiet = Duration::from_millis(self.0.timings.heartbeat_ms * 3);
             let metrics = self.0.raft.metrics();

@@ -48,7 +48,8 @@ impl Group {
                 for new in voters.iter().filter(|id| !status.voters.contains(id)) {
                     let matched = status.matched.iter().find(|(id, _)| id == new).and_then(|(_, matched)| *matched);
                     if matched.is_none_or(|matched| matched.0 + CAUGHT_UP < last) {
-                        return Err(self.refused(format!("replica {new} is at {matched:?} of {last}")));
+                        let matched = matched.unwrap_or_default();
+                        return Err(self.refused(format!("replica {new} is at entry {matched} of {last}")));
                     }
                 }
             }

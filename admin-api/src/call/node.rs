@@ -26,7 +26,7 @@ pub(crate) async fn call(
     let order = call.order.get_or_insert_default();
     let command = describe(order);
     if !operator.gives_orders {
-        tracing::warn!(%operator, command, "audit: refused, viewers cannot make changes");
+        tracing::warn!(%operator, command, "audit: refused, the role does not allow changes");
         return refuse(Code::Forbidden, operator.lacks_admin("calls require"));
     }
     if order.body.len() > BODY_MAX_BYTES {

@@ -276,7 +276,7 @@ enum RegionCommand {
     #[command(flatten)]
     Shape(ShapeCommand),
     /// Transfer ownership of a region to another node. The region pauses briefly, and players stay connected. With
-    /// --reason, --key, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request goes
+    /// --reason, --once, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request goes
     /// directly to the owner.
     #[command(after_help = "Example:\n  \
         marchland admin region move --region 1 --to 3\n\n\
@@ -433,10 +433,12 @@ impl AdminArgs {
                     .order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order)
                     .await
             }
-            AdminCommand::Health { acknowledge } => {
-                if *acknowledge {
-                    divergences::acknowledge(&cluster, (!self.json).then_some(&mut *out)).await?;
-                }
+            AdminCommand::Health { acknowledge: true } => {
+                let result = divergences::acknowledge(&cluster).await?;
+                put(out, self.json, &result, divergences::describe)?;
+                Ok(if result.health.well { Outcome::Well } else { Outcome::Wrong })
+            }
+            AdminCommand::Health { acknowledge: false } => {
                 let health = ask_all(&cluster).await.health();
                 put(out, self.json, &health, wellness)?;
                 Ok(if health.well { Outcome::Well } else { Outcome::Wrong })

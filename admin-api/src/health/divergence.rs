@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use marchland_proto::cluster::DivergenceReport;
-use marchland_types::GroupId;
+use marchland_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use super::finding::{named, numbered};
@@ -35,6 +35,9 @@ pub struct Divergence {
     pub times: u64,
     /// Whether the region went on without the state that players had seen.
     pub may_have_undone: bool,
+    /// The node that has found it. Others keep copies.
+    #[serde(skip)]
+    pub(crate) node: NodeId,
 }
 
 impl From<&DivergenceReport> for Divergence {
@@ -49,6 +52,7 @@ impl From<&DivergenceReport> for Divergence {
             },
             times: report.times,
             may_have_undone: report.may_have_undone,
+            node: NodeId(report.node),
         }
     }
 }
@@ -58,7 +62,7 @@ impl Divergence {
         let Self { group, tick, times, .. } = self;
         let parts =
             if self.components.is_empty() { String::new() } else { format!(" in {}", self.components.join(", ")) };
-        let again = if *times > 1 { format!(", and {} more times since", times - 1) } else { String::new() };
+        let again = if *times > 1 { format!(", and at least {times} times in all") } else { String::new() };
         let why = match self.likely_cause {
             LikelyCause::DifferentExecutables => "the nodes ran different executables with the same rules version",
             LikelyCause::NondeterministicRules => "the rules are not deterministic, or a machine is faulty",
@@ -77,15 +81,16 @@ impl Divergence {
                 "Run one executable on all nodes, and raise the rules version whenever a rule or a setting changes."
             }
             LikelyCause::NondeterministicRules => {
-                "Look for a rule that reads the clock, a file or a static, or iterates a HashMap; `marchland dev` \
-                 finds most. Until then, every tick waits for a second replica, which slows commands."
+                "Look for a rule or a setting that reads the clock, a file, the environment or a static, or iterates a \
+                 HashMap; `marchland dev` finds most. Until then, every tick waits for a second replica, which slows \
+                 commands."
             }
         };
         format!("{check}{fix} Then run `marchland admin health --acknowledge`.")
     }
 
     /// Merges another node's report, and returns whether it is about the same region and cause.
-    pub(super) fn absorb(&mut self, other: &Self) -> bool {
+    pub(crate) fn absorb(&mut self, other: &Self) -> bool {
         if self.group != other.group || self.likely_cause != other.likely_cause {
             return false;
         }
@@ -129,7 +134,7 @@ impl fmt::Display for Executables {
 
 #[cfg(test)]
 mod tests {
-    use marchland_types::{NodeId, RegionId, WorldId};
+    use marchland_types::{RegionId, WorldId};
 
     use super::super::facts::{NodeFacts, ReplicaFacts};
     use super::super::{Finding, NodeWord, judge_world};
@@ -144,7 +149,7 @@ mod tests {
         NodeWord { address: String::new(), said: Ok(facts), rejection: None, ahead_ms: None }
     }
 
-    fn report(tick: u64, component: &str) -> DivergenceReport {
+    fn report(node: u32, tick: u64, component: &str) -> DivergenceReport {
         let components = vec![component.to_owned()];
         DivergenceReport {
             group: REGION.0,
@@ -154,6 +159,7 @@ mod tests {
             other_executable: 2,
             times: 1,
             may_have_undone: false,
+            node,
         }
     }
 
@@ -168,11 +174,20 @@ mod tests {
 
     #[test]
     fn the_reports_of_two_nodes_are_one_finding_about_the_first_tick() {
-        let health = judge_world(&[node(1, 1, vec![report(9, "channels")]), node(2, 1, vec![report(7, "Purse")])]);
+        let health =
+            judge_world(&[node(1, 1, vec![report(1, 9, "channels")]), node(2, 1, vec![report(2, 7, "Purse")])]);
         let [told] = &health.findings[..] else { panic!("{health:?}") };
         assert!(matches!(told.finding, Finding::Divergence(_)) && told.nodes == [1, 2] && health.serving == 2);
         assert!(
             told.cause.starts_with("region(1,1): replicas diverged at tick 7 in Purse. Likely cause: the nodes ran")
         );
+    }
+
+    #[test]
+    fn copies_of_a_report_name_the_node_that_has_lost_it() {
+        let copy = || vec![report(3, 7, "Purse")];
+        let health = judge_world(&[node(1, 1, copy()), node(2, 1, copy()), node(3, 1, vec![])]);
+        let [told] = &health.findings[..] else { panic!("{health:?}") };
+        assert_eq!(told.nodes, [3]);
     }
 }

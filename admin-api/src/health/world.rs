@@ -128,7 +128,10 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
             tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
         }
-        findings.into_iter().for_each(|finding| tell(&mut told, Some(node.node), finding));
+        for finding in findings {
+            let about = if let Finding::Divergence(divergence) = &finding { divergence.node } else { node.node };
+            tell(&mut told, Some(about), finding);
+        }
     }
     for word in words {
         if let Err(reason) = &word.said {
@@ -191,6 +194,7 @@ fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {
     for known in told.iter_mut() {
         if known.finding.absorb(&finding) {
             known.nodes.extend(nodes);
+            known.nodes.sort_unstable();
             known.nodes.dedup();
             known.cause = known.finding.cause();
             known.remedy = known.finding.remedy();

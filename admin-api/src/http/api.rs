@@ -70,7 +70,7 @@ pub(super) fn require_admin(operator: &Operator, what_requires: &str) -> Result<
         return Ok(());
     }
     let why = operator.lacks_admin(what_requires);
-    tracing::warn!(%operator, why, "audit: refused, viewers cannot make changes");
+    tracing::warn!(%operator, why, "audit: refused, the role does not allow changes");
     Err(Problem(StatusCode::FORBIDDEN, why))
 }
 

@@ -75,6 +75,24 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(format!("{replies} forgings and {acknowledged} other commands kept; {coins}\n{findings}")))
 }
 
+/// All nodes crash, and restart with changed rules of the same version. Later, one such node is replaced.
+pub async fn after_a_crash(demo: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &demo.with_game(GAME)?;
+    let mut cluster = scene.cluster(&["--grid", "2x1"])?;
+    cluster.start_by_hand().await?;
+    let edges: Arc<[_]> = cluster.ready()?.nodes.iter().map(ReadyNode::target).collect::<anyhow::Result<_>>()?;
+    let recorder = Recorder::create(&scene.folder.join("history"), Plan::default())?;
+    let forges = Forges::default();
+    let smith = forge(Session::new("smith", 0, edges, recorder), &forges);
+    let mut operator = Operator { scene, desk: Desk::of(scene, &cluster), cluster: &mut cluster, forges: &forges };
+    let finding = tokio::select! {
+        finding = operator.patch_after_a_crash() => finding?,
+        failed = smith => bail!("{:#}", failed.err().context("the smith stopped")?),
+    };
+    cluster.stop_all().await?;
+    Ok(Outcome::Shown(finding))
+}
+
 /// Returns only with an error.
 async fn forge(mut smith: Session, forges: &Forges) -> anyhow::Result<()> {
     let mut last = Forged { count: 0, before: 0, after: 0 };
@@ -142,6 +160,43 @@ impl Operator<'_> {
         self.desk.until_well(self.cluster, 3).await?;
         self.until_forged().await?;
         Ok(findings)
+    }
+
+    async fn patch_after_a_crash(&mut self) -> anyhow::Result<String> {
+        let mut patched = self.other_executable()?.launch();
+        patched.environment.push((PATCH_VARIABLE.into(), "rule".into()));
+        self.until_forged().await?;
+        for node in 1..=3 {
+            self.cluster.kill_node(node).await?;
+        }
+        for node in [1, 2] {
+            self.cluster.launch_as(node, patched.clone())?;
+        }
+        let has_refused = |node| anyhow::Ok(self.cluster.said(node)?.contains("marchland: this build's rules would"));
+        self.cluster.until("a node refuses the log", async || Ok(has_refused(1)? || has_refused(2)?)).await?;
+        for node in [1, 2] {
+            self.cluster.kill_node(node).await?;
+        }
+        for node in 1..=3 {
+            self.cluster.start_node(node)?;
+        }
+        self.until_forged().await?;
+
+        self.move_owners(&[1]).await?;
+        self.cluster.stop_node(ODD).await?;
+        self.cluster.launch_as(ODD, patched)?;
+        let has_copy = async || Ok(!self.cluster.status(1).await?.divergences.is_empty());
+        self.cluster.until("another node has the finding", has_copy).await?;
+        self.cluster.kill_node(ODD).await?;
+        std::fs::write(self.cluster.node_data(ODD).join("divergences"), "damaged")?;
+        self.cluster.start_node(ODD)?;
+        self.cluster.node_ready(ODD).await?;
+        ensure!(self.cluster.said(ODD)?.contains("cannot read the unacknowledged"), "the damage is not logged");
+        let findings = self.health(&[]).await?;
+        ensure!(findings.iter().any(|it| it["nodes"] == serde_json::json!([ODD])), "{findings:?}");
+        let cleared = self.desk.admin("health --acknowledge").await;
+        ensure!(format!("{cleared:?}").contains("different_executables"), "cleared unseen: {cleared:?}");
+        Ok(findings[0]["cause"].to_string())
     }
 
     /// The same program with another checksum.

@@ -1,12 +1,12 @@
 //! Saves the divergences that no operator has acknowledged in the file `divergences`, so that they outlast a restart.
 //!
-//! No state of the world depends on the file, so a damaged one counts as empty.
+//! Other nodes have copies of its findings, so a damaged file is logged and counts as empty.
 
 use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use marchland_proto::cluster::DivergenceReports;
+use marchland_proto::cluster::{DivergenceReport, DivergenceReports};
 use marchland_region::{Divergences, Executor};
 use marchland_storage::disk::{Disk, read_small_file, replace_file};
 use marchland_types::GroupId;
@@ -26,8 +26,12 @@ pub(crate) fn keep<D: Disk, X: Executor>(
     data: &Path,
 ) -> impl Future<Output = ()> + use<D, X> {
     let path = data.join(FILE);
-    let bytes = read_small_file(&disk, &path, FILE_MAX_BYTES).unwrap_or_default();
-    let mut written = DivergenceReports::decode(&bytes[..]).unwrap_or_default();
+    let mut written = read(&disk, &path).unwrap_or_else(|error| {
+        if error.kind() != io::ErrorKind::NotFound {
+            tracing::error!(%error, path = %path.display(), "cannot read the unacknowledged divergences");
+        }
+        DivergenceReports::default()
+    });
     for report in &written.reports {
         divergences.record(report.clone());
     }
@@ -49,8 +53,17 @@ pub(crate) fn keep<D: Disk, X: Executor>(
                     tokio::time::sleep(PAUSE).await;
                 }
             }
-            let count = written.reports.len();
-            let _ = tokio::time::timeout(PAUSE, known.wait_for(|known| known.len() != count)).await;
+            let saved = outline(&written.reports);
+            let _ = tokio::time::timeout(PAUSE, known.wait_for(|known| outline(known) != saved)).await;
         }
     }
+}
+
+fn read(disk: &impl Disk, path: &Path) -> io::Result<DivergenceReports> {
+    Ok(DivergenceReports::decode(&read_small_file(disk, path, FILE_MAX_BYTES)?[..])?)
+}
+
+/// What is saved without a pause: which findings there are, and how serious they are.
+fn outline(reports: &[DivergenceReport]) -> Vec<(u64, bool)> {
+    reports.iter().map(|report| (report.group, report.may_have_undone)).collect()
 }

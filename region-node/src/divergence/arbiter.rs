@@ -127,7 +127,7 @@ impl Arbiter {
     /// Asks for the hash after `index`. An earlier release is asked about a tick, and compares the given hash itself.
     pub(super) fn question(&self, index: LogIndex, earlier: Option<(Tick, u64)>) -> CompareRequest {
         let (tick, hash) = earlier.unwrap_or_default();
-        CompareRequest { group: self.group.id().0, tick: tick.0, hash, index: index.0, is_repair: false }
+        CompareRequest { group: self.group.id().0, tick: tick.0, hash, index: index.0, ..CompareRequest::default() }
     }
 
     /// Keeps asking all other voters until `decide`, which also gets the time since the start, returns a decision.
@@ -142,7 +142,7 @@ impl Arbiter {
             if !pause.is_zero() {
                 sleep(pause).await;
             }
-            let reply = timeout(ASK_WITHIN, self.voters.compare(voter, question)).await;
+            let reply = timeout(ASK_WITHIN, self.voters.compare(voter, question.clone())).await;
             (voter, pause, Answer::of(reply.ok().flatten()))
         };
         let mut asks: FuturesUnordered<_> = answers.keys().map(|voter| ask(*voter, Duration::ZERO)).collect();
@@ -223,9 +223,10 @@ impl Arbiter {
             other_executable,
             times: 1,
             may_have_undone,
+            node: self.me.node().0,
         };
         metrics::counter!("marchland_replicas_odd_total", "group" => group.to_string()).increment(1);
-        let is_new = self.divergences.record(report);
+        let is_new = self.divergences.record(report.clone());
         // Rules that are not deterministic may diverge in every tick.
         if is_new || may_have_undone {
             let is_same_executable = other_executable == self.executable;
@@ -233,8 +234,19 @@ impl Arbiter {
                 %group, %tick, ?components, is_same_executable, may_have_undone,
                 "replicas diverged; see `marchland admin health`"
             );
+            self.share(&report);
         }
         is_new
+    }
+
+    /// Gives the other voters a copy, because the usual remedy is to replace this node.
+    fn share(&self, report: &DivergenceReport) {
+        for voter in self.group.other_voters() {
+            let request = CompareRequest { group: report.group, finding: Some(report.clone()), ..Default::default() };
+            let voters = self.voters.clone();
+            // The repair does not wait for a voter that is down.
+            tokio::spawn(async move { timeout(ASK_WITHIN, voters.compare(voter, request)).await });
+        }
     }
 }
 

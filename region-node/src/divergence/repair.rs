@@ -49,7 +49,7 @@ impl Arbiter {
         let own_parts = self.agreement.history().parts_at(own.index);
         let mut unusable = BTreeSet::new();
         // Planted: two followers that agree outvote the owner.
-        if planted!("majority-overrules-owner") && self.outvotes(question, own.hash).await {
+        if planted!("majority-overrules-owner") && self.outvotes(question.clone(), own.hash).await {
             return self.machine.waive(mismatch, self.group.status().last.unwrap_or(entry.index));
         }
         for failures in 0.. {
@@ -57,7 +57,7 @@ impl Arbiter {
                 let step = next_step(&self.stopped(mismatch, &unusable, failures), answers, waited)?;
                 Some((step, differing(&own_parts, check.hash, answers)))
             };
-            match self.poll(question, decide).await {
+            match self.poll(question.clone(), decide).await {
                 (Step::Fetch(source), components) => match self.fetch(source, mismatch).await {
                     Ok(Some(state)) => {
                         if self.report(own.tick, components, mismatch.other_executable, mismatch.has_published) {

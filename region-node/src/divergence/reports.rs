@@ -1,4 +1,4 @@
-//! The divergences that a node has seen, and that no operator has acknowledged yet.
+//! The divergences that a node has seen or been told of, and that no operator has acknowledged yet.
 
 use marchland_proto::cluster::DivergenceReport;
 use tokio::sync::watch;
@@ -60,9 +60,9 @@ impl Divergences {
     }
 }
 
-/// Whether two reports have the same region and the same likely cause.
+/// Whether two reports have the same region, node and likely cause.
 fn is_same(a: &DivergenceReport, b: &DivergenceReport) -> bool {
-    a.group == b.group && a.executable == b.executable && a.other_executable == b.other_executable
+    a.group == b.group && a.node == b.node && a.executable == b.executable && a.other_executable == b.other_executable
 }
 
 #[cfg(test)]

@@ -143,6 +143,9 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     }
 
     fn compare(&self, request: &CompareRequest) -> CompareReply {
+        if let Some(finding) = &request.finding {
+            self.divergences.record(finding.clone());
+        }
         self.outlets.agreement.answer(request, self.options.provenance.build)
     }
 
